@@ -47,6 +47,7 @@ LARGE = {
     "reverse_records": 9,
     "local_names": 9,
     "device_rules": 11,
+    "recursion.routes": 15,
 }
 """The settings that may be large, each with the first store schema that allows it."""
 LARGE_OCTETS_MAX = 1 << 20
@@ -54,6 +55,10 @@ LARGE_OCTETS_MAX = 1 << 20
 machine checks this limit, so changing it requires a new store schema."""
 _DOUBLE_SIZE = ("devices", "device_rules", "local_names")
 """The settings that may be twice as large from schema 11 on, so that 10,000 entries fit."""
+_SIZE_HINTS = {
+    VIEWS: "Merge networks that are neighbours.",
+    "recursion.routes": "Put domains with the same servers into a domain set.",
+}
 LARGE_TEXT_MAX = 4 * LARGE_OCTETS_MAX
 """Maximum length of a large setting as the user enters it, including whitespace."""
 
@@ -196,8 +201,7 @@ def check_size(name: str, size_octets: int) -> None:
     """Raise InputError if a value of *size_octets* is too large for the setting *name*."""
     if size_octets > large_octets_max(name):
         what = f"the value takes more than {large_octets_max(name) >> 20} MiB."
-        hint = "Merge networks that are neighbours." if name == VIEWS else ""
-        raise InputError([Problem(name, what, hint)])
+        raise InputError([Problem(name, what, _SIZE_HINTS.get(name, ""))])
 
 
 def is_large(name: str, schema: int) -> bool:

@@ -6,6 +6,13 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from dns_node.config.recursion_policy import PolicySection, policy_shape
+from dns_node.config.route_names import (
+    SETS_SINCE,
+    SHORT_NAMES,
+    SHORT_NAMES_KEY,
+    is_set_name,
+    set_key,
+)
 from dns_node.config.section import section_shape
 from dns_node.config.server_hints import route_hint
 from dns_node.config.shared_cache_section import SharedCacheSection
@@ -35,6 +42,7 @@ from dns_node.config.upstream import (
     upstream,
 )
 from dns_node.wire.codes import NOERROR, NXDOMAIN
+from dns_node.wire.names import name_text
 from dns_node.wire.transport import TLS, UDP, Transport
 
 TTL_S_MAX = 604_800
@@ -52,6 +60,18 @@ def _suffix() -> Shape:
         return name.read(value, path, reading)
 
     return Shape('a domain name, or a network like "192.168.1.0/24"', read)
+
+
+def _route_suffix() -> Shape:
+    inner = _suffix()
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        if not (isinstance(value, str) and is_set_name(value.lower())):
+            return inner.read(value, path, reading)
+        reading.require_schema(SETS_SINCE)
+        return name_text(set_key(value.lower()))
+
+    return Shape(inner.expected, read)
 
 
 def _names_of(suffix: str) -> list[str]:
@@ -91,18 +111,22 @@ class RouteSection:
     """One of `recursion.routes`."""
 
     suffix: str = setting(
-        _suffix(),
+        _route_suffix(),
         "The route applies to this name and all names below it, or to the reverse names of this "
-        "network.",
+        "network. `@NAME` stands for the domains of a set, and `@short-names` for names without a "
+        "dot.",
         is_live=True,
     )
     servers: tuple[Upstream, ...] = setting(
-        list_of(upstream(), least=1), "The servers to ask.", is_live=True
+        list_of(upstream()),
+        "The servers to ask. Only the kind `recursive` has none.",
+        [],
+        is_live=True,
     )
     kind: str = setting(
-        choice("forward", "stub"),
+        choice("forward", "stub", "recursive"),
         "`forward`: the servers are resolvers; `stub`: they are authoritative, and their "
-        "delegations are followed.",
+        "delegations are followed; `recursive`: the node starts at the root servers.",
         "forward",
         is_live=True,
     )
@@ -112,6 +136,13 @@ class RouteSection:
         "another port is given.",
         False,
         is_live=True,
+    )
+    validation: bool = setting(
+        boolean(),
+        "false: answers are not validated, as under a negative trust anchor.",
+        True,
+        is_live=True,
+        since=SETS_SINCE,
     )
 
     @property
@@ -129,7 +160,8 @@ def route_list() -> Shape:
         if isinstance(value, str):
             what = f"expected an object, found {shown_json(value)}."
             return reading.refuse(path, what, route_hint(value))
-        return section.read(value, path, reading)
+        route = section.read(value, path, reading)
+        return route if route is UNREADABLE else _check_kind(route, path, reading)
 
     inner = list_of(Shape(section.expected, read_route))
 
@@ -138,6 +170,22 @@ def route_list() -> Shape:
         return routes if routes is UNREADABLE else _by_reverse_zone(routes, path, reading)
 
     return replace(inner, read=read)
+
+
+def _check_kind(route: RouteSection, path: str, reading: ParseContext) -> Any:
+    """Return *route*, or UNREADABLE if its other keys don't fit its kind."""
+    if route.kind != "forward" and route.suffix == name_text(SHORT_NAMES_KEY):
+        return reading.refuse(f"{path}.kind", f"{SHORT_NAMES} can only be forwarded.")
+    if route.kind == "recursive":
+        reading.require_schema(SETS_SINCE)
+        if route.servers or route.tls:
+            return reading.refuse(
+                path, "a route of the kind recursive has neither servers nor TLS."
+            )
+    elif not route.servers:
+        hint = "List at least one server, or choose the kind recursive."
+        return reading.refuse(f"{path}.servers", "is missing.", hint)
+    return route
 
 
 def _by_reverse_zone(
@@ -155,7 +203,10 @@ def _by_reverse_zone(
         seen.add(names)
         for name in names:
             if name not in chosen or len(names) <= chosen[name][0]:
-                chosen[name] = len(names), replace(route, suffix=name)
+                chosen[name] = (
+                    len(names),
+                    route if name == route.suffix else replace(route, suffix=name),
+                )
     return tuple(route for _, route in chosen.values())
 
 

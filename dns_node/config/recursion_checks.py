@@ -161,7 +161,7 @@ def _check_validation(
         return
     for route in routes:
         name = route.suffix.removesuffix(".")
-        is_exempt = any(
+        is_exempt = not route.validation or any(
             anchor == "." or f".{route.suffix}".endswith(f".{anchor}")
             for anchor in recursion.negative_trust_anchors
         )

@@ -9,6 +9,7 @@ from dns_node.config.cluster_settings import PRIVATE, VIEWS
 from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import DEVICES
 from dns_node.config.local_names import LOCAL_NAMES
+from dns_node.config.route_names import DOMAIN_SETS
 from dns_node.config.rule_changes import (
     ITEMS_MAX,
     RULE_KEYS,
@@ -78,6 +79,11 @@ def _describe_entries(
     """Yield the sentences for a setting that holds rules, devices or local names; else nothing."""
     if name == LOCAL_NAMES:
         yield from describe_local_names(old, new)
+    elif name == DOMAIN_SETS:
+        for verb, sets in (("removed", old), ("added", new)):
+            for each, domains in (sets or {}).items():
+                more = f" and {len(domains) - ITEMS_MAX} more" * (len(domains) > ITEMS_MAX)
+                yield f"Domain set {each}: {verb} {', '.join(domains[:ITEMS_MAX])}{more}"
     elif (key := name.removeprefix(POLICY)) in RULE_KEYS:
         yield from describe_rule_change("All clients", key, old, new, is_for_page=is_for_page)
     elif name in NAMED_BY:

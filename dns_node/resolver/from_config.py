@@ -5,14 +5,17 @@ from typing import Any, Final
 
 import dns.name
 
-from dns_node.config.recursion import Cache, QuestionLimitsSection, RecursionSection
+from dns_node.config.recursion import Cache, QuestionLimitsSection, RecursionSection, RouteSection
+from dns_node.config.route_names import SHORT_NAMES_KEY, is_set_key
 from dns_node.config.section import read_section
 from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import DNS_PORT as DNS_PORT
 from dns_node.config.upstream import SCHEMES, Upstream
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
 from dns_node.resolver.question import Server, UrlServer
 from dns_node.resolver.settings import CacheSettings, Limits, Mode, ResolverSettings, Route
 from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
+from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import Transport
 
@@ -39,10 +42,14 @@ def trust_anchors(section: RecursionSection) -> tuple[tuple[WireName, int, bytes
     )
 
 
-def resolver_settings(section: RecursionSection) -> ResolverSettings:
+def resolver_settings(section: RecursionSection, sets: DomainSets = NO_SETS) -> ResolverSettings:
     """Return the settings of a worker's resolver."""
     limits, cache = section.limits, section.cache
     hints = section.root_hints
+    routes = tuple(_route(each, sets) for each in section.routes)
+    unvalidated = (
+        each.suffix for each in routes if each.skips_validation or each.suffix == SHORT_NAMES_KEY
+    )
     return ResolverSettings(
         mode=Mode(section.mode),
         upstreams=_servers(section.upstreams, section.upstream_transport),
@@ -54,15 +61,7 @@ def resolver_settings(section: RecursionSection) -> ResolverSettings:
         hints=ROOT_HINTS
         if hints is None
         else tuple((wire_name(hint.name), hint.address) for hint in hints),
-        routes=tuple(
-            Route(
-                wire_name(route.suffix),
-                _servers(route.servers, route.transport),
-                route.kind == "stub",
-                route.transport,
-            )
-            for route in section.routes
-        ),
+        routes=routes,
         local_name_servers=section.local_name_servers,
         does_ipv4=section.ipv4,
         does_ipv6=section.ipv6,
@@ -72,7 +71,7 @@ def resolver_settings(section: RecursionSection) -> ResolverSettings:
         validates=section.validation,
         synthesizes=section.aggressive_nsec,
         trust_anchors=trust_anchors(section),
-        negative_anchors=tuple(map(wire_name, section.negative_trust_anchors)),
+        negative_anchors=(*map(wire_name, section.negative_trust_anchors), *unvalidated),
         limits=Limits(
             queries_max=limits.queries,
             queries_per_alias=_queries_per_alias(limits),
@@ -82,6 +81,18 @@ def resolver_settings(section: RecursionSection) -> ResolverSettings:
         cache=CacheSettings(
             **{name: getattr(cache, name) for name in _CACHE_KEYS},
         ),
+    )
+
+
+def _route(route: RouteSection, sets: DomainSets) -> Route:
+    key = parse_name(route.suffix)
+    return Route(
+        key,
+        _servers(route.servers, route.transport),
+        route.kind == "stub",
+        route.transport,
+        skips_validation=not route.validation,
+        sets_version=sets.version if is_set_key(key) else b"",
     )
 
 

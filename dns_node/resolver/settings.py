@@ -26,13 +26,17 @@ class Route(msgspec.Struct, frozen=True):
     """A forwarded or stub zone: names at and below *suffix* are sent to *servers* in every mode.
 
     The servers of a stub zone (*is_stub*) are authoritative: they are asked without RD, and their
-    referrals are followed.  Otherwise they are resolvers, asked with RD.
+    referrals are followed.  Otherwise they are resolvers, asked with RD. Without servers, the names
+    are resolved from the root down. If *suffix* is the key of a set, *sets_version* identifies its
+    domains.
     """
 
     suffix: WireName
     servers: tuple[Server, ...]
     is_stub: bool = False
     transport: Transport = UDP
+    skips_validation: bool = False
+    sets_version: bytes = b""
 
 
 class Limits(msgspec.Struct, frozen=True):
@@ -131,6 +135,7 @@ _NOT_IN_DIGEST: Final = (
     "expiration_skew_s",
     "queries_per_alias",
 )
+_IN_DIGEST_IF_SET: Final = ("skips_validation", "sets_version")
 _DIGEST_VALUES: Final = {UDP: False, TLS: True}
 _DIGEST_LIMITS: Final = {
     "restarts_max": 11,
@@ -154,6 +159,6 @@ def digest_form(settings: ResolverSettings | Route | Limits) -> dict[str, Any]:
             form[_DIGEST_KEYS[name]] = _DIGEST_VALUES.get(value, value.name)
         elif isinstance(value, Limits):
             form[name] = digest_form(value) | _DIGEST_LIMITS
-        elif name not in _NOT_IN_DIGEST:
+        elif name not in _NOT_IN_DIGEST and (value or name not in _IN_DIGEST_IF_SET):
             form[name] = list(map(digest_form, value)) if name == "routes" else value
     return form

@@ -23,6 +23,7 @@ from typing import Final
 import msgspec
 
 from dns_node.config.list_changes import common_ends
+from dns_node.config.route_names import ROUTES, SETS_SINCE
 
 ROWS_SINCE: Final = 11
 OWNER_KEYS: Final = {"views": "name", "device_rules": "device"}
@@ -35,6 +36,7 @@ LISTS: Final = (
     "recursion.policy.allowed_names",
     "recursion.policy.blocked_names",
     "reverse_records",
+    ROUTES,
 )
 MARK: Final = "#"
 UNSPLIT: Final = "="
@@ -49,6 +51,11 @@ Rows = Mapping[str, str | None]
 """Values by the names of their rows. None deletes a row."""
 _Group = dict[str, bytes]
 """The JSON of the entries of one list by their positions, in order."""
+
+
+def has_rows(name: str, schema: int) -> bool:
+    """Return whether a store with *schema* keeps each entry of the setting *name* in a row."""
+    return name in LISTS and schema >= (SETS_SINCE if name == ROUTES else ROWS_SINCE)
 
 
 def setting_of(row_name: str) -> str:

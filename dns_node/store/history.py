@@ -11,6 +11,7 @@ from dns_node.config.devices_section import DEVICES
 from dns_node.diagnostics.stored_messages import Event
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.store.domain_sets import SET_ROW_PREFIX, join_changes
 from dns_node.store.entry_changes import KeyDiff as KeyDiff
 from dns_node.store.entry_changes import by_setting, excerpt
 from dns_node.store.item_edits import WITH_IDS, ItemEdit, complete_edits, renames
@@ -173,7 +174,10 @@ class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
     def setting_changes(self) -> list[KeyDiff]:
         """Return one change for each changed setting. A list whose entries are rows appears with
         only the entries that changed."""
-        return [excerpt(name, diffs) for name, diffs in by_setting(self.settings).items()]
+        of_sets = [each for each in self.settings if each.key.startswith(SET_ROW_PREFIX)]
+        others = (each for each in self.settings if not each.key.startswith(SET_ROW_PREFIX))
+        changes = [excerpt(name, diffs) for name, diffs in by_setting(others).items()]
+        return [*changes, join_changes(of_sets)] if of_sets else changes
 
     def item_edits(self, setting: str) -> list[ItemEdit]:
         """Return how this change added, renamed and removed the devices or the views. If it is

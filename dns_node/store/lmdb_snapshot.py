@@ -23,7 +23,15 @@ from dns_node.store import checksums, layout, rows
 from dns_node.store.checksums import BAD_PAGE, Checksums, VerifiedCursor, VerifiedTransaction
 from dns_node.store.cut_file import FILE_NAME, is_cut
 from dns_node.store.entry_changes import by_setting, whole_change
-from dns_node.store.entry_lists import LISTS, MARK, ROWS_SINCE, EntryList, is_row, recall, remember
+from dns_node.store.entry_lists import (
+    LISTS,
+    MARK,
+    EntryList,
+    has_rows,
+    is_row,
+    recall,
+    remember,
+)
 from dns_node.store.growing_map import GrowingMap, first_map_octets
 from dns_node.store.history import HistoryRow, parse_history
 from dns_node.store.key_history import KeyHistory, parse_key_history
@@ -458,7 +466,7 @@ class LmdbSnapshot:
 
     def has_entry_rows(self, name: str) -> bool:
         """Return whether this store keeps each entry of the setting *name* in a row."""
-        return name in LISTS and self.meta().schema >= ROWS_SINCE
+        return name in LISTS and has_rows(name, self.meta().schema)
 
     def entry_list(self, name: str) -> EntryList:
         """Return the list setting *name*, whose entries must be rows in this store."""
@@ -487,6 +495,10 @@ class LmdbSnapshot:
             for name, diffs in by_setting(row.settings).items()
         )
         return replace(row, settings=tuple(settings))
+
+    def set_rows(self) -> Iterator[tuple[str, str]]:
+        """Yield (name, JSON) of the rows of `domain_sets`, which `settings` leaves out."""
+        return _texts(self.rows_of("kv", b"d"), b"d")
 
     def access_lists(self) -> Iterator[tuple[str, str]]:
         """Yield (name, JSON) of the zones' access lists, which `settings` leaves out."""

@@ -24,6 +24,7 @@ from typing import Final, Protocol
 import msgspec
 
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader, ZoneSnapshot
+from dns_node.store.domain_sets import SET_ROW_PREFIX
 from dns_node.store.entry_lists import MARK, EntryList, is_row
 from dns_node.store.history import HistoryRow
 from dns_node.store.item_edits import ID_PREFIX
@@ -366,6 +367,8 @@ def compose_setting_key(name: str) -> bytes:
     if is_row(name):
         setting, _, path = name.partition(MARK)
         return b"e" + name.encode() if path else b"s" + setting.encode()
+    if name.startswith(SET_ROW_PREFIX):
+        return b"d" + name.encode()
     if name.startswith(ID_PREFIX):
         return b"i" + name.encode()
     return (b"z" if name.startswith(ACCESS_PREFIX) else b"s") + name.encode()

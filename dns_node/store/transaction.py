@@ -21,7 +21,16 @@ from dns_node.dns.zone.snapshot import Overlay, SourceHeader, SourceKey, Tally, 
 from dns_node.store import layout, rows
 from dns_node.store.audit import Audit, zone_ids
 from dns_node.store.buffered_snapshot import BufferedSnapshot
-from dns_node.store.entry_lists import LISTS, MARK, ROWS_SINCE, Rows, is_row, remember, setting_of
+from dns_node.store.entry_lists import (
+    LISTS,
+    MARK,
+    ROWS_SINCE,
+    Rows,
+    has_rows,
+    is_row,
+    remember,
+    setting_of,
+)
 from dns_node.store.history import HistoryRow, compose_history
 from dns_node.store.key_history import KeyHistory, compose_key_history, is_key_change
 from dns_node.store.lifted_blocks import drop_lifted_blocks
@@ -209,9 +218,8 @@ class WriteTransaction(BufferedSnapshot):
             self._move_notes(source, target)
         if self._meta.schema < ROWS_SINCE <= schema:
             drop_lifted_blocks(self)
-        lists = {}
-        if (self._meta.schema < ROWS_SINCE) != (schema < ROWS_SINCE):
-            lists = {name: value for name, value in self.settings() if name in LISTS}
+        moved = {name for name in LISTS if self.has_entry_rows(name) != has_rows(name, schema)}
+        lists = {name: value for name, value in self.settings() if name in moved}
         self.put_settings(dict.fromkeys(lists))
         self._meta = replace(self._meta, schema=schema)
         self.buffer.forget_decoded()

@@ -35,7 +35,7 @@ def configure_core(core: "Core", settings: AnswerSettings) -> None:
     the node's shared memory."""
     core.configure(msgspec.json.encode(_needed_part(settings.config)))
     configure_exchange(core, settings)
-    core.configure_routes(list(settings.routes))
+    core.configure_routes(list(settings.routes), settings.domain_sets)
     configure_neighbours(core, settings)
 
 

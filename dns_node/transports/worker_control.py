@@ -14,7 +14,7 @@ class Command(msgspec.Struct, frozen=True, tag_field="do"):
 
 
 class OpenGeneration(Command, frozen=True, tag="generation"):
-    """Open the new generation of the store. Reply unless *token* is 0."""
+    """Open the store's newest generation, and read its domain sets. Reply unless *token* is 0."""
 
     token: int = 0
 

@@ -38,6 +38,7 @@ LEFT_OUT = {
         "POST /v1/resolver/policy/update", "POST /v1/resolver/trials", "POST /v1/resolver/flush",
         "GET /v1/resolver/negative-trust-anchors", "PUT /v1/resolver/negative-trust-anchors/{name}",
         "DELETE /v1/resolver/negative-trust-anchors/{name}", "show_routes", "change_route",
+        "GET /v1/domain-sets/{name}", "PATCH /v1/domain-sets/{name}",
     ),
     "They set up the resolver for the networks of a real machine.": (
         "GET /v1/setup", "GET /v1/setup/refused", "POST /v1/setup/ads", "POST /v1/setup/allow",

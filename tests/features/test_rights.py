@@ -213,6 +213,8 @@ REFUSED = {
     "POST /v1/certificate/account-key": Case([SETTINGS]),
     "GET /v1/lan": Case([READ_ALL]),
     "GET /v1/entries": Case([READ_ALL]),
+    "GET /v1/domain-sets/{name}": Case([READ_ALL]),
+    "PATCH /v1/domain-sets/{name}": Case([SETTINGS], {"add": ["example.net"]}),
     "GET /v1/local-names": Case([READ_ALL]),
     "POST /v1/local-names": Case([SETTINGS], {"names": [{"name": "nas", "value": "10.0.0.9"}]}),
     "DELETE /v1/local-names/{name}": Case([SETTINGS]),

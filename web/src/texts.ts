@@ -193,8 +193,9 @@ export const t = {
     own: { block_lists: "Its own block lists", upstreams: "Its own upstreams", routes: "Its own routes" },
     resolves: { usual: "as for other clients", yes: "yes", no: "no" },
     route: {
-      suffix: "Domain", servers: "Servers", way: "They are", another: "Another route", help: "To remove a route, empty its fields.",
-      ways: { forward: "resolvers", "forward tls": "resolvers, over TLS", stub: "authoritative", "stub tls": "authoritative, over TLS" },
+      suffix: "Domain", servers: "Servers", way: "They are", another: "Another route", help: "For names without a dot, write @short-names. To remove a route, empty its fields.",
+      ways: { forward: "resolvers", "forward tls": "resolvers, over TLS", stub: "authoritative", "stub tls": "authoritative, over TLS", recursive: "not needed: resolve from the root" },
+      validation: "DNSSEC", validated: "validate", unvalidated: "don't validate",
     },
     removeSure: (name: string) => `Remove the view ${name}?`,
     removeMeans: "Its clients get the next view that fits, or the base zones. Its records stay stored.",

@@ -21,6 +21,7 @@ from dns_node.dns.zone.owner import Owner, describe_owner, owner_of, owner_prefi
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.store.domain_sets import SET_ROW_PREFIX
 from dns_node.store.entry_lists import setting_of
 from dns_node.store.rows import AccountRow, StoreSnapshot
 from dns_node.wire.names import ROOT, name_text
@@ -235,7 +236,11 @@ class SettingIs(Condition, frozen=True, tag="setting"):
         if now == self.value:
             return ""
         name = setting_of(self.name)
-        if name == VIEWS or is_large(name, snapshot.meta().schema):
+        if (
+            name == VIEWS
+            or name.startswith(SET_ROW_PREFIX)
+            or is_large(name, snapshot.meta().schema)
+        ):
             return Reason.SETTING_CHANGED.line(name)  # It may be too long to quote.
         return Reason.SETTING_CONFLICT.line(self.name, now or default, self.value or default)
 

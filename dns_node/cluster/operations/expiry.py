@@ -14,6 +14,7 @@ from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.effects import Expiry, SourceChange
 from dns_node.cluster.operations.operation import LogOperation
 from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.store.domain_sets import SET_ROW_PREFIX
 from dns_node.store.entry_lists import is_row, parse_row_name, setting_of
 from dns_node.store.garbage import discard_zone
 from dns_node.store.history import (
@@ -110,12 +111,15 @@ def _without_details(row: HistoryRow) -> HistoryRow:
 
 
 def _without_names(settings: Iterable[KeyDiff]) -> Iterator[KeyDiff]:
-    """Leave out blocked, allowed and local names, except for one that shows which setting changed.
-    The rest stays, because UNDO of an earlier revision follows renamed views and devices."""
+    """Leave out blocked, allowed and local names and the rows of domain sets, except for one that
+    shows which setting changed. The rest stays, because UNDO of an earlier revision follows renamed
+    views and devices."""
     seen = set()
     for diff in settings:
         setting = setting_of(diff.key)
         is_name = is_row(diff.key) and (parse_row_name(diff.key)[1] or setting).endswith("_names")
+        if setting.startswith(SET_ROW_PREFIX):
+            setting, is_name = SET_ROW_PREFIX, True
         if not is_name or setting not in seen:
             yield diff
         seen.add(setting)

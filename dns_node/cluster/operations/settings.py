@@ -22,9 +22,11 @@ from dns_node.config.cluster_settings import (
     parse_setting,
     read_setting,
 )
+from dns_node.config.route_names import ROUTES, SETS_SINCE
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.zone.check import ZoneLimits
+from dns_node.store.domain_sets import SET_ROW_PREFIX
 from dns_node.store.entry_changes import row_diffs
 from dns_node.store.entry_lists import (
     LISTS,
@@ -59,6 +61,7 @@ VIEWS_SINCE: Final = 3
 all clients."""
 EARLY_ACCESS_SINCE: Final = 11
 """The first schema in which a secondary zone can have an access list before its first transfer."""
+_EDITED_BY_ROW_SINCE: Final = {LIST_NAME: IDS_SINCE, ROUTES: SETS_SINCE}
 _SECONDARIES: Final = "transfers.secondaries"
 FLUSH: Final = "resolver.flush "
 ANCHOR: Final = "resolver.nta "
@@ -96,6 +99,8 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
         )
 
     def needed_schema(self) -> int:
+        if self.name.startswith(SET_ROW_PREFIX):
+            return SETS_SINCE
         if self.name.startswith((ENTRY_PREFIX, ACCESS_PREFIX)):
             return ENTRIES_SINCE
         if self.name in LARGE and len((self.value or "").encode()) > LARGE_OCTETS_MAX:
@@ -131,6 +136,7 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
                 return
         elif (
             value is not None
+            and not name.startswith(SET_ROW_PREFIX)
             and not is_large(name, draft.snapshot.meta().schema)
             and _shared_octets(draft, name) + len(value) > SHARED_OCTETS_MAX
         ):
@@ -150,7 +156,7 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
     def preparation_octets(
         self, snapshot: StoreSnapshot, *, is_evaluated: bool, is_forced: bool
     ) -> int:
-        return SLOW if self.name in LARGE else ITEM_OCTETS
+        return SLOW if self.name in LARGE or self.name.startswith(SET_ROW_PREFIX) else ITEM_OCTETS
 
     def needs(self, authorization: AuthorizationContext) -> Iterator[Need]:
         yield Need("resolver" if self.name.startswith(ORDERS) else "settings")
@@ -181,7 +187,7 @@ class PutEntries(LogOperation, frozen=True, tag="entries"):
         return "" if is_right and self.name in LISTS else "a name is malformed"
 
     def needed_schema(self) -> int:
-        return IDS_SINCE if self.name == LIST_NAME else ROWS_SINCE
+        return _EDITED_BY_ROW_SINCE.get(self.name, ROWS_SINCE)
 
     def execute(self, draft: Draft) -> None:
         name, rows = self.name, dict(self.rows)
@@ -213,7 +219,7 @@ def _are_well_formed(name: str, edits: Iterable[ItemEdit] | None) -> bool:
 
 def is_edited_by_row(name: str, schema: int) -> bool:
     """Return whether the log and the history hold single rows of the setting *name*."""
-    return name in LISTS and schema >= (IDS_SINCE if name == LIST_NAME else ROWS_SINCE)
+    return name in LISTS and schema >= _EDITED_BY_ROW_SINCE.get(name, ROWS_SINCE)
 
 
 def with_ids(draft: Draft) -> Iterator[ItemEdit]:

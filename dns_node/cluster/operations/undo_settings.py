@@ -22,11 +22,13 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import DEVICES, Devices, parse_address, parse_mac
 from dns_node.config.local_names import LOCAL_NAMES
+from dns_node.config.route_names import DOMAIN_SETS
 from dns_node.config.shared_settings import read_shared
 from dns_node.config.stored_json import compose_value
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message
 from dns_node.dns.zone.pool_choices import POOLS
+from dns_node.store.domain_sets import SET_ROW_PREFIX, changed_members, compose_row, parse_row
 from dns_node.store.entry_changes import KeyDiff, by_setting, excerpt, whole_change
 from dns_node.store.entry_lists import LISTS, is_row
 from dns_node.store.history import HistoryRow
@@ -80,6 +82,11 @@ class SettingsUndo:
                 edits = self._names[name].edits if name in WITH_IDS else ()
                 put = PutSetting(name, self._revert(name), tuple(each.opposite for each in edits))
                 parts.append((put, SettingIs(name, self._snapshot.setting(name))))
+            elif name.startswith(SET_ROW_PREFIX):
+                stored = self._snapshot.setting(name)
+                parts.append(
+                    (PutSetting(name, _revert_sets(diff, stored)), SettingIs(name, stored))
+                )
             elif name.startswith(ENTRY_PREFIX):
                 stored = self._snapshot.setting(LIST_NAME)
                 if find_entry(stored, name) != diff.after:
@@ -122,6 +129,10 @@ class SettingsUndo:
             for name, (diff, *_) in self._diffs.items():
                 if name in MERGED:
                     self._revert(name, is_redo=True)
+                elif name.startswith(SET_ROW_PREFIX):
+                    _revert_sets(
+                        KeyDiff(name, diff.after, diff.before), self._snapshot.setting(name)
+                    )
                 elif self._snapshot.setting(name) != diff.before:
                     return False
         except InputError:
@@ -202,6 +213,14 @@ class SettingsUndo:
                     raise ConflictError(old)
                 if new not in ("", old):
                     holder[key] = new
+
+
+def _revert_sets(diff: KeyDiff, stored: str | None) -> str | None:
+    """Return the *stored* row of the domain sets without the change *diff*. Raises InputError."""
+    (before, after), now = changed_members(diff), parse_row(stored)
+    if changed := [domain for domain, name in after.items() if now.get(domain) != name]:
+        raise _refusal(DOMAIN_SETS, min(changed))
+    return compose_row({**now, **before})
 
 
 def _without_expired(key: str, value: Any, at_s: float) -> Any:

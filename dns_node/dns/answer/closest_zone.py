@@ -4,6 +4,7 @@ A route (`recursion.routes`) forwards the names below a suffix to other servers.
 to clients that are allowed recursion; for all other clients *routes* is empty.
 """
 
+from collections.abc import Container
 from typing import Final
 
 from dns_node.dns.zone.find import find_cut
@@ -12,7 +13,7 @@ from dns_node.wire.names import ancestors, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DS
 
-Routes = frozenset[WireName]
+Routes = Container[WireName]
 """The domain suffixes whose names are forwarded to other servers."""
 NO_ROUTES: Final[Routes] = frozenset()
 

@@ -25,6 +25,7 @@ from dns_node.dns.answer.cookies import NO_SECRETS, CookieSecrets, answer_cookie
 from dns_node.dns.answer.denial import HashCollisionError
 from dns_node.dns.answer.designation import OWNER, Designation, build_designation, designate
 from dns_node.dns.answer.dns64 import Prefix, Prefixes, rewrite
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets, RoutedDomains
 from dns_node.dns.answer.edns import compose_opt, reply_size_octets_max
 from dns_node.dns.answer.lookup import look_up
 from dns_node.dns.answer.neighbours import NO_NEIGHBOURS, Neighbours
@@ -182,13 +183,14 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     designated: Designation | None = None
     has_relay: bool = False
     expired: frozenset[WireName] = frozenset()
-    routes: Routes = NO_ROUTES
+    routes: frozenset[WireName] = frozenset()
     dns64: Prefixes = ()
     views: Views = NO_VIEWS
     client_subnet: Networks = NOBODY
     routers: Networks = NOBODY
     has_resolver: bool = True
     neighbours: Neighbours = NO_NEIGHBOURS
+    domain_sets: DomainSets = NO_SETS
 
     def may_be_named(self, client: Client) -> bool:
         """Return whether more than its address may identify *client*, because it is a listed router
@@ -218,9 +220,9 @@ class AnswerSettings(msgspec.Struct, frozen=True):
             override = bool(client.device_id) or self.recursion.lists(client.address)
         return self.has_resolver and override
 
-    def routes_of(self, view_name: str) -> Routes:
+    def routes_of(self, view_name: str) -> RoutedDomains:
         """Return the domain suffixes that are forwarded for the clients of *view_name*."""
-        return self.views.routes.get(view_name, self.routes)
+        return RoutedDomains(self.views.routes.get(view_name, self.routes), self.domain_sets)
 
     @property
     def identity(self) -> bytes:

@@ -144,7 +144,11 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
             yield OverlayRows(overlay.name, _all_rows(transaction, overlay.zone_id), published)
     for key, value in transaction.values():
         yield KeyValue(key, value)
-    for name, value in (*transaction.settings(), *transaction.access_lists()):
+    for name, value in (
+        *transaction.settings(),
+        *transaction.access_lists(),
+        *transaction.set_rows(),
+    ):
         yield Setting(name, value)
     yield End(revision)
 

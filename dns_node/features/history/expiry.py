@@ -18,6 +18,7 @@ from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.slices import Slices
+from dns_node.store.domain_sets import SET_ROW_PREFIX
 from dns_node.store.entry_lists import is_row
 from dns_node.store.history import (
     DETAILS_EXPIRED,
@@ -60,7 +61,11 @@ def _is_large(snapshot: LmdbSnapshot, value: bytes) -> bool:
     row, octets = parse_outline(value), len(value)
     if not row.zones and octets > LARGE_OCTETS:
         # A small change of a setting can store the whole value twice.
-        whole = (each for each in parse_history(value).settings if not is_row(each.key))
+        whole = (
+            each
+            for each in parse_history(value).settings
+            if not (is_row(each.key) or each.key.startswith(SET_ROW_PREFIX))
+        )
         octets -= sum(len(f"{each.before}{each.after}".encode()) for each in whole)
     for zone in row.zones:
         dead = snapshot.dead_zone(zone.zone_id_before)

@@ -6,6 +6,7 @@ from typing import Any, Final
 from msgspec import Struct
 
 from dns_node.config.recursion import RecursionSection
+from dns_node.config.route_names import is_set_key
 from dns_node.config.section import read_section
 from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import Upstream
@@ -109,7 +110,12 @@ def _candidates(section: RecursionSection, now: RecursionSection) -> list[Candid
         )
         for server in settings.upstreams
     ] + [
-        Candidate(server, server.transport_for(route.transport), route.suffix, route.is_stub)
+        Candidate(
+            server,
+            server.transport_for(route.transport),
+            ROOT if is_set_key(route.suffix) else route.suffix,
+            route.is_stub,
+        )
         for route in settings.routes
         for server in route.servers
     ]

@@ -12,7 +12,7 @@ from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_ch
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.workers import Workers
 from dns_node.transports.control_channel import Channel
-from dns_node.transports.worker_control import LAN_SETTINGS
+from dns_node.transports.worker_control import LAN_SETTINGS, OpenGeneration
 
 ABSENT: Final = AlarmKind(
     "workers",
@@ -66,6 +66,10 @@ class WorkerManager:
                 self._since_s = self._reactor.seconds()
         wanted = launch.settings.workers or worker_count(launch)
         return describe_shortfall(launch, number) if number < wanted else ""
+
+    def follow_sets(self) -> None:
+        """Have the workers look for changes of the domain sets, as they also do in `apply`."""
+        self._workers.tell(OpenGeneration())
 
     def _tell_supervisor(self, launch: Launch, workers: int) -> None:
         for child, part in private_parts(launch).items():

@@ -2,6 +2,7 @@
 
 from dns_node.features.settings import (
     actions,
+    domain_sets,
     route_verbs,
     routes,
     topics,
@@ -17,6 +18,7 @@ FEATURE = Feature(
     "settings",
     (
         actions,
+        domain_sets,
         route_verbs,
         routes,
         topics,

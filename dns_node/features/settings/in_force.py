@@ -109,6 +109,7 @@ class SettingsManager:
         shared = {name: value for name, value in rows.items() if name in LIVE}
         is_same_cluster, self._members = members == self._members, members
         if shared == self._shared:
+            self._workers.follow_sets()
             if not is_same_cluster:
                 self._note_ineffective()
             return

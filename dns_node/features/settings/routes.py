@@ -2,17 +2,27 @@
 
 import dataclasses
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Any, Final, Literal
 
-from msgspec import Struct
+from msgspec import UNSET, Struct, UnsetType
 
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.recursion import RouteSection
+from dns_node.config.route_names import ROUTES, SHORT_NAMES, is_set_name
 from dns_node.config.typed_values import ParseContext, Shape
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.settings.actions import change_list, value_in_force
+from dns_node.features.settings.domain_sets import (
+    SetEdit,
+    count_domains,
+    count_routes,
+    edit_set,
+    list_set,
+    parse_domain,
+)
 from dns_node.features.settings.list_edits import Edited, EditView, edit_view, find_view
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
@@ -21,28 +31,32 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.settings_draft import SettingsDraft
 from dns_node.service.changes.answer import Answer
 from dns_node.service.node import NodeApi
+from dns_node.store.domain_sets import find_set
 from dns_node.store.rows import StoreSnapshot
 
-ROUTES: Final = "recursion.routes"
 SUFFIX: Final[Shape] = next(
     each.metadata["shape"] for each in dataclasses.fields(RouteSection) if each.name == "suffix"
 )
 
 
 class Route(Struct):
-    """A route as it was written. Without a *view*, it belongs to `recursion.routes`."""
+    """A route as it was written. Without a *view*, it belongs to `recursion.routes`. The route of
+    a set has the number of its *domains*."""
 
     suffix: str
-    servers: list[str]
+    servers: list[str] = []
     kind: str = "forward"
     tls: bool = False
     view: str | None = None
+    validation: bool | UnsetType = UNSET
+    domains: int | UnsetType = UNSET
 
 
-class Routes(Struct):
-    """A list of routes."""
+class Routes(Struct, omit_defaults=True):
+    """A list of routes, and the number of domains in each of the *unused_sets*."""
 
     routes: list[Route]
+    unused_sets: dict[str, int] = {}
 
 
 class RouteQuery(Struct, frozen=True):
@@ -74,14 +88,21 @@ def find_routes(api: NodeApi, snapshot: StoreSnapshot, view_name: str) -> list[R
 @action(right=Need("read"))
 async def show_routes(call: Call[RouteQuery, object]) -> Routes:
     """List the routes, or those for one suffix."""
-    with call.api.store.snapshot() as snapshot:
-        found = find_routes(call.api, snapshot, call.query.view)
+    return await call.api.store.plan(call.actor.name, lambda snapshot: _list(call, snapshot))
+
+
+def _list(call: Call[RouteQuery, object], snapshot: StoreSnapshot) -> Routes:
+    found, counts = find_routes(call.api, snapshot, call.query.view), count_domains(snapshot)
+    for each in found:
+        if _is_set(each.suffix):
+            each.domains = counts[each.suffix.lower()]
+    known = [each.suffix for each in found]
     if suffix := call.query.suffix:
-        known = [each.suffix for each in found]
-        found = [each for each in found if _is_same(each.suffix, suffix)]
-        if not found:
+        wanted = {_parse(suffix), _parse(_set_of(snapshot, suffix) or suffix)}
+        if not (found := [each for each in found if _parse(each.suffix) in wanted]):
             raise _missing(call.query, known)
-    return Routes(found)
+    unused = () if suffix or call.query.view else counts.keys() - set(map(str.lower, known))
+    return Routes(found, {name: counts[name] for name in sorted(unused)})
 
 
 @action(right=Need("settings"))
@@ -107,7 +128,7 @@ def _edit_general(call: Call[RouteQuery, RouteEdit], draft: SettingsDraft) -> Ed
         if names
         else []
     )
-    return _edited(draft[ROUTES], call.query, call.body), notes
+    return _edit_with_sets(call, draft, draft[ROUTES]), notes
 
 
 def _edit_in_view(call: Call[RouteQuery, RouteEdit], draft: SettingsDraft) -> Edited:
@@ -125,8 +146,41 @@ def _edit_in_view(call: Call[RouteQuery, RouteEdit], draft: SettingsDraft) -> Ed
                 view=name,
             )
         )
-    edit = EditView(name, "routes", _edited(routes, call.query, call.body))
+    edit = EditView(name, "routes", _edit_with_sets(call, draft, routes))
     return edit_view(views, edit, {})[0], notes
+
+
+def _edit_with_sets(
+    call: Call[RouteQuery, RouteEdit], draft: SettingsDraft, routes: list[dict[str, Any]]
+) -> list[Any]:
+    """Return *routes* after the edit. A domain in a set is edited as if it had its own route. A
+    set is deleted with its last route."""
+    suffix, edit, snapshot = call.query.suffix.lower(), call.body, draft.snapshot
+    by_key = {_parse(each["suffix"]): each for each in routes}
+    is_listed = _parse(suffix) in by_key
+    if _is_set(suffix) and edit.operation == "remove" and not call.query.view:
+        if count_routes(call.api, snapshot, suffix) == int(is_listed):
+            edit_set(draft, suffix, SetEdit(remove=list_set(snapshot, suffix)))
+        if draft.rows and not is_listed:
+            return routes
+    elif not is_listed and (name := _set_of(snapshot, suffix)) and _parse(name) in by_key:
+        routes = [*routes, by_key[_parse(name)] | {"suffix": suffix}]
+        if edit.operation == "remove" or "suffix" in edit.values:
+            if call.query.view or count_routes(call.api, snapshot, name) > 1:
+                what = f"{suffix} is in a domain set, which all views share."
+                hint = Message.private(f"To remove it for all: ROUTE exclude {name} {suffix}")
+                raise ActionError.of(Code.CONFLICT, what, hint)
+            edit_set(draft, name, SetEdit(remove=[suffix]))
+    return _edited(routes, call.query, edit)
+
+
+def _is_set(suffix: str) -> bool:
+    return is_set_name(suffix.lower()) and suffix.lower() != SHORT_NAMES
+
+
+def _set_of(snapshot: StoreSnapshot, suffix: str) -> str | None:
+    domain = parse_domain(suffix)
+    return domain and find_set(snapshot.setting, domain)
 
 
 def _edited(routes: Sequence[dict[str, Any]], wanted: RouteQuery, edit: RouteEdit) -> list[Any]:
@@ -139,7 +193,9 @@ def _edited(routes: Sequence[dict[str, Any]], wanted: RouteQuery, edit: RouteEdi
     if edit.operation == "remove":
         return others
     _require_unused(others, str(edit.values.get("suffix", wanted.suffix)))
-    return [each if each in others else each | edit.values for each in routes]
+    return [
+        each | edit.values if _is_same(each["suffix"], wanted.suffix) else each for each in routes
+    ]
 
 
 def _require_unused(routes: Sequence[dict[str, Any]], suffix: str) -> None:
@@ -151,7 +207,12 @@ def _require_unused(routes: Sequence[dict[str, Any]], suffix: str) -> None:
 
 
 def _is_same(one: str, other: str) -> bool:
-    return len({SUFFIX.read(each.lower(), "", ParseContext("/")) for each in (one, other)}) == 1
+    return _parse(one) == _parse(other)
+
+
+@lru_cache(maxsize=1 << 15)
+def _parse(suffix: str) -> object:
+    return SUFFIX.read(suffix.lower(), "", ParseContext("/"))
 
 
 def _missing(wanted: RouteQuery, known: Sequence[str]) -> ActionError:

@@ -59,10 +59,11 @@ class ImportedRules(msgspec.Struct):
 
 
 class ImportedResolver(msgspec.Struct):
-    """The *settings* and *zones* that the last import of a resolver wanted."""
+    """The *settings*, *zones* and *domain_sets* that the last import of a resolver wanted."""
 
     settings: dict[str, Any] = {}
     zones: set[str] = set()
+    domain_sets: dict[str, list[str]] = {}
 
 
 class Remembered(msgspec.Struct):

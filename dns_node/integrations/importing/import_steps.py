@@ -9,6 +9,7 @@ from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message, warning_line
+from dns_node.diagnostics.printable import counted
 from dns_node.integrations.importing.checklist import (
     Checklist,
     LostRight,
@@ -31,6 +32,7 @@ from dns_node.integrations.importing.printed import in_groups
 from dns_node.integrations.importing.report import ImportSection
 from dns_node.integrations.importing.resolver_import import ResolverImport
 from dns_node.integrations.importing.rights import confine_rules, import_rights, notify_entries
+from dns_node.integrations.importing.route_sets import Sets, group_routes
 from dns_node.integrations.importing.secondaries import list_secondaries, with_others
 from dns_node.integrations.importing.settings import in_file, with_valid_settings
 from dns_node.integrations.importing.verify.comparison import find_signed
@@ -50,6 +52,7 @@ def import_all(
     if resolver:
         found = resolver.plan()
         run.source = replace(run.source, configuration=found)
+    found, sets = _with_domain_sets(found, run.name)
     found = with_valid_settings(found, node_id)
     yield from _describe(found, node_id)
     _list_configuration_tasks(run, found, checklist)
@@ -63,6 +66,10 @@ def import_all(
     if resolver:
         found = resolver.apply(found)
         run.source = replace(run.source, configuration=found)
+    for name, domains in sets.items():
+        run.node.edit_set("include", name, domains)
+        line = f"The suggested route {name} stands for {counted(len(domains), 'domain')}."
+        yield ImportSection("settings", [line])
     run.run(found.zones)
     if resolver:
         yield ImportSection("settings", resolver.finish(found))
@@ -84,6 +91,14 @@ def import_all(
     if (imported.lists or imported.general) and not run.node.is_dry_run:
         with acting_as(run.node.user):
             save_remembered(run.node.data_dir, remembered)
+
+
+def _with_domain_sets(found: OtherConfiguration, source: str) -> tuple[OtherConfiguration, Sets]:
+    """Return *found* with sets in place of long lists of suggested routes, and these sets."""
+    recursion = found.settings.get("recursion", {})
+    routes, sets = group_routes(recursion.get("routes", []), source)
+    settings = {**found.settings, "recursion": {**recursion, "routes": routes}}
+    return replace(found, settings=settings) if sets else found, sets
 
 
 def _list_configuration_tasks(

@@ -21,6 +21,7 @@ from urllib.parse import quote
 import msgspec
 
 from dns_node.config.address import Address
+from dns_node.config.cluster_settings import LARGE_TEXT_MAX
 from dns_node.config.nodes import NodeSettings
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.dnssec.signing import SigningKey
@@ -214,6 +215,15 @@ class RunningNode:
         lines += (f"SETTINGS {name} {json.dumps(value)}" for name, value in values.items())
         options = ["wait=all"] * is_awaited + self._options()
         return self._change("BEGIN", *lines, " ".join(["COMMIT", *options])) if lines else Change()
+
+    def edit_set(self, verb: str, name: str, domains: Sequence[str]) -> None:
+        """Run ``ROUTE include`` or ``ROUTE exclude``, as *verb* says, for the set *name*."""
+        text = ",".join(domains)
+        if len(text) > LARGE_TEXT_MAX - 200:
+            self.edit_set(verb, name, domains[::2])
+            self.edit_set(verb, name, domains[1::2])
+        else:
+            self._change(" ".join(["ROUTE", verb, name, f"{text},", *self._options()]))
 
     def put_views(self, entries: Sequence[object]) -> Change:
         """Store *entries* as the setting `views`, and wait for all cluster members to confirm the

@@ -58,9 +58,9 @@ from dns_node.wire.names import name_text
 
 LINE_SIZE_OCTETS_MAX = 64 * 1024
 LONG_LINE_OCTETS_MAX = LARGE_TEXT_MAX
-"""Maximum length of a SETTINGS line. It is higher than for other verbs, because settings such as
-`views` may be large."""
-_IS_SETTINGS = re.compile(r"\s*settings\b", re.IGNORECASE)
+"""Maximum length of a SETTINGS or ROUTE line. It is higher than for other verbs, because settings
+and domain sets may be large."""
+_MAY_BE_LONG = re.compile(r"\s*(settings|route)\b", re.IGNORECASE)
 TRANSACTION_LINES_MAX = 100_000
 LINES_AT_ONCE = 100
 """Number of reply lines that are formatted before the session may yield to the reactor."""
@@ -347,7 +347,7 @@ class Session:
     async def _parse(self, line: str, arguments: Sequence[str]) -> Request | None:
         if self.talk.started:
             return self.talk.started.first()
-        octets_max = LONG_LINE_OCTETS_MAX if _IS_SETTINGS.match(line) else LINE_SIZE_OCTETS_MAX
+        octets_max = LONG_LINE_OCTETS_MAX if _MAY_BE_LONG.match(line) else LINE_SIZE_OCTETS_MAX
         size_octets = len(" ".join((line, *arguments)).encode(errors="replace"))
         if size_octets > octets_max:
             most = f"at most {octets_max} octets are allowed."

@@ -44,6 +44,7 @@ from dns_node.features.transfers.processes.link import ExchangeLink
 from dns_node.native_module import find_module, why_not_built
 from dns_node.resolver.pipeline.control_requests import answer_request
 from dns_node.resolver.pipeline.worker_resolver import DRAIN_S, Resolving
+from dns_node.store.domain_sets import SetIndexer
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.geo_copy import GeoCopy
 from dns_node.store.lmdb_snapshot import DamageReport
@@ -124,6 +125,7 @@ class Worker:
         )
         self._expired = ExpiredZones(self._data_directory)
         self._withheld: frozenset[bytes] = frozenset()
+        self._sets = SetIndexer()
         self._geo = GeoCopy(self._data_directory)
         self._awaits_core = False
         self._data_path = self._take_core()
@@ -208,6 +210,7 @@ class Worker:
             self.follow_generation()
             self._follow_exchange()
             self._follow_geo()
+            self._follow_sets()
         if self._reactor.running:
             self._streams.refresh()
         if self._awaits_core:
@@ -243,6 +246,23 @@ class Worker:
                 self._answering.use_geo(self._geo.path)
         except (OSError, ValueError) as error:
             self._report("the copy of the geo database can't be read", error)
+
+    def _follow_sets(self) -> None:
+        self._read_sets()
+        if self._sets.index != self._answering.settings.domain_sets:
+            self._reapply()
+
+    def _read_sets(self) -> None:
+        if (reader := self._answering.reader) is None:
+            return
+        try:
+            reader.renew()
+            try:
+                self._sets.update(reader.setting)
+            finally:
+                reader.reset()
+        except Exception as error:  # The audit of the store raises the alarm.
+            self._report("the domain sets can't be read", error)
 
     def _look_for_core(self) -> None:
         """Schedule the switch to the native core if it has been built by now. Otherwise report the
@@ -300,17 +320,19 @@ class Worker:
         self._begin_logging(settings.logging)
         self._settings = settings
         settings = self._lan.prepare(settings)
+        if self._answering.reader is None:
+            self.follow_generation()  # The resolver depends on the zones and the domain sets.
+        self._read_sets()
         answers = msgspec.structs.replace(
             answer_settings(settings, self._geo.find_place),
             has_relay=self._exchange.is_there(),
             expired=self._expired.read() | self._withheld,
+            domain_sets=self._sets.index,
         )
         pipeline = self._resolving.pipeline
         if pipeline is not None and answers.designated != self._answering.settings.designated:
             pipeline.messages.flush_name(OWNER)
         self._answering.configure(answers)
-        if self._answering.reader is None:
-            self.follow_generation()  # The resolver depends on the zones.
         self._follow_geo()
         # The settings above are essential. Each of the parts below may fail independently.
         parts: dict[str, Callable[[], None]] = {
@@ -361,6 +383,7 @@ class Worker:
         match parse_message(message, worker_control.ToWorker):
             case worker_control.OpenGeneration(token):
                 self.follow_generation()
+                self._follow_sets()
                 if token:
                     self._send(worker_control.Response(token, {}))
             case worker_control.FollowExchange():

@@ -13,6 +13,7 @@ from dns_node.config.recursion import RecursionSection
 from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.recursion_policy import PolicyZoneSection as ZoneSection
 from dns_node.config.views_section import Group, ViewSection, all_block_lists, all_services
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
 from dns_node.resolver.feeds.generated_zones import (
     BEDTIME,
     BLOCKED,
@@ -125,6 +126,7 @@ def make_policy(
     view: ViewSection | None = None,
     pool: ZonePool | None = None,
     device: DeviceRules | None = None,
+    sets: DomainSets = NO_SETS,
 ) -> Policy:
     """Build a worker's `Policy` for the clients of *view*, whose `section_for` is *section*, or for
     one *device* among them. It is valid from the Unix time that *clock* returns now, until its
@@ -135,7 +137,7 @@ def make_policy(
     for zone, layer in _zones_in_order(layers, pool):
         zones[zone] = max(layer, zones.get(zone, layer))
     domains = (wire_name(rule.value) for rule in layers.aaaa_domains if rule.is_active)
-    settings = replace(policy_settings(section), without_aaaa=frozenset(domains))
+    settings = replace(policy_settings(section), without_aaaa=frozenset(domains), sets=sets)
     if not layers.switch("safe_search_youtube").value:
         settings = replace(settings, without_safe_search=tuple(map(parse_name, YOUTUBE_NAMES)))
     has_safe_search = layers.switch("safe_search").value
@@ -266,7 +268,7 @@ def policy_settings(section: RecursionSection) -> PolicySettings:
     return PolicySettings(
         has_special_names=policy.special_names,
         without_special_names=tuple(map(wire_name, policy.resolved_special_names)),
-        routes=tuple(wire_name(route.suffix) for route in section.routes),
+        routes=tuple(parse_name(route.suffix) for route in section.routes),
         private_networks=networks,
         private_names=tuple(map(wire_name, policy.private_names)),
         dns64_prefixes=policy.dns64,

@@ -7,7 +7,13 @@ from typing import Final
 from dns_node.resolver.budget import BudgetExceeded
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.rrset_entry import key_of
-from dns_node.resolver.iterator import local_data, referrals, stale_answers, upstream_filter
+from dns_node.resolver.iterator import (
+    local_data,
+    referrals,
+    short_names,
+    stale_answers,
+    upstream_filter,
+)
 from dns_node.resolver.iterator.downgrade_checks import lacks_edns, restore_edns
 from dns_node.resolver.iterator.lookup_result import (
     TTL_S_MAX,
@@ -130,7 +136,7 @@ def _note_failure(state: ResolutionState) -> None:
     if state.is_refresh or not state.may_ask:
         return
     resolver, error = state.resolver, next(iter(state.errors), OTHER_ERROR)
-    sets = [resolver.server_sets.of_route(resolver.delegations.route(state.sought))]
+    sets = [resolver.server_set_for(state.sought)]
     if state.delegations is resolver.fallback:
         sets.append(resolver.server_sets.root)
     for found in filter(None, sets):
@@ -143,7 +149,7 @@ def _note_answer(state: ResolutionState, question: Question) -> None:
     if state.is_refresh:
         return
     resolver = state.resolver
-    found = resolver.server_sets.of_route(resolver.delegations.route(question))
+    found = resolver.server_set_for(question)
     if (
         found is not None
         and state.delegations is resolver.fallback
@@ -228,6 +234,10 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
         if isinstance(found, LookupResult):
             return found
         local = found
+    if short_names.is_routed(state, question):
+        if _has_cached_failure(state, question) or not state.may_ask:
+            return _NO_ANSWER
+        return (yield from short_names.ask_route(state, question)) or _NO_ANSWER
     if state.handover is not None and question in state.handover.aliases:
         return state.heard.setdefault(question, state.handover.aliases[question])
     if question is state.question and state.is_refresh and not state.is_prefetch:

@@ -6,7 +6,7 @@ from dns_node.resolver.iterator import addresses
 from dns_node.resolver.iterator.ask_server import ask
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.question import OwnedRRset, Question
-from dns_node.resolver.upstreams.delegation import Delegation
+from dns_node.resolver.upstreams.delegation import Delegation, Delegations
 from dns_node.resolver.upstreams.ignored_queries import query_kind
 from dns_node.resolver.upstreams.name_servers import NameServer, choose
 from dns_node.resolver.upstreams.response_classifier import classify_response
@@ -21,7 +21,7 @@ TRIES_MAX: Final = 2
 HINTS_S: Final = 600.0
 
 
-def prime(state: ResolutionState) -> Subtask[Delegation]:
+def prime(state: ResolutionState, table: Delegations) -> Subtask[Delegation]:
     """Send a priming query to a server from the root hints, and return the delegation of the root
     zone (RFC 9609 section 3.1)."""
     resolver = state.resolver
@@ -56,16 +56,17 @@ def prime(state: ResolutionState) -> Subtask[Delegation]:
                 for each in records
                 if each.owner in rrset.rdatas and each.rrtype in (A, AAAA)
             )
-            return _store_root(state, rrset.rdatas, glue, state.now_s + rrset.ttl_s)
+            return _store_root(state, table, rrset.rdatas, glue, state.now_s + rrset.ttl_s)
         break
     hinted = resolver.hint_addresses
-    root = state.delegations.create(ROOT, tuple(hinted), (), state.now_s + HINTS_S, glue=hinted)
-    state.delegations.put(root)
+    root = table.create(ROOT, tuple(hinted), (), state.now_s + HINTS_S, glue=hinted)
+    table.put(root)
     return root
 
 
 def _store_root(
     state: ResolutionState,
+    table: Delegations,
     names: tuple[WireName, ...],
     glue: tuple[OwnedRRset, ...],
     expires_s: float,
@@ -81,7 +82,7 @@ def _store_root(
     expires_s = min(expires_s, state.now_s + cache.ttl_max_s)
     # Without any root server, no address could ever be looked up.
     servers = () if kept else resolver.hints.servers
-    root = state.delegations.create(ROOT, names, servers, expires_s, glue=kept)
-    state.delegations.put(root)
+    root = table.create(ROOT, names, servers, expires_s, glue=kept)
+    table.put(root)
     state.step("the root has {count:number} servers", len(names))
     return root

@@ -59,7 +59,7 @@ def follow(
     """
     if local is not None and state.delegations.route(question) == ROOT:
         upstreams = state.delegations.find(ROOT, state.now_s)
-        if upstreams is not None and upstreams.is_forwarder:
+        if upstreams is not None and upstreams.is_forwarder and upstreams.servers:
             return _forward_delegated(state, question, depth, avoided, local, upstreams)
     return _descend(state, question, depth, avoided, local, wants_glue)
 
@@ -136,7 +136,11 @@ def _descend(
             ask = ask_upstreams if delegation.is_forwarder else ask_zone
             classified = yield from ask(state, delegation, question, depth, avoided)
             if classified is None:
-                above = _parent_to_retry(state, delegation) if delegation == remembered else None
+                above = (
+                    _parent_to_retry(state, question, delegation)
+                    if delegation == remembered
+                    else None
+                )
                 if above is None:
                     return None
                 delegation, known = above, above.apex
@@ -162,7 +166,7 @@ def _descend(
                 minimises = exists
                 continue
         state.budget.charge_referral()
-        delegation = store_referral(state, delegation, classified)
+        delegation = store_referral(state, question, delegation, classified)
         if wants_glue and qname in delegation.glue:
             return classified, delegation, question
         known = delegation.apex
@@ -177,7 +181,7 @@ def _begin_descent(
         return begun
     delegation = _deepest(state, question, local)
     if delegation is None:
-        delegation = yield from priming.prime(state)
+        delegation = yield from priming.prime(state, state.delegations.table_for(question))
     minimises = state.resolver.settings.minimises_qname and question.qtype != DS
     return Descent(question, delegation, None, minimises, is_referred=False)
 
@@ -203,14 +207,16 @@ def _if_cached(state: ResolutionState, delegation: Delegation) -> Delegation | N
     return delegation if is_learnt and delegation.failed_until_s <= state.now_s else None
 
 
-def _parent_to_retry(state: ResolutionState, delegation: Delegation) -> Delegation | None:
+def _parent_to_retry(
+    state: ResolutionState, question: Question, delegation: Delegation
+) -> Delegation | None:
     """Return the delegation of the parent zone, to ask it for a fresh referral. Return None if that
     was already tried for this client question."""
     if state.has_retried_parent:
         return None
     state.has_retried_parent = True
     state.step("asking the parent zone for other servers")
-    return state.delegations.deepest(parent(delegation.apex), state.now_s)
+    return state.delegations.table_for(question).deepest(parent(delegation.apex), state.now_s)
 
 
 def _may_be_from_child(
@@ -307,7 +313,7 @@ def _is_absent(classified: ClassifiedResponse | None) -> TypeGuard[NxDomainRespo
 
 
 def store_referral(
-    state: ResolutionState, above: Delegation, referral: ReferralResponse
+    state: ResolutionState, question: Question, above: Delegation, referral: ReferralResponse
 ) -> Delegation:
     """Cache and return the delegation in *referral*, which the servers of *above* sent.
 
@@ -333,7 +339,7 @@ def store_referral(
         if resolver.validator is not None:
             resolver.validator.forget_bogus(apex, now_s)
     delegation = state.delegations.create(apex, names, (), now_s + ttl_s, ds=ds, glue=glue)
-    state.delegations.put(delegation)
+    state.delegations.table_for(question).put(delegation)
     if state.steps is not None:
         state.step(
             "referred to {name:found} ({count:number} servers, {ttl:number} s)",

@@ -104,7 +104,7 @@ class Resolver(ResolverState):
             server.read_shared()
             server.forget_failures()
             server.write_shared()
-        for delegations in (self.delegations, self.fallback):
+        for delegations in (self.delegations, self.fallback, self.recursive):
             for delegation in delegations or ():
                 delegation.note_answer()
                 delegation.load.forget_failures()

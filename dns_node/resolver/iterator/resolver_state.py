@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import msgspec
 
+from dns_node.config.route_names import SHORT_NAMES_KEY
 from dns_node.dns.answer.access import Networks
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
 from dns_node.dns.answer.sections import Sections
 from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.native_rrset_cache import NativeRRsetCache
@@ -25,12 +27,13 @@ from dns_node.resolver.upstreams.name_servers import NameServer, NameServers
 from dns_node.resolver.upstreams.outage import Outage
 from dns_node.resolver.upstreams.result_history import ResultHistory
 from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
-from dns_node.resolver.upstreams.server_sets import Finding, ServerSets
+from dns_node.resolver.upstreams.server_sets import Finding, ServerSet, ServerSets
 from dns_node.resolver.validator.validator import Validator
 from dns_node.transports.native_core import plain
-from dns_node.wire.names import ROOT, is_subdomain
+from dns_node.wire.names import ROOT, is_subdomain, labels
 from dns_node.wire.netblock import address_octets
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import DNSKEY, DS, NS, SOA
 from dns_node.wire.transport import Transport
 
 if TYPE_CHECKING:
@@ -88,6 +91,7 @@ class ResolverState:
         invalidations: Invalidations | None = None,
         cache: RRsetCache | None = None,
         on_reserve: Callable[[bool], None] = lambda _is_used: None,
+        sets: DomainSets = NO_SETS,
     ):
         workers = shared.workers if shared else 1
         sizes = table_sizes(settings.cache, is_native=native is not None, workers=workers)
@@ -98,6 +102,8 @@ class ResolverState:
         checked = self.invalidations.for_module(native)
         table = self.shared_table
         self.settings = settings
+        self.domain_sets = sets
+        self._route_keys = frozenset(route.suffix for route in settings.routes)
         self.rng = rng
         self.is_own = is_own
         self.local_name_servers = Networks(settings.local_name_servers)
@@ -112,7 +118,9 @@ class ResolverState:
             )
         self.cache: RRsetCache = cache
         self.validator = (
-            Validator(settings, native, shared, self.invalidations) if settings.validates else None
+            Validator(settings, native, shared, self.invalidations, sets)
+            if settings.validates
+            else None
         )
         self.group = b""
         """The ID of the cache-sharing group (`recall.group_of`). Only resolvers in the same group
@@ -130,15 +138,25 @@ class ResolverState:
         has_root = is_recursive or settings.falls_back
         self.outage = Outage(is_used=has_root)
         make_delegations = native.Delegations if native else Delegations
+        self.recursive: Delegations | None = None
+        """The delegations for the routes of the kind `recursive`, or None if there are none."""
+        if recursive := [route.suffix for route in settings.routes if not route.servers]:
+            self.recursive = make_delegations(
+                sizes.delegations, table(Kind.DELEGATION, b"recursive"), checked
+            )
         self.delegations: Delegations = make_delegations(
-            sizes.delegations, table(Kind.DELEGATION), checked
+            sizes.delegations, table(Kind.DELEGATION), checked, sets, self.recursive
         )
         self.fallback: Delegations | None = None
         """The delegations used to fall back to recursion when the forwarders fail, or None if
         fallback is disabled."""
         if settings.falls_back and not is_recursive:
             self.fallback = make_delegations(
-                sizes.delegations, table(Kind.DELEGATION, b"fallback"), checked
+                sizes.delegations,
+                table(Kind.DELEGATION, b"fallback"),
+                checked,
+                sets,
+                self.recursive,
             )
         self.upstream_checks: dict[tuple[WireName, NameServer], UpstreamCheck] = {}
         """Whether each forwarder recently refused or signed a test query, by suffix and server."""
@@ -153,8 +171,11 @@ class ResolverState:
         overall limit, so that one zone can't block the others."""
         self.hints = self._hints()
         self._configure()
-        root = self.hints if has_root else None
-        self.server_sets = ServerSets(root, self.delegations.configured(), self._reserve())
+        root = self.hints if has_root or recursive else None
+        root_route = recursive[0] if recursive and not has_root else ROOT
+        self.server_sets = ServerSets(
+            root, self.delegations.configured(), self._reserve(), root_route
+        )
         self.core = self._make_core(native) if native else None
         """The native core's side of this resolver, or None without a core."""
 
@@ -201,9 +222,28 @@ class ResolverState:
         self.core.configure(self.outstanding_max, self.has_others, is_degraded)
         answered = self.core.take_answered()
         for question, at_s in answered:
-            if found := self.server_sets.of_route(self.delegations.route(question)):
+            if found := self.server_set_for(question):
                 found.note_answer(question, at_s)
         return bool(answered)
+
+    def route_key(self, question: Question) -> WireName:
+        """Return the key of the route for *question*, or the root if it has none."""
+        suffix = self.delegations.route(question)
+        if suffix == ROOT and self.may_be_short(question):
+            return SHORT_NAMES_KEY
+        return self.domain_sets.route_of(suffix, self._route_keys) or ROOT
+
+    def may_be_short(self, question: Question) -> bool:
+        """Return whether there is a route for short names, and *question* could be for a host."""
+        return (
+            SHORT_NAMES_KEY in self._route_keys
+            and len(labels(question.qname)) == 1
+            and question.qtype not in (DNSKEY, DS, NS, SOA)
+        )
+
+    def server_set_for(self, question: Question) -> ServerSet | None:
+        """Return the servers on which *question* depends."""
+        return self.server_sets.of_route(self.route_key(question))
 
     def select_upstreams(self) -> None:
         """Send questions, also those of the native core, to the reserve upstreams if the upstreams

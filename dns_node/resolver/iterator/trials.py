@@ -77,7 +77,7 @@ def _downgrade(
     capabilities, now_s = name_server.capabilities, state.now_s
     if not (new := attempt.without & ~capabilities.without(now_s)):
         return
-    scope = state.delegations.route(question) if attempt.is_rd else b""
+    scope = state.resolver.route_key(question) if attempt.is_rd else b""
     is_proven = capabilities.is_settled(scope, now_s) or capabilities.has_edns and new & EDNS
     was_silent = trial is not None and trial.first is None
     if not is_proven:

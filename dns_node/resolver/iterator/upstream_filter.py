@@ -136,7 +136,7 @@ def _known_to_refuse(state: ResolutionState, delegation: Delegation) -> set[Name
     return {
         server
         for (apex, server), check in state.resolver.upstream_checks.items()
-        if apex == delegation.apex and check.refuses and check.until_s > state.now_s
+        if apex == delegation.scope and check.refuses and check.until_s > state.now_s
     }
 
 
@@ -146,7 +146,7 @@ def _check(
     """Probe *server* with a name that no filter blocks, or return the cached result of a recent
     probe. A server that does not reply counts as working, so that a lost datagram can't bypass its
     filter."""
-    checks, key = state.resolver.upstream_checks, (delegation.apex, server)
+    checks, key = state.resolver.upstream_checks, (delegation.scope, server)
     check = checks.get(key)
     if check is not None and check.until_s > state.now_s:
         return check

@@ -307,9 +307,9 @@ class _Explanation:
         """Yield the cause and a remedy if the servers that the question depends on have stopped
         working."""
         resolver = self._pipeline.resolver
-        route = resolver.delegations.route(self._question)
+        used = resolver.server_set_for(self._question)
         for found in resolver.server_sets:
-            if found.is_lost and found.delegation.apex == route:
+            if found.is_lost and used and found.route == used.route:
                 lost = self._named(found.report(time.time()))
                 short = f"cause: {lost.explanation}"
                 yield trace_line("cause: {report}", lost, code=DIAGNOSIS, fallback=short)

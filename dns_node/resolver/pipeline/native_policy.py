@@ -48,10 +48,10 @@ def native_policy(
     }
     if view is None:
         settings["local"] = policy.local_names.names, policy.local_names.domains
-        settings["special"] = _special_zones(policy)
+        settings["special"] = _special_zones(policy), sorted(policy.settings.routes)
     zones = (*policy.zones, *safe_search)
     tables = [_native_table(native, zone.table) for zone in zones if zone.table is not None]
-    return native.Policy(msgspec.msgpack.encode(settings), tables, view)
+    return native.Policy(msgspec.msgpack.encode(settings), tables, view, policy.settings.sets)
 
 
 def _native_table(native: Any, table: Table) -> Any:

@@ -19,7 +19,7 @@ from dns_node.dns.answer.respond import DROP, Decision, Recurse, Reply, respond
 from dns_node.resolver.pipeline.explain_views import simulate_client_in
 from dns_node.transports.worker_requests import AnswerQuery, FindHostName
 from dns_node.wire.codes import NOERROR, NXDOMAIN, RD, REFUSED
-from dns_node.wire.names import ancestors, parse_name
+from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import PTR
 from dns_node.wire.transport import TCP
@@ -54,7 +54,7 @@ def is_private_name(resolving: "Resolving", name: WireName) -> bool:
     reader.renew()
     try:
         views = settings.views.hiding(listed_zones(reader.setting(VIEWS)))
-        return views.is_private_name(reader, name, settings.routes)
+        return views.is_private_name(reader, name, settings.routes_of(""))
     finally:
         reader.reset()
 
@@ -68,7 +68,7 @@ def find_host_name(
     view_name = settings.views.name_of(request.address)
     query = dns.message.make_query(address.reverse_pointer, "PTR")
     routes = settings.routes_of(view_name)
-    if routes.isdisjoint(ancestors(parse_name(address.reverse_pointer))):
+    if not routes.covers(parse_name(address.reverse_pointer)):
         # Without a route, only our zones are searched: the Internet must not learn who our clients
         # are.
         query.flags &= ~RD

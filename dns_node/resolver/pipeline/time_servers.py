@@ -88,7 +88,7 @@ class TimeServers:
             take(outcome if outcome.rcode == SERVFAIL else _for_one_use(outcome), shared)
 
         settings = replace(resolver.settings, ignores_dates=True)
-        lenient = Resolver(settings, resolver.rng, resolver.is_own)
+        lenient = Resolver(settings, resolver.rng, resolver.is_own, sets=resolver.domain_sets)
         if lenient.validator is not None and resolver.validator is not None:
             lenient.validator.load_anchor_rows(resolver.validator.anchors.rows())
         shared = self.questions.open(question, False, on_outcome)

@@ -11,6 +11,7 @@ from hashlib import blake2b
 import msgspec
 from msgspec.structs import replace
 
+from dns_node.config.route_names import is_set_key
 from dns_node.resolver.cache.invalidations import (
     INVALIDATIONS_MAX,
     Invalidation,
@@ -81,7 +82,7 @@ class Withdrawals:
         settings, keys = _facts_of(resolver, now_s)
         changed = set() if before is None else (settings ^ before) | (self._keys - keys)
         self._settings, self._keys = settings, keys
-        names = {name for name, _ in changed}.union(more)
+        names = {ROOT if is_set_key(name) else name for name, _ in changed}.union(more)
         if before is not None and not names:
             return
         basis = _basis_of(resolver)

@@ -177,11 +177,12 @@ class Resolving:
         self._prefetch = Prefetch(section.cache.prefetch_uses, section.cache.prefetch_percent)
         views = self.answering.settings.views.sections
         sections = {"": section} | {view.name: section_for(section, view) for view in views}
-        settings = {name: resolver_settings(each) for name, each in sections.items()}
+        sets = self.answering.settings.domain_sets
+        settings = {name: resolver_settings(each, sets) for name, each in sections.items()}
         own = {"": own_rules(None)} | {view.name: own_rules(view) for view in views}
         local_names = self.answering.settings.config.local_names
         rules: dict[str, object] = {
-            name: (each.policy, each.routes, own[name], entries_for(local_names, name))
+            name: (each.policy, settings[name].routes, own[name], entries_for(local_names, name))
             for name, each in sections.items()
         }
         try:
@@ -485,6 +486,7 @@ class Resolving:
             invalidations=self._invalidations,
             cache=cache,
             on_reserve=self._note_reserve,
+            sets=self.answering.settings.domain_sets,
         )
         resolver.outage.shared = self.answering.block.outage
         if resolver.validator is not None:
@@ -505,7 +507,9 @@ class Resolving:
         for name, pipeline in pipelines.by_view.items():
             policy = policies[pipeline] = self._make_policy(pipeline)
             entries = entries_for(config.local_names, name)
-            policy.local_names = build_local_names(entries, policy.settings.routes)
+            policy.local_names = build_local_names(
+                entries, policy.settings.routes, policy.settings.sets
+            )
         self._pool.reserve(config.groups)
         ends_s = (policy.expiry.at_s for policy in policies.values() if policy.expiry)
         self._policy_section = section
@@ -525,7 +529,8 @@ class Resolving:
 
         view = self.answering.settings.views.section(pipeline.zones.view_name)
         section = self._section if view is None else section_for(self._section, view)
-        return make_policy(section, name_servers, time.time, view, self._pool, device)
+        sets = self.answering.settings.domain_sets
+        return make_policy(section, name_servers, time.time, view, self._pool, device, sets)
 
     def _equip(self, pipeline: Pipeline, view: Pipeline, device: DeviceRules) -> None:
         """Give the new *pipeline* of a *device* in *view* its policy, and tell the native core."""

@@ -20,6 +20,7 @@ from dns_node.config.local_names import (
     PASS,
     LocalNameSection,
 )
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets, RoutedDomains
 from dns_node.resolver.policy.compact_denial import is_compact_nxdomain
 from dns_node.resolver.policy.decision import Answered, Decision, PolicyRequest, Resolve, is_bogus
 from dns_node.resolver.policy.special_names import SpecialNames
@@ -54,10 +55,13 @@ class LocalNames:
     """The local names of one view. *routes* are the suffixes that have configured servers."""
 
     def __init__(
-        self, entries: tuple[LocalNameSection, ...] = (), routes: tuple[WireName, ...] = ()
+        self,
+        entries: tuple[LocalNameSection, ...] = (),
+        routes: tuple[WireName, ...] = (),
+        sets: DomainSets = NO_SETS,
     ):
-        self._routes = frozenset(routes) - {ROOT}
-        self.source = len(entries), entries, routes
+        self._routes = RoutedDomains(frozenset(routes) - {ROOT}, sets)
+        self.source = len(entries), entries, routes, sets
         entries = _without_hidden_pointers(entries)
         self._entries = _by_owner(entries)
         self._nodes: dict[WireName, _Node] = {}
@@ -151,8 +155,7 @@ class LocalNames:
     def _has_route(self, name: WireName, within: WireName = ROOT) -> bool:
         """Return whether *name* has a route. With a wildcard *within*, only routes that it matches
         count; an exact name has no routes within it."""
-        above = (each for each in ancestors(name) if len(each) >= len(within))
-        return within != name and not self._routes.isdisjoint(above)
+        return within != name and self._routes.covers(name, within)
 
     def _is_private(self, name: WireName) -> bool:
         """Return whether *name* is not on the Internet, and has no route either."""
@@ -208,13 +211,15 @@ _recent: Final = deque[LocalNames](maxlen=8)
 
 
 def build_local_names(
-    entries: tuple[LocalNameSection, ...], routes: tuple[WireName, ...]
+    entries: tuple[LocalNameSection, ...], routes: tuple[WireName, ...], sets: DomainSets = NO_SETS
 ) -> LocalNames:
     """Return the `LocalNames` of *entries*. Views and successive policies share the result."""
+    if _recent and _recent[0].source[-1] != sets:
+        _recent.clear()  # They would keep the old index in memory.
     for each in _recent:  # Comparing is faster than hashing, because most entries are identical.
-        if each.source == (len(entries), entries, routes):
+        if each.source == (len(entries), entries, routes, sets):
             return each
-    _recent.appendleft(LocalNames(entries, routes))
+    _recent.appendleft(LocalNames(entries, routes, sets))
     return _recent[0]
 
 

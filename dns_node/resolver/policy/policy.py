@@ -6,11 +6,12 @@ answers never turn a validation failure into an answer.
 """
 
 from collections.abc import Callable, Generator, Mapping
-from functools import lru_cache
+from functools import lru_cache, partial
 from math import ceil
 
 import msgspec
 
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
 from dns_node.resolver.policy.aaaa_filter import filter_aaaa
 from dns_node.resolver.policy.any_type import answer_any
 from dns_node.resolver.policy.compact_denial import is_compact_nxdomain
@@ -52,6 +53,7 @@ class PolicySettings(msgspec.Struct, frozen=True):
     rpz_breaks_dnssec: bool = True
     without_safe_search: tuple[WireName, ...] = ()
     without_aaaa: frozenset[WireName] = frozenset()
+    sets: DomainSets = NO_SETS
 
 
 class Expiry(msgspec.Struct, frozen=True):
@@ -120,7 +122,10 @@ class PolicyCheck:
             return decision
 
 
-_shared_special_names = lru_cache(maxsize=16)(SpecialNames)
+@lru_cache(maxsize=1)
+def _shared_special_names(sets: DomainSets) -> Callable[..., SpecialNames]:
+    """Return a constructor whose results are shared until the *sets* change."""
+    return lru_cache(maxsize=16)(partial(SpecialNames, sets=sets))
 
 
 class Policy:
@@ -152,7 +157,7 @@ class Policy:
         self.local_names = LocalNames()
         self.special: SpecialNames | None = None
         if settings.has_special_names:
-            self.special = _shared_special_names(
+            self.special = _shared_special_names(settings.sets)(
                 without=settings.without_special_names,
                 routes=settings.routes,
                 has_dns64=has_dns64,

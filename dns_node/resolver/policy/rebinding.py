@@ -10,10 +10,11 @@ import ipaddress
 from collections.abc import Iterable
 from typing import Final
 
+from dns_node.config.route_names import SHORT_NAMES_KEY
 from dns_node.resolver.question import ExtendedError, Outcome, OwnedRRset, Security
 from dns_node.wire.codes import NOERROR
 from dns_node.wire.edns_codes import BLOCKED
-from dns_node.wire.names import ancestors
+from dns_node.wire.names import ancestors, labels
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, DNAME, HTTPS, SVCB, A
 
@@ -99,6 +100,8 @@ class RebindingProtection:
         )
 
     def _is_allowed(self, owned: OwnedRRset) -> bool:
+        if SHORT_NAMES_KEY in self.allowed and len(labels(owned.owner)) == 1:
+            return True
         # Skip a DNAME: the synthesized CNAME after it carries the name to check.
         return owned.rrset.rrtype == DNAME or not self.allowed.isdisjoint(ancestors(owned.owner))
 

@@ -12,6 +12,7 @@ above a reverse zone, excludes the names that it covers.
 from collections.abc import Iterable
 from typing import Final
 
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets, RoutedDomains
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.wire.codes import NOERROR, NXDOMAIN
 from dns_node.wire.names import ROOT, ancestors, is_subdomain, parse_name
@@ -125,18 +126,20 @@ class SpecialNames:
         *,
         without: Iterable[WireName] = (),
         routes: Iterable[WireName] = (),
+        sets: DomainSets = NO_SETS,
         has_dns64: bool = False,
     ):
         zones = _zones(has_dns64)
         self.zones: dict[WireName, _Zone | None] = dict(zones)
-        without, routes = tuple(without), tuple(routes)
-        for suffix in (*without, *routes):
+        self.routes = RoutedDomains(frozenset(routes), sets)
+        without = tuple(without)
+        for suffix in without:
             if any(apex in zones for apex in ancestors(suffix)):
                 self.zones[suffix] = None
-        reverse = [each for each in routes if not _REVERSE_TREES.isdisjoint(ancestors(each))]
         for apex in zones:
-            above = without if apex in _LOOPBACK_ZONES else (*without, *reverse)
-            if any(is_subdomain(apex, suffix) for suffix in above):
+            trees = () if apex in _LOOPBACK_ZONES else _REVERSE_TREES.intersection(ancestors(apex))
+            is_routed = any(self.routes.covers(apex, tree) for tree in trees)
+            if is_routed or any(is_subdomain(apex, suffix) for suffix in without):
                 self.zones[apex] = None
 
     def answer(self, question: Question) -> Outcome | None:
@@ -153,7 +156,7 @@ class SpecialNames:
         zones = self.zones
         for name in ancestors(qname):
             if name in zones:
-                return zones[name]
+                return None if self.routes.covers(qname, name) else zones[name]
         return None
 
 

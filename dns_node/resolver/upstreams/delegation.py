@@ -12,10 +12,12 @@ with ``==``.
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
+from copy import copy
 from typing import Final
 
 import msgspec
 
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
 from dns_node.resolver.cache.invalidations import Invalidations, Table
 from dns_node.resolver.cache.negative_answers import NegativeAnswer
 from dns_node.resolver.cache.rrset_entry import pack_negative, unpack_authority
@@ -70,6 +72,7 @@ class Delegation:
         "is_used",
         "load",
         "names",
+        "scope",
         "servers",
         "stamp",
         "transport",
@@ -95,6 +98,9 @@ class Delegation:
         self.glue: Mapping[WireName, tuple[bytes, ...]] = glue or {}
         self.is_forwarder = is_forwarder
         self.transport = transport
+        self.scope = apex if is_forwarder else b""
+        """The key under which the servers' support for EDNS, cookies and mixed case is tracked:
+        that of the route, or b"" for authoritative servers."""
         self.in_parallel = 1
         self.is_used = False
         self.stamp = 0
@@ -110,11 +116,12 @@ class Delegation:
         rrsets = () if self.ds is None else self.ds.answer + self.ds.authority
         return _ENTRY_OCTETS + names + glue + sum(owned.data_octets for owned in rrsets)
 
-    @property
-    def scope(self) -> WireName:
-        """The key under which the servers' support for EDNS, cookies and mixed case is tracked: the
-        forwarded suffix, or b"" for authoritative servers."""
-        return self.apex if self.is_forwarder else b""
+    def for_domain(self, apex: WireName) -> "Delegation":
+        """Return the delegation of this route for *apex*, one of its domains."""
+        made = copy(self)
+        made.apex = apex
+        made.note_answer()
+        return made
 
     def limit_s(self, owner: WireName, rrtype: int) -> float:
         """Return the latest expiry time for a cached RRset from this zone. NS records and the
@@ -153,7 +160,12 @@ class Delegation:
 
 class Delegations:
     """The delegations learnt from referrals, and the configured ones, which never expire. The
-    learnt ones are also in *shared*, the table of all workers."""
+    learnt ones are also in *shared*, the table of all workers.
+
+    A configured delegation whose apex is the key of one of the *sets* applies to all its domains.
+    One without servers leads to the table *recursive*, which starts at the root. That table is
+    separate so that its top-level domains don't take other names away from the upstreams.
+    """
 
     create = Delegation
     """Constructs a delegation of the class that this table holds, without storing it."""
@@ -163,7 +175,10 @@ class Delegations:
         size_octets_max: int,
         shared: SharedTable | None = None,
         invalidations: Invalidations | None = None,
+        sets: DomainSets = NO_SETS,
+        recursive: "Delegations | None" = None,
     ) -> None:
+        self._sets, self._recursive = sets, recursive
         self._shared = shared
         self._invalidations = invalidations or Invalidations()
         self._size_octets_max = size_octets_max
@@ -198,16 +213,31 @@ class Delegations:
         if not self._configured or name == ROOT:
             return ROOT
         start = parent(name) if question.qtype == DS else name
-        return next((suffix for suffix in ancestors(start) if suffix in self._configured), ROOT)
+        return next((suffix for suffix in ancestors(start) if self._route_at(suffix)), ROOT)
+
+    def table_for(self, question: Question) -> "Delegations":
+        """Return the table in which referrals for *question* are looked up and stored."""
+        if self._recursive is None:
+            return self
+        route = self._route_at(self.route(question))
+        return self._recursive if route and not route.servers else self
+
+    def _route_at(self, apex: WireName) -> Delegation | None:
+        key = self._sets.route_of(apex, self._configured)
+        return None if key is None else self._configured[key]
+
+    def _find_configured(self, apex: WireName) -> Delegation | None:
+        route = self._route_at(apex)
+        return route.for_domain(apex) if route and route.apex != apex else route
 
     def is_parent_side(self, question: Question) -> bool:
         """Return whether *question* asks for the DS of a forwarded or stub zone. The answer comes
         from the parent zone, and must not be cached as data of the child."""
-        return question.qtype == DS and question.qname in self._configured
+        return question.qtype == DS and self._route_at(question.qname) is not None
 
     def find(self, apex: WireName, now_s: float) -> Delegation | None:
         """Return the configured or unexpired cached delegation at exactly *apex*, or None."""
-        return self._configured.get(apex) or self._find_learnt(apex, now_s)
+        return self._find_configured(apex) or self._find_learnt(apex, now_s)
 
     def _find_learnt(self, apex: WireName, now_s: float) -> Delegation | None:
         if own := self._learnt.get(apex):
@@ -224,6 +254,8 @@ class Delegations:
 
     def is_learnt(self, delegation: Delegation) -> bool:
         """Return whether *delegation* came from a referral and is still valid."""
+        if self._recursive is not None and self._recursive.is_learnt(delegation):
+            return True
         return self._learnt.get(delegation.apex) is delegation
 
     def deepest(self, name: WireName, now_s: float) -> Delegation | None:
@@ -237,8 +269,10 @@ class Delegations:
             if found is not None and (not found.failures or found.failed_until_s > now_s):
                 found.is_used = True
                 return found
-            if suffix in self._configured:
-                return self._configured[suffix]
+            if found := self._find_configured(suffix):
+                if self._recursive is not None and not found.servers:
+                    return self._recursive.deepest(name, now_s)
+                return found
         return None
 
     def put(self, delegation: Delegation) -> None:
@@ -247,7 +281,7 @@ class Delegations:
 
         Recorded failures remain unless the servers have changed.
         """
-        if delegation.apex in self._configured:
+        if self._route_at(delegation.apex):
             return
         if self._shared is not None and not delegation.servers:
             self._shared.put(delegation.apex, _pack(delegation))
@@ -283,6 +317,9 @@ class Delegations:
         self, delegation: Delegation, names: tuple[WireName, ...], names_max: int
     ) -> None:
         """Add new *names* of servers, up to *names_max* in total."""
+        if self._recursive is not None and self._recursive.is_learnt(delegation):
+            self._recursive.add_names(delegation, names, names_max)
+            return
         is_kept = self.is_learnt(delegation)
         before_octets = delegation.size_octets
         new = [name for name in dict.fromkeys(names) if name not in delegation.names]

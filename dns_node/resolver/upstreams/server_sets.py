@@ -14,6 +14,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.config.route_names import route_text
 from dns_node.resolver.failure_causes import (
     EXPLANATIONS,
     REMEDIES,
@@ -23,7 +24,7 @@ from dns_node.resolver.failure_causes import (
 )
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.delegation import Delegation
-from dns_node.wire.names import ROOT, labels, name_text
+from dns_node.wire.names import ROOT, labels
 from dns_node.wire.rrset import WireName
 
 EVERY_S: Final = 2.0
@@ -135,7 +136,7 @@ class ServerSet:
     __slots__ = (
         "_asked_s", "_domain_labels", "_is_probing", "_next_probe_s", "_results", "answered",
         "delegation", "finding", "is_reserve", "is_root", "reserve", "since_s", "unanswered",
-        "is_replaced",
+        "is_replaced", "route",
     )  # fmt: skip
 
     def __init__(
@@ -145,7 +146,9 @@ class ServerSet:
         is_root: bool = False,
         is_reserve: bool = False,
         reserve: Delegation | None = None,
+        route: WireName | None = None,
     ):
+        self.route = route or delegation.apex
         self.is_reserve = is_reserve
         self.is_replaced = False
         self.reserve: ServerSet | None = (
@@ -243,7 +246,7 @@ class ServerSet:
         """Return the health report for this set."""
         delegation = self.delegation
         return SetReport(
-            "" if delegation.apex == ROOT else name_text(delegation.apex)[:-1],
+            route_text(self.route),
             delegation.is_forwarder,
             tuple(known.server.label for known in delegation.servers),
             self.since_s,
@@ -259,18 +262,20 @@ class ServerSet:
 class ServerSets:
     """All server sets of one worker. *root* is the set of root servers, or None if names are never
     resolved iteratively from the root. *with_reserve* is the set of upstreams, if they have a
-    *reserve*."""
+    *reserve*. If only routes need the root servers, they are reported under *root_route*."""
 
     def __init__(
         self,
         root: Delegation | None,
         configured: Iterable[Delegation],
         reserve: Delegation | None = None,
+        root_route: WireName = ROOT,
     ):
-        self.root = None if root is None else ServerSet(root, is_root=True)
+        self.root = None if root is None else ServerSet(root, is_root=True, route=root_route)
         self._configured = {
             each.apex: ServerSet(each, reserve=reserve if each.apex == ROOT else None)
             for each in configured
+            if each.servers
         }
         self.with_reserve = None if reserve is None else self._configured[ROOT]
 

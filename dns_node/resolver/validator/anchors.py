@@ -19,6 +19,7 @@ from typing import Annotated, Any, Final
 import msgspec
 from msgspec.structs import replace
 
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
 from dns_node.dns.dnssec.keys import ZoneKey, digest_of
 from dns_node.dns.dnssec.records import REVOKED, DsRecord, key_tag, parse_ds
 from dns_node.wire.names import ROOT, ancestors
@@ -331,16 +332,19 @@ class Anchors:
 
 class NegativeAnchors:
     """Names at and below which nothing is validated (RFC 7646), each until it expires. Every change
-    is passed on to *core*, the native validator, if there is one."""
+    is passed on to *core*, the native validator, if there is one. The key of one of the *sets*
+    stands for its domains."""
 
-    def __init__(self, names: Iterable[WireName] = (), core: Any = None):
-        self._core = core
+    def __init__(
+        self, names: Iterable[WireName] = (), core: Any = None, sets: DomainSets = NO_SETS
+    ):
+        self._core, self._sets = core, sets
         self._until_s: dict[WireName, float | None] = dict.fromkeys(names)
         self._update_core()
 
     def _update_core(self) -> None:
         if self._core is not None:
-            self._core.set_negative_anchors(self._until_s)
+            self._core.set_negative_anchors(self._until_s, self._sets)
 
     def add(self, name: WireName, until_s: float | None = None) -> None:
         """Turn validation off at and below *name* until *until_s*, None for ever."""
@@ -372,6 +376,8 @@ class NegativeAnchors:
                 if until_s is None or now_s < until_s:
                     return above
                 del self._until_s[above]
+            if self._sets.set_of(above) in self._until_s:
+                return above
         return None
 
 

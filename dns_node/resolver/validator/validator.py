@@ -7,6 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.diagnostics.messages import Message
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
 from dns_node.dns.dnssec.keys import Algorithms, ZoneKey
 from dns_node.dns.dnssec.records import DsRecord
 from dns_node.resolver.budget import Budget
@@ -50,6 +51,7 @@ class Validator:
         native: Any = None,
         shared: SharedState | None = None,
         invalidations: Invalidations | None = None,
+        sets: DomainSets = NO_SETS,
     ):
         self.settings = settings
         self.native: Any = None
@@ -69,7 +71,7 @@ class Validator:
             )
             zone_statuses = self.native.zone_statuses(lru_cache(_LOADED_KEYS_MAX)(ZoneKey))
             self._aggressive_cache = self.native.aggressive_cache()
-        self.negative_anchors = NegativeAnchors(settings.negative_anchors, self.native)
+        self.negative_anchors = NegativeAnchors(settings.negative_anchors, self.native, sets)
         self._state = ValidatorState(
             Algorithms.chosen(settings.accepts_sha1),
             Anchors(settings.trust_anchors or ROOT_ANCHORS, self.native),

@@ -41,6 +41,8 @@ class SettingsDraft:
     def __init__(self, snapshot: StoreSnapshot, settings: Settings):
         self.snapshot, self.settings = snapshot, settings
         self.notes: list[Message] = []
+        self.rows: dict[str, str | None] = {}
+        """The new rows of the domain sets, by their names."""
         self._renames: dict[str, tuple[ItemEdit, ...]] = {}
         self._values: dict[str, Any] = {}
         self._written: set[str] = set()
@@ -87,7 +89,9 @@ class SettingsDraft:
             PutSetting(name, self._text(name), self._renames.get(name, ()))
             for name in sorted(self._written)
         )
-        conditions = tuple(SettingIs(name, self.snapshot.setting(name)) for name in self._values)
+        operations += tuple(PutSetting(*each) for each in self.rows.items())
+        read = (*self._values, *self.rows)
+        conditions = tuple(SettingIs(name, self.snapshot.setting(name)) for name in read)
         return Edits(operations, conditions, notes=tuple(self.notes))
 
     def _text(self, name: str) -> str | None:

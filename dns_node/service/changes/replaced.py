@@ -12,6 +12,7 @@ from dns_node.cluster.operations.note_values import disabled_in, text_of
 from dns_node.cluster.operations.wording import rrset_text, shortened
 from dns_node.config.cluster_settings import shown_value
 from dns_node.config.recursion_default import stored_or_own_default
+from dns_node.config.route_names import DOMAIN_SETS
 from dns_node.config.rule_changes import Addition
 from dns_node.config.schema import Settings
 from dns_node.config.setting_changes import describe_setting_change
@@ -147,6 +148,8 @@ def as_in_force(diff: KeyDiff, settings: Settings) -> KeyDiff:
 def _describe_setting(
     row: HistoryRow, diff: KeyDiff, shown: ReadFilter, options: Options
 ) -> Iterator[str]:
+    if diff.key == DOMAIN_SETS and shown.may_read_all and (diff.before or options.is_dry_run):
+        yield from describe_setting_change(diff.key, diff.before, diff.after)
     if diff.key not in ALL or not shown.may_read_all:
         return
     if options.is_dry_run or _loses_value(diff):

@@ -23,7 +23,6 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import StoreError
-from dns_node.dns.answer.closest_zone import Routes
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.service.changes.answer import Done
 from dns_node.service.changes.changed_answers import has_changed_answers
@@ -50,6 +49,7 @@ from dns_node.service.changes.validation import AcceptedChange, Occasion, Record
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.store.recent_history import RecentHistory
+from dns_node.wire.rrset import WireName
 
 reactor: Any = _reactor
 
@@ -75,7 +75,7 @@ class _RoutedDomains(NamedTuple):
     path: Path
     revision: int
     settings: Settings
-    domains: Routes
+    domains: frozenset[WireName]
 
 
 class Reports:
@@ -161,7 +161,7 @@ class Reports:
                 return examine(change, may_hide=may_hide)
         return await self._in_thread(examine_slowly)
 
-    def _routed_domains(self, latest: LmdbReader, settings: Settings) -> Routes:
+    def _routed_domains(self, latest: LmdbReader, settings: Settings) -> frozenset[WireName]:
         """Return the domains that any view forwards."""
         known, revision = self._routed, latest.last_change()
         if (
@@ -171,7 +171,7 @@ class Reports:
             or known.settings is not settings
         ):
             routes = read_routes(settings, latest.setting(ROUTES), latest.setting(VIEWS))
-            domains: Routes = frozenset().union(*routes.values())
+            domains: frozenset[WireName] = frozenset().union(*routes.values())
             known = self._routed = _RoutedDomains(latest.path, revision, settings, domains)
         return known.domains
 

@@ -9,9 +9,9 @@ from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.records import find_additions
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.recursion import RouteSection
+from dns_node.config.route_names import ROUTES
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file, read_shared
-from dns_node.dns.answer.closest_zone import Routes
 from dns_node.dns.answer.visibility import PUBLIC, effective_views
 from dns_node.service.access.rules import Need
 from dns_node.service.changes.request import Actor
@@ -20,15 +20,15 @@ from dns_node.wire.names import ROOT, ancestors, is_wildcard, labels, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import PTR
 
-ROUTES: Final = "recursion.routes"
-
 _ADDRESS_LABELS: Final[dict[tuple[bytes, ...], int]] = {
     (b"in-addr", b"arpa"): 6,
     (b"ip6", b"arpa"): 34,
 }
 
 
-def read_routes(settings: Settings, routes: str | None, views: str | None) -> dict[str, Routes]:
+def read_routes(
+    settings: Settings, routes: str | None, views: str | None
+) -> dict[str, frozenset[WireName]]:
     """Return the domains that the resolver forwards, by view; views with none are omitted, and
     `PUBLIC` comes first. *routes* and *views* are the stored values of these two settings."""
     general = settings.recursion.routes if is_in_file(settings, ROUTES) else _parse_routes(routes)
@@ -46,11 +46,11 @@ def _parse_routes(stored: str | None) -> tuple[RouteSection, ...]:
 
 
 @lru_cache(maxsize=256)
-def _suffixes(routes: tuple[RouteSection, ...]) -> Routes:
+def _suffixes(routes: tuple[RouteSection, ...]) -> frozenset[WireName]:
     return frozenset(parse_name(route.suffix) for route in routes)
 
 
-def closest_route(name: WireName, routes: Routes) -> WireName | None:
+def closest_route(name: WireName, routes: frozenset[WireName]) -> WireName | None:
     """Return the longest suffix in *routes* at or above *name*. A route for the root is ignored:
     like the upstreams, it is only a default for names that nothing else covers."""
     return next((each for each in ancestors(name) if each in routes and each != ROOT), None)

@@ -12,7 +12,7 @@ from typing import Final
 
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
-from dns_node.dns.answer.closest_zone import Routes, closer_route
+from dns_node.dns.answer.closest_zone import closer_route
 from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.find import names_below
@@ -55,7 +55,7 @@ _ADDRESSED: Final = frozenset({A, AAAA, CNAME, ALIAS})
 _Records = Iterable[tuple[WireName, RRset]]
 
 
-def is_harmless(snapshot: LmdbSnapshot, row: HistoryRow, routed: Routes) -> bool:
+def is_harmless(snapshot: LmdbSnapshot, row: HistoryRow, routed: frozenset[WireName]) -> bool:
     """Return whether a cheap check proves that the change in *row* only edits records and hides
     nothing, as is true of nearly all changes. *routed* are the domains that any view forwards."""
     for zone in row.zones:
@@ -317,7 +317,7 @@ class _Search:
                 elif zone is not None:
                     self._check_old(zone[0], suffix, PUBLIC)
 
-    def _read_routes(self, changed: Mapping[str, str | None]) -> dict[str, Routes]:
+    def _read_routes(self, changed: Mapping[str, str | None]) -> dict[str, frozenset[WireName]]:
         routes, views = (changed.get(key, self._snapshot.setting(key)) for key in (ROUTES, VIEWS))
         return read_routes(self._settings, routes, views)
 

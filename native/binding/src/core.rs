@@ -26,6 +26,7 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList, PyTuple};
 
 use crate::cache::Cache;
+use crate::domain_sets::SetIndex;
 use crate::parts::{client, damaged, end_name, found, networks, transport, Found, StoreError};
 use crate::told::Told;
 
@@ -125,7 +126,8 @@ impl Core {
     }
 
     /// The suffixes whose names other servers answer for clients of the resolver.
-    fn configure_routes(&mut self, mut suffixes: Vec<Vec<u8>>) {
+    fn configure_routes(&mut self, mut suffixes: Vec<Vec<u8>>, sets: SetIndex) {
+        self.server.settings.domain_sets = sets.into();
         suffixes.sort_unstable();
         self.server.settings.routes = suffixes;
     }

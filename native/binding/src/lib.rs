@@ -5,6 +5,7 @@ mod cache;
 mod core;
 mod digest;
 mod doh;
+mod domain_sets;
 mod folder;
 mod parts;
 mod records;

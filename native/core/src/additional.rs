@@ -2,6 +2,7 @@
 
 use crate::closest_zone::closest_zone;
 use crate::data_file::Damage;
+use crate::domain_sets::RoutedDomains;
 use crate::find::find_cut;
 use crate::name::{is_at_or_below, name_size, Owner};
 use crate::overlay::Overlay;
@@ -57,7 +58,7 @@ pub fn put_additional<'a>(
     view: &Overlay<'_, 'a>,
     owner: &[u8],
     rrset: &RRset<'a>,
-    routes: &[Vec<u8>],
+    routes: RoutedDomains<'_>,
     target: &mut Owner,
     sections: &mut Sections<'a, '_>,
 ) -> Result<(), Damage> {
@@ -107,7 +108,7 @@ fn set_target(
 fn put_target<'a>(
     view: &Overlay<'_, 'a>,
     also: Option<u16>,
-    routes: &[Vec<u8>],
+    routes: RoutedDomains<'_>,
     target: &mut Owner,
     sections: &mut Sections<'a, '_>,
 ) -> Result<(), Damage> {

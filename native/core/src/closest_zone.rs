@@ -2,6 +2,7 @@
 //! (`dns_node.dns.answer.closest_zone`).
 
 use crate::data_file::Damage;
+use crate::domain_sets::RoutedDomains;
 use crate::find::find_cut;
 use crate::name::Owner;
 use crate::overlay::Overlay;
@@ -9,13 +10,13 @@ use crate::rrtypes::DS;
 use crate::snapshot::Zone;
 
 /// Return our zone that answers for the name at *depth* of *owner*; None when there is none, or one
-/// of *routes*, which are sorted suffixes, is closer.
+/// of *routes* is closer.
 #[inline]
 pub fn closest_zone(
     view: &Overlay<'_, '_>,
     owner: &mut Owner,
     depth: usize,
-    routes: &[Vec<u8>],
+    routes: RoutedDomains<'_>,
 ) -> Result<Option<Zone>, Damage> {
     let found = view.enclosing_zone(owner, depth)?;
     if let (Some(zone), false) = (&found, routes.is_empty()) {
@@ -33,7 +34,7 @@ pub fn closest_zone_for(
     view: &Overlay<'_, '_>,
     owner: &mut Owner,
     qtype: u16,
-    routes: &[Vec<u8>],
+    routes: RoutedDomains<'_>,
     leads_onward: bool,
 ) -> Result<Option<Zone>, Damage> {
     let depth = owner.depth();
@@ -53,12 +54,9 @@ fn has_closer_route(
     zone: &Zone,
     owner: &mut Owner,
     depth: usize,
-    routes: &[Vec<u8>],
+    routes: RoutedDomains<'_>,
 ) -> Result<bool, Damage> {
-    let is_route = |at: &usize| {
-        let name = owner.name_at(*at);
-        routes.binary_search_by(|suffix| suffix.as_slice().cmp(name)).is_ok()
-    };
+    let is_route = |at: &usize| routes.contains(owner.name_at(*at));
     let Some(suffix) = (zone.depth + 1..=depth).rev().find(is_route) else { return Ok(false) };
     Ok(find_cut(view, zone, owner, depth)?.is_none_or(|cut| cut <= suffix))
 }

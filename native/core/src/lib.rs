@@ -28,6 +28,7 @@ pub mod device_rules;
 pub mod devices;
 pub mod dns64;
 pub mod doh;
+pub mod domain_sets;
 pub mod ecdsa;
 pub mod edns;
 pub mod exchange;

@@ -4,6 +4,7 @@ use crate::additional::{put_additional, put_glue};
 use crate::closest_zone::closest_zone_for;
 use crate::data_file::Damage;
 use crate::denial::Prover;
+use crate::domain_sets::RoutedDomains;
 use crate::find::{find, Found};
 use crate::name::{Owner, KEY_ROOM};
 use crate::overlay::Overlay;
@@ -43,7 +44,7 @@ pub struct Wishes<'r> {
     /// No referral: the name that is left to be resolved instead.
     pub leads_onward: bool,
     /// The suffixes that others answer for, sorted; none unless it leads onward.
-    pub routes: &'r [Vec<u8>],
+    pub routes: RoutedDomains<'r>,
     /// What pools choose by.
     pub asker: &'r Asker<'r>,
 }
@@ -95,7 +96,7 @@ struct Step<'x, 'a, 's> {
     zone: Zone,
     is_do: bool,
     leads_onward: bool,
-    routes: &'x [Vec<u8>],
+    routes: RoutedDomains<'x>,
     asker: &'x Asker<'x>,
     owners: &'x mut Owners,
     sections: &'x mut Sections<'a, 's>,

@@ -4,6 +4,7 @@ use crate::client::Client;
 use crate::data_file::Damage;
 use crate::decision::Decision;
 use crate::dns64::may_rewrite;
+use crate::domain_sets::RoutedDomains;
 use crate::edns::{
     reply_size_octets_max, INVALID_QUERY_TYPE, NOT_AUTHORITATIVE, NOT_READY, OTHER_ERROR,
     PROHIBITED,
@@ -215,7 +216,8 @@ impl Exchange<'_> {
         let mut sections = Sections::new(&mut scratch.names, entries);
         let leads_onward = self.may_recurse && query.flags & RD != 0;
         let routes = self.view.routes.as_ref().unwrap_or(&self.settings.routes);
-        let routes = if leads_onward { routes.as_slice() } else { &[] };
+        let keys = if leads_onward { routes.as_slice() } else { &[] };
+        let routes = RoutedDomains { keys, sets: &self.settings.domain_sets };
         let (message_id, port) = (u16::from_be_bytes(query.message_id), self.client.port);
         let view_name = self.records_of.as_bytes();
         let asker = Asker { view_name, message_id, port, locate: &|| self.location() };

@@ -3,6 +3,7 @@
 use crate::client::Client;
 use crate::config::{Identity, WorkerSettings};
 use crate::cookies::CookieSecrets;
+use crate::domain_sets::DomainSets;
 use crate::geo::Geo;
 use crate::neighbours::Neighbours;
 use crate::router_options::Forwarded;
@@ -19,6 +20,8 @@ pub struct Settings {
     pub expired: Vec<Vec<u8>>,
     /// The suffixes whose names other servers answer for clients of the resolver, sorted.
     pub routes: Vec<Vec<u8>>,
+    /// The domains of the routes for sets.
+    pub domain_sets: DomainSets,
     /// The scope of each view's cached replies, by its number; empty until Python has said it.
     pub scopes: Vec<u16>,
     /// The secrets of server cookies; without any, COOKIE options are ignored.
@@ -72,6 +75,7 @@ impl Default for Settings {
             has_relay: false,
             expired: Vec::new(),
             routes: Vec::new(),
+            domain_sets: DomainSets::default(),
             scopes: Vec::new(),
             cookie_secrets: CookieSecrets::default(),
             geo: Geo::default(),

@@ -54,5 +54,7 @@ def test_a_client_of_dnsmasq_has_a_name_and_gets_no_ads() -> None:
         assert router == "192.168.1.1"
         dig = f"ip netns exec pc dig @{server}"
         reader.do(f"soon sh -c '{dig} +short laptop.lan | grep -x {address}'")
+        reader.do(f"soon sh -c '{dig} +short laptop | grep -x {address}'")
+        reader.do(f"soon sh -c '{dig} nobody | grep NXDOMAIN'")
         reader.do(f"soon sh -c '{dig} +short -x {address} | grep -x laptop.lan.'")
         reader.do(f"soon sh -c '{dig} ads.example.net | grep NXDOMAIN'")

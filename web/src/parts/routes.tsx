@@ -7,10 +7,10 @@ export const wordsOf = (text: string) => text.split(/[\s,]+/).filter(Boolean);
 
 /** Return the routes in the `Routes` of a form. */
 export function readRoutes(form: FormData): Route[] {
-  const [suffixes = [], servers = [], ways = []] = ["suffix", "servers", "way"].map((key) => form.getAll(key).map(String));
+  const [suffixes = [], servers = [], ways = [], checks = []] = ["suffix", "servers", "way", "route validation"].map((key) => form.getAll(key).map(String));
   return suffixes.flatMap((suffix, n): Route[] => {
     const [kind = "", tls] = ways[n]!.split(" ");
-    return suffix || servers[n] ? [{ suffix: suffix.trim(), servers: wordsOf(servers[n]!), kind, tls: Boolean(tls) }] : [];
+    return suffix || servers[n] ? [{ suffix: suffix.trim(), servers: wordsOf(servers[n]!), kind, tls: Boolean(tls), ...(checks[n] === "off" && { validation: false }) }] : [];
   });
 }
 
@@ -37,7 +37,7 @@ function RouteFields({ route }: { route: Route | undefined }) {
       </label>
       <label>
         {t.views.route.servers}
-        <textarea name="servers" rows={route?.servers.length ?? 1} placeholder={t.upstreams.perLine} spellcheck={false} autocapitalize="none" defaultValue={route?.servers.join("\n") ?? ""} />
+        <textarea name="servers" rows={route?.servers?.length || 1} placeholder={t.upstreams.perLine} spellcheck={false} autocapitalize="none" defaultValue={route?.servers?.join("\n") ?? ""} />
       </label>
       <label>
         {t.views.route.way}
@@ -45,6 +45,13 @@ function RouteFields({ route }: { route: Route | undefined }) {
           {Object.entries(t.views.route.ways).map(([value, label]) => (
             <option key={value} value={value} selected={value === way}>{label}</option>
           ))}
+        </select>
+      </label>
+      <label>
+        {t.views.route.validation}
+        <select name="route validation">
+          <option value="on">{t.views.route.validated}</option>
+          <option value="off" selected={route?.validation === false}>{t.views.route.unvalidated}</option>
         </select>
       </label>
     </div>

@@ -120,6 +120,8 @@ class NamedSettings:
             own = {one.name: one for one in zone.items}
             kind = own["type"].value.lower() if "type" in own else ""
             self._note_forwarding(zone, own, kind)
+            if self._is_exempt(own, kind):
+                yield {"suffix": zone.value, "kind": "recursive"}
             if kind not in ("forward", "stub", "static-stub"):
                 continue
             names = ("forwarders",) if kind == "forward" else _PRIMARIES
@@ -137,11 +139,14 @@ class NamedSettings:
             elif "forward" in own and own["forward"].value.lower() == "first":
                 what = "forward first is not imported: only the forwarders of this zone are asked."
                 self.leave(own["forward"].where, what)
-        elif (kind == "forward" or ("forwarders" in own and "stub" not in kind)) and any(
-            one.name == "forwarders" and one.items for one in self.options
-        ):
-            what = "names below it are not exempt from forwarding here. See recursion.routes."
-            self.leave(stated.where, f"zone {zone.value}: {what}")
+
+    def _is_exempt(self, own: Mapping[str, Statement], kind: str) -> bool:
+        """Return whether the options *own* of a zone exempt it from the general forwarders."""
+        if "forwarders" in own:
+            is_empty = not own["forwarders"].items and "stub" not in kind
+        else:
+            is_empty = kind == "forward"
+        return is_empty and any(one.name == "forwarders" and one.items for one in self.options)
 
 
 def _addresses(servers: Iterable[OtherServer]) -> list[str]:

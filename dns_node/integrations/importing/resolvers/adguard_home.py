@@ -15,7 +15,6 @@ from dns_node.integrations.importing.resolvers.adguard_rules import convert_rule
 from dns_node.integrations.importing.resolvers.adguard_services import read_services
 from dns_node.integrations.importing.resolvers.other_resolver import (
     FILTER_AAAA,
-    SHORT_NAMES,
     WILDCARD,
     ClientGroup,
     Device,
@@ -234,7 +233,7 @@ class _Reader:
                     found.leave(self._path, "these servers for single domains are not asked.")
                     continue
                 if not domain:
-                    found.leave(self._path, *SHORT_NAMES)
+                    found.short_name_servers += servers
                     continue
                 suffix = parse_name(domain.removeprefix("*."))
                 if domain.startswith("*."):

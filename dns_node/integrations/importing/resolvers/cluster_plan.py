@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.network_ranges import CONNECTED
+from dns_node.config.route_names import SHORT_NAMES
 from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
@@ -29,6 +30,7 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
     OtherResolver,
 )
 from dns_node.integrations.importing.resolvers.valid_settings import make_valid
+from dns_node.integrations.importing.route_sets import SINGLE_ROUTES_MAX, Sets, group_routes
 from dns_node.wire.names import ancestors, name_text
 
 LOOPBACK: Final = Addresses.of("127.0.0.0/8", "::1")
@@ -86,6 +88,7 @@ class ClusterPlan:
 
     configuration: OtherConfiguration
     settings: dict[str, Any]
+    domain_sets: Sets
 
 
 def plan_cluster(found: OtherResolver, clients: Addresses, destination: Destination) -> ClusterPlan:
@@ -109,11 +112,17 @@ class _Planner:
             local_names += compose_view_names(view, records)
         check_aliases(found, local_names)
         self._check_clients()
+        routes, unvalidated = list(self._routes()), dict.fromkeys(found.unvalidated)
+        for route in routes if len(routes) > SINGLE_ROUTES_MAX else ():
+            if route["suffix"] in unvalidated:
+                del unvalidated[route["suffix"]]
+                route["validation"] = False
+        routes, sets = group_routes(routes, found.name)
         settings = found.settings | {
             **layers.settings,
             "recursion.upstreams": list(dict.fromkeys(found.upstreams)),
-            "recursion.routes": list(self._routes()),
-            "recursion.negative_trust_anchors": list(dict.fromkeys(found.unvalidated)),
+            "recursion.routes": routes,
+            "recursion.negative_trust_anchors": list(unvalidated),
             "recursion.policy.allow_lists": list(dict.fromkeys(found.filters.allow_lists)),
             "recursion.policy.block_lists": lists.common_lists(),
             "recursion.policy.disabled_lists": list(dict.fromkeys(found.disabled_lists)),
@@ -140,7 +149,7 @@ class _Planner:
             for apex, text in lists.zones.items()
         )
         configuration = OtherConfiguration(zones, views=tuple(layers.views))
-        return ClusterPlan(configuration, make_valid(found, settings))
+        return ClusterPlan(configuration, make_valid(found, settings), sets)
 
     def _check_aaaa_filter(self, settings: dict[str, Any]) -> None:
         """Remove the AAAA filter from *settings* if a member of the cluster does not know it."""
@@ -152,14 +161,14 @@ class _Planner:
     def _routes(self) -> Iterator[dict[str, Any]]:
         found = self._found
         for suffix, route in found.routes.items():
-            above = list(ancestors(suffix))[1:]
-            is_covered = any(each in found.routes for each in above)
-            if route["servers"] or (is_covered and found.upstreams):
-                servers = route["servers"] or list(dict.fromkeys(found.upstreams))
-                yield {"suffix": name_text(suffix), **route, "servers": servers}
-            elif is_covered:
-                what = f"{name_text(suffix)} is treated like the domain above it."
-                found.leave("Routes", what, "Add a route for it.")
+            if route["servers"]:
+                yield {"suffix": name_text(suffix), **route}
+            elif any(each in found.routes for each in list(ancestors(suffix))[1:]):
+                servers = list(dict.fromkeys(found.upstreams))
+                kind = {} if servers else {"kind": "recursive"}
+                yield {"suffix": name_text(suffix), **route, "servers": servers, **kind}
+        if found.short_name_servers:
+            yield {"suffix": SHORT_NAMES, "servers": list(dict.fromkeys(found.short_name_servers))}
 
     def _check_clients(self) -> None:
         for group in self._found.groups:

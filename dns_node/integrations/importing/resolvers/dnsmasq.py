@@ -15,7 +15,6 @@ from dns_node.integrations.importing.resolvers.hosts import Line, number_lines, 
 from dns_node.integrations.importing.resolvers.other_resolver import (
     FILTER_AAAA,
     NO_DHCP,
-    SHORT_NAMES,
     TTL_S,
     WILDCARD,
     Device,
@@ -211,7 +210,7 @@ class DnsmasqReader:
         for text in domains:
             is_below_only = text.startswith("*.")
             if not text:
-                found.leave(where, *SHORT_NAMES)
+                self._convert_short_names(where, option, target)
                 continue
             if "*" in text[is_below_only:]:
                 found.leave(where, "a rule for a part of a label has no effect.")
@@ -230,6 +229,13 @@ class DnsmasqReader:
                 if is_below_only:
                     found.leave(where, f"the route for {text} also applies to {text[2:]} itself.")
                 self._forward(where, name, target)
+
+    def _convert_short_names(self, where: str, option: str, target: str) -> None:
+        if option == "address" or not target:
+            what = "unknown names without a dot, such as printer, go to the upstreams."
+            self._found.leave(where, what, "To ask your router: ROUTE add @short-names ADDRESS")
+        elif target != "#":
+            self._found.short_name_servers += self._server(where, target)
 
     def _forward(self, where: str, suffix: WireName, target: str) -> None:
         found = self._found

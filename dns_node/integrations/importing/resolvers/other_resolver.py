@@ -53,11 +53,6 @@ OWN_LIMITS: Final = Reported("the limits of dns-node apply.", "See recursion.lim
 ENCRYPTED_DNS: Final = Reported(
     "clients can't use encrypted DNS yet.", 'See "Encrypted DNS" in docs/resolving.md.', ("false",)
 )
-SHORT_NAMES: Final = (
-    "names without a dot, such as printer, have no route of their own, and go to the upstreams.",
-    "Have your DHCP server hand out a search domain, or add an alias for each: "
-    "dns-node ctl LOCAL add printer printer.lan",
-)
 FILTER_AAAA: Final = "recursion.policy.filter_aaaa"
 FILTER_AAAA_NAMES: Final = "recursion.policy.filter_aaaa_names"
 _NAME_CHARACTERS_MAX: Final = 56
@@ -154,6 +149,8 @@ class OtherResolver:
     upstreams: list[str] = field(default_factory=list)
     routes: dict[WireName, dict[str, Any]] = field(default_factory=dict)
     """The keys of each route, by suffix. A route without servers leads to the upstreams."""
+    short_name_servers: list[str] = field(default_factory=list)
+    """The servers for names without a dot."""
     unvalidated: list[str] = field(default_factory=list)
     """The domains whose answers are not validated."""
     records: dict[WireName, Records] = field(default_factory=dict)

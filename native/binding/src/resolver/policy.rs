@@ -17,6 +17,7 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedBytes;
 
+use crate::domain_sets::SetIndex;
 use crate::resolver::values::{field, Object, Value};
 
 /// The fields of `Answered`, in their order.
@@ -60,15 +61,17 @@ pub struct Policy {
 #[pymethods]
 impl Policy {
     #[new]
-    #[pyo3(signature = (settings, tables, view=None))]
+    #[pyo3(signature = (settings, tables, view=None, sets=None))]
     fn new(
         settings: &[u8],
         tables: Vec<Option<PyRef<'_, RuleTable>>>,
         view: Option<(PyRef<'_, Policy>, u16)>,
+        sets: Option<SetIndex>,
     ) -> PyResult<Self> {
         let tables = tables.into_iter().map(|table| Some(table?.inner.clone())).collect();
         let mut policy = check::Policy::new(settings, tables)
             .map_err(|error| PyValueError::new_err(error.to_string()))?;
+        policy.use_sets(sets.map(Into::into).unwrap_or_default());
         if let Some((view, scope)) = view {
             policy.join(&view.inner, scope);
         }

@@ -18,6 +18,7 @@ use dns_node_core::resolver::validator::zone_status::ZoneStatus;
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
 
+use crate::domain_sets::SetIndex;
 use crate::resolver::invalidations::{invalidations_of, Invalidations};
 use crate::resolver::shared::{table_of, SharedTable};
 use crate::resolver::values::{construct, field, from_json, Object, Value};
@@ -65,7 +66,8 @@ impl Validator {
         Ok(())
     }
 
-    fn set_negative_anchors(&self, until_s: BTreeMap<Name, Option<f64>>) {
+    fn set_negative_anchors(&self, until_s: BTreeMap<Name, Option<f64>>, sets: SetIndex) {
+        self.inner.anchors().sets = sets.into();
         self.inner.anchors().negative = until_s;
     }
 

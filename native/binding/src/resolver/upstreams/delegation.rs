@@ -9,6 +9,7 @@ use dns_node_core::transport::Transport;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyIterator};
 
+use crate::domain_sets::SetIndex;
 use crate::resolver::invalidations::{invalidations_of, Invalidations};
 use crate::resolver::shared::{table_of, SharedTable};
 use crate::resolver::values::{Object, Value};
@@ -41,14 +42,18 @@ pub fn delegations_of(object: &Object<'_>) -> PyResult<Rc<native::Delegations>> 
 #[pymethods]
 impl Delegations {
     #[new]
-    #[pyo3(signature = (size_octets_max, shared=None, invalidations=None))]
+    #[pyo3(signature = (size_octets_max, shared=None, invalidations=None, sets=None, recursive=None))]
     fn new(
         size_octets_max: usize,
         shared: Option<&SharedTable>,
         invalidations: Option<&Invalidations>,
+        sets: Option<SetIndex>,
+        recursive: Option<&Delegations>,
     ) -> Self {
         let mut table = native::Delegations::new(size_octets_max, table_of(shared));
         table.invalidations = invalidations_of(invalidations);
+        table.sets = sets.map(Into::into).unwrap_or_default();
+        table.recursive = recursive.map(|other| other.0.clone());
         Delegations(Rc::new(table))
     }
 
@@ -94,6 +99,12 @@ impl Delegations {
 
     fn route(&self, question: &Object<'_>) -> PyResult<Name> {
         Ok(self.0.route(&Question::from_python(question)?).to_vec())
+    }
+
+    fn table_for(&self, question: &Object<'_>) -> PyResult<Self> {
+        let table = self.0.table_for(&Question::from_python(question)?);
+        let recursive = self.0.recursive.as_ref().filter(|other| std::ptr::eq(&***other, table));
+        Ok(Delegations(recursive.unwrap_or(&self.0).clone()))
     }
 
     fn is_parent_side(&self, question: &Object<'_>) -> PyResult<bool> {
@@ -174,6 +185,8 @@ methods_with_cells! {
     fn expires_s(&self) -> f64 {
         self.0.expires_s
     }
+
+fn for_domain(&self, apex: &[u8]) -> Self { Delegation(Rc::new(self.0.for_domain(apex))) }
 
     #[getter]
     fn is_forwarder(&self) -> bool {

@@ -8,13 +8,15 @@ use crate::resolver::iterator::progress::Progress;
 use crate::resolver::iterator::resolution_state::{Purpose, ResolutionState};
 use crate::resolver::iterator::validation::unvalidated;
 use crate::resolver::question::{
-    Credibility, LookupResult, Outcome, OwnedRRset, Question, Security, TTL_S_MAX,
+    parent, Credibility, LookupResult, Outcome, OwnedRRset, Question, Security, ROOT, TTL_S_MAX,
 };
 use crate::resolver::upstreams::delegation::Delegation;
 use crate::rrtypes::{DNAME, OPT, RRSIG};
 
 /// The prefix of names whose answers depend on the trust anchors (RFC 8509).
 const SENTINEL: &[u8] = b"root-key-sentinel-";
+/// The key of the route for names without a dot, which Python follows.
+const SHORT_NAMES: &[u8] = b"\x0c@short-names\0";
 /// Maximum TTL of data that was fetched for a client with CD, and may be bogus.
 const UNCHECKED_TTL_S_MAX: u32 = 300;
 
@@ -27,7 +29,9 @@ impl ResolutionState {
 
     /// Follow the alias chain of *question* to its end, and return the outcome.
     pub async fn resolve(&self, mut question: Question) -> Result<Outcome> {
-        if !Self::is_supported(&question) {
+        let is_short =
+            parent(&question.qname) == ROOT && self.resolver.delegations.is_configured(SHORT_NAMES);
+        if is_short || !Self::is_supported(&question) {
             return Err(Fallback::Question);
         }
         let mut skips_cache = self.purpose == Purpose::Refresh;

@@ -6,7 +6,7 @@ use crate::resolver::fallback::{Fallback, Result};
 use crate::resolver::iterator::ask_server::Attempt;
 use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::question::{Question, ROOT};
-use crate::resolver::upstreams::delegation::Delegation;
+use crate::resolver::upstreams::delegation::{Delegation, Delegations};
 use crate::resolver::upstreams::name_servers::{choose, query_kind};
 use crate::resolver::upstreams::response_classifier::{classify_response, Classified};
 use crate::rrtypes::NS;
@@ -14,7 +14,7 @@ use crate::transport::Transport;
 
 impl ResolutionState {
     /// Send a priming query, and return the delegation of the root zone (section 3.1).
-    pub(super) async fn prime(&self) -> Result<Rc<Delegation>> {
+    pub(super) async fn prime(&self, table: &Delegations) -> Result<Rc<Delegation>> {
         let (resolver, limits) = (&self.resolver, &self.budget.limits);
         let (question, kind) = (Question::new(ROOT, NS), query_kind(NS, false));
         let mut hints = Vec::new();
@@ -56,7 +56,7 @@ impl ResolutionState {
         let servers = if glue.is_empty() { hints } else { Vec::new() };
         let expires_s = self.now() + f64::from(rrset.ttl_s.min(resolver.settings.cache.ttl_max_s));
         let root = Rc::new(Delegation::new(ROOT.to_vec(), names, servers, expires_s, None, glue));
-        resolver.delegations.put(root.clone());
+        table.put(root.clone());
         self.finish_step(start);
         Ok(root)
     }

@@ -33,7 +33,7 @@ impl ResolutionState {
         let start = if question.qtype == DS { parent(&question.qname) } else { &question.qname };
         let delegation = match self.resolver.delegations.deepest(start, self.now()) {
             Some(delegation) => delegation,
-            None => self.prime().await?,
+            None => self.prime(self.resolver.delegations.table_for(question)).await?,
         };
         let minimises = self.resolver.settings.minimises_qname && question.qtype != DS;
         Ok(Descent { delegation, name_octets: 0, minimises, is_referred: false })
@@ -67,7 +67,7 @@ impl ResolutionState {
                 Classified::Answer(answer) => answer,
                 Classified::Referral(referral) => {
                     self.budget.referrals.charge(1)?;
-                    descent.delegation = self.store_referral(&delegation, referral);
+                    descent.delegation = self.store_referral(question, &delegation, referral);
                     descent.is_referred = true;
                     self.finish_step(start);
                     return Ok(None);
@@ -111,7 +111,12 @@ impl ResolutionState {
 
     /// Cache and return the delegation in *referral*. It expires no later than *above*, so that a
     /// removed domain can't live on through the names below it.
-    fn store_referral(&self, above: &Delegation, referral: Referral) -> Rc<Delegation> {
+    fn store_referral(
+        &self,
+        question: &Question,
+        above: &Delegation,
+        referral: Referral,
+    ) -> Rc<Delegation> {
         let (resolver, now_s, apex) = (&self.resolver, self.now(), referral.zone);
         let mut names = referral.name_servers.rdatas;
         names.truncate(self.budget.limits.name_servers_max);
@@ -139,7 +144,7 @@ impl ResolutionState {
             Claim { question, rcode: NOERROR, answer, authority, zone, is_open: false, said_s }
         });
         let delegation = Rc::new(Delegation::new(apex, names, Vec::new(), now_s + ttl_s, ds, glue));
-        resolver.delegations.put(delegation.clone());
+        resolver.delegations.table_for(question).put(delegation.clone());
         delegation
     }
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
+use crate::domain_sets::DomainSets;
 use crate::resolver::fallback::{Fallback, Result};
 use crate::resolver::policy::aaaa_filter::filter_aaaa;
 use crate::resolver::policy::compact_denial::is_compact_nxdomain;
@@ -91,6 +92,13 @@ impl Policy {
             is_incomplete,
             difference: None,
         })
+    }
+
+    /// Give this new policy the domains of the routes for *sets*.
+    pub fn use_sets(&mut self, sets: DomainSets) {
+        if let Some(special) = Arc::get_mut(&mut self.special) {
+            special.sets = sets;
+        }
     }
 
     /// Make this the policy of a device in *view*. It shares the view's local and special names,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde::Deserialize;
 
+use crate::domain_sets::{DomainSets, RoutedDomains};
 use crate::resolver::policy::rpz_rules::RRset;
 use crate::resolver::question::{ancestors, Name, Outcome, Question, Security, NOERROR, NXDOMAIN};
 use crate::rrtypes::DS;
@@ -21,17 +22,28 @@ struct Zone {
     soa: RRset,
 }
 
-/// The zones by their apex. None marks a domain that is resolved normally.
+/// The special-use zones of one view.
 #[derive(Default, Deserialize)]
-#[serde(transparent)]
-pub struct SpecialNames(HashMap<Name, Option<Zone>>);
+pub struct SpecialNames {
+    /// The zones by their apex. None marks a domain that is resolved normally.
+    zones: HashMap<Name, Option<Zone>>,
+    /// The keys of the routes, sorted. A route within a zone is resolved normally too.
+    routes: Vec<Name>,
+    /// The domains of the routes for sets.
+    #[serde(skip)]
+    pub sets: DomainSets,
+}
 
 impl SpecialNames {
     /// Return the answer to *question*, or None for names that are not special.
     pub fn answer(&self, question: &Question) -> Option<Outcome> {
         let Question { qname, qtype } = question;
-        let (apex, zone) = ancestors(qname).find_map(|name| self.0.get_key_value(name))?;
+        let (apex, zone) = ancestors(qname).find_map(|name| self.zones.get_key_value(name))?;
         let zone = zone.as_ref()?;
+        let routes = RoutedDomains { keys: &self.routes, sets: &self.sets };
+        if ancestors(qname).any(|name| name.len() >= apex.len() && routes.contains(name)) {
+            return None;
+        }
         if *qtype == DS && qname == apex && zone.has_parent {
             return None;
         }

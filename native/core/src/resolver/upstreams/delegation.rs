@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use hashlink::LinkedHashMap;
 
+use crate::domain_sets::DomainSets;
 use crate::resolver::cache::invalidations::{Invalidations, Table};
 use crate::resolver::cache::shared_store::SharedTable;
 use crate::resolver::question::{
@@ -58,6 +59,8 @@ pub struct Delegation {
     pub failed_until_s: Cell<f64>,
     /// The load on the servers.
     pub load: ZoneLoad,
+    /// The key of the route, if it is for a set.
+    set: Option<Name>,
     ds: Option<PackedDs>,
     is_used: Cell<bool>,
     stamp: Cell<u32>,
@@ -91,6 +94,7 @@ impl Delegation {
             failures: Cell::new(0),
             failed_until_s: Cell::new(0.0),
             load: ZoneLoad::new(false),
+            set: None,
             ds: ds.map(PackedDs::new),
             is_used: Cell::new(false),
             stamp: Cell::new(0),
@@ -100,6 +104,15 @@ impl Delegation {
     /// Return this new delegation with the options of a configured route.
     pub fn with_options(self, is_forwarder: bool, transport: Transport) -> Self {
         Delegation { is_forwarder, transport, load: ZoneLoad::new(is_forwarder), ..self }
+    }
+
+    /// Return the delegation of this route for *apex*, one of its domains.
+    pub fn for_domain(&self, apex: &[u8]) -> Self {
+        let servers = self.servers.clone();
+        let made = Self::new(apex.to_vec(), Vec::new(), servers, self.expires_s, None, Vec::new())
+            .with_options(self.is_forwarder, self.transport);
+        made.load.share(&self.load);
+        Delegation { set: Some(self.apex.clone()), ..made }
     }
 
     /// Return the DS part of the referral, or None if it is unknown.
@@ -121,7 +134,7 @@ impl Delegation {
     /// an empty key for authoritative servers.
     pub fn scope(&self) -> &[u8] {
         if self.is_forwarder {
-            &self.apex
+            self.set.as_ref().unwrap_or(&self.apex)
         } else {
             b""
         }
@@ -192,6 +205,10 @@ type ByApex = RefCell<LinkedHashMap<Name, Rc<Delegation>, RandomState>>;
 pub struct Delegations {
     /// The invalidations against which entries are checked.
     pub invalidations: Arc<Invalidations>,
+    /// The domains of the routes for sets.
+    pub sets: DomainSets,
+    /// The delegations from the root down, for the routes without servers.
+    pub recursive: Option<Rc<Delegations>>,
     learnt: ByApex,
     configured: ByApex,
     size_octets: Cell<usize>,
@@ -222,7 +239,7 @@ impl Delegations {
 
     /// Whether the servers of *apex* are configured.
     pub fn is_configured(&self, apex: &[u8]) -> bool {
-        self.find_configured(apex).is_some()
+        self.find_route(apex).is_some()
     }
 
     /// Return the configured delegations.
@@ -235,6 +252,13 @@ impl Delegations {
     pub fn route<'q>(&self, question: &'q Question) -> &'q [u8] {
         let start = if question.qtype == DS { parent(&question.qname) } else { &question.qname };
         ancestors(start).find(|suffix| self.is_configured(suffix)).unwrap_or(ROOT)
+    }
+
+    /// Return the table in which referrals for *question* are looked up and stored.
+    pub fn table_for(&self, question: &Question) -> &Delegations {
+        let is_recursive =
+            || self.find_route(self.route(question)).is_some_and(|route| route.servers.is_empty());
+        self.recursive.as_deref().filter(|_| is_recursive()).unwrap_or(self)
     }
 
     /// Whether *question* asks for the DS of a forwarded or stub zone.
@@ -250,18 +274,25 @@ impl Delegations {
     /// Whether *delegation* came from a referral and is still in the cache.
     pub fn is_learnt(&self, delegation: &Rc<Delegation>) -> bool {
         self.learnt.borrow().get(&delegation.apex).is_some_and(|kept| Rc::ptr_eq(kept, delegation))
+            || self.recursive.as_ref().is_some_and(|table| table.is_learnt(delegation))
     }
 
     /// Return the closest delegation at or above *name*. One whose servers failed and whose backoff
     /// has ended is skipped, so that the parent zone is asked for a fresh referral.
     pub fn deepest(&self, name: &[u8], now_s: f64) -> Option<Rc<Delegation>> {
-        ancestors(name).find_map(|suffix| match self.find_learnt(suffix, now_s) {
+        let found = ancestors(name).find_map(|suffix| match self.find_learnt(suffix, now_s) {
             Some(found) if found.failures.get() == 0 || found.failed_until_s.get() > now_s => {
                 found.is_used.set(true);
                 Some(found)
             }
             _ => self.find_configured(suffix),
-        })
+        })?;
+        match &self.recursive {
+            Some(table) if found.servers.is_empty() && self.is_configured(&found.apex) => {
+                table.deepest(name, now_s)
+            }
+            _ => Some(found),
+        }
     }
 
     /// Store the *delegation* from a referral, and evict others if room is needed.
@@ -287,6 +318,9 @@ impl Delegations {
 
     /// Add new *names* of servers to *delegation*, up to *names_max* in total.
     pub fn add_names(&self, delegation: &Rc<Delegation>, names: &[Name], names_max: usize) {
+        if let Some(table) = self.recursive.as_ref().filter(|table| table.is_learnt(delegation)) {
+            return table.add_names(delegation, names, names_max);
+        }
         let before_octets = delegation.size_octets();
         for name in names {
             let mut known = delegation.names.borrow_mut();
@@ -317,11 +351,16 @@ impl Delegations {
     }
 
     fn find_configured(&self, apex: &[u8]) -> Option<Rc<Delegation>> {
+        let route = self.find_route(apex)?;
+        Some(if route.apex == apex { route } else { Rc::new(route.for_domain(apex)) })
+    }
+
+    fn find_route(&self, apex: &[u8]) -> Option<Rc<Delegation>> {
         let configured = self.configured.borrow();
         if configured.is_empty() {
             return None; // Saves hashing the name.
         }
-        configured.get(apex).cloned()
+        configured.get(apex).or_else(|| configured.get(self.sets.set_of(apex)?)).cloned()
     }
 
     fn find_learnt(&self, apex: &[u8], now_s: f64) -> Option<Rc<Delegation>> {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::domain_sets::DomainSets;
 use crate::resolver::fallback::Result;
 use crate::resolver::question::{ancestors, Name, OwnedRRset};
 use crate::resolver::validator::claim::require;
@@ -17,6 +18,8 @@ pub struct Anchors {
     pub trusted: BTreeMap<Name, Vec<DsRecord>>,
     /// The expiry time of each negative trust anchor (RFC 7646); None for a permanent one.
     pub negative: BTreeMap<Name, Option<f64>>,
+    /// The domains of those negative trust anchors that are keys of sets.
+    pub sets: DomainSets,
     /// The DNSKEY RRsets that the core has verified with a trust anchor, and when. Python takes
     /// them to update the anchors (RFC 5011).
     pub observations: Vec<(OwnedRRset, f64)>,
@@ -31,7 +34,12 @@ impl Anchors {
     /// Return the closest active negative trust anchor at or above *name*.
     pub(super) fn closest_negative<'n>(&self, name: &'n [u8], now_s: f64) -> Option<&'n [u8]> {
         let is_active = |until_s: &Option<f64>| until_s.is_none_or(|until_s| now_s < until_s);
-        ancestors(name).find(|above| self.negative.get(*above).is_some_and(is_active))
+        if self.negative.is_empty() {
+            return None;
+        }
+        let is_anchor = |key: &[u8]| self.negative.get(key).is_some_and(is_active);
+        ancestors(name)
+            .find(|above| is_anchor(above) || self.sets.set_of(above).is_some_and(is_anchor))
     }
 
     /// Queue the verified RRset *dnskeys* for Python, or fall back if the queue is full.
