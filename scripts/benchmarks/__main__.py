@@ -22,6 +22,7 @@ BENCHMARKS = {
     "renewal": "renewing the expired signatures of many small zones",
     "repair": "the audit of a large store, and its repair",
     "reverse": "processor time of automatic PTR records",
+    "routes": "a long list of routed domains, beside dnsmasq",
     "serve": "answers from zones, beside NSD, Knot DNS, BIND and PowerDNS",
     "shared-cache": "a new worker with and without a shared cache",
     "start": "how steadily a node answers while it starts",

@@ -19,6 +19,7 @@ import dns.rcode
 import dns.rdatatype
 import dns.rrset
 
+from dns_node.dns.answer.domain_sets import NO_SETS
 from dns_node.native_module import find_module
 from dns_node.resolver.cache.rrset_entry import RRsetEntry
 from dns_node.resolver.iterator.resolution import Resolution
@@ -249,7 +250,7 @@ class World:
         self.recalled: list[tuple[bytes, ...]] = []
         self.shared: dict[bytes, RRsetEntry] = {}
 
-    def resolver(self, *hints: str, shared=None, **settings: object) -> Resolver:
+    def resolver(self, *hints: str, shared=None, sets=NO_SETS, **settings: object) -> Resolver:
         """Return a resolver whose root servers are at *hints*; without validation by default."""
         settings.setdefault("validates", False)
         settings.setdefault("does_ipv6", False)
@@ -258,7 +259,9 @@ class World:
             for letter, address in zip("abcdefghijklm", hints, strict=False)
         )
         complete = ResolverSettings(hints=made, **settings)
-        return Resolver(complete, self.random.getrandbits, native=find_module(), shared=shared)
+        return Resolver(
+            complete, self.random.getrandbits, native=find_module(), shared=shared, sets=sets
+        )
 
     def play(self, resolver: Resolver, asked: Question, **options: object) -> Played:
         """Resolve the question to the end of the resolution."""

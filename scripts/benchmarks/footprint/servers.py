@@ -95,7 +95,7 @@ def dns_node(
     site: Site, server: Server, setup: str, workers: int, ports: dict[str, int] = PORTS
 ) -> list[str]:
     """Configure dns-node for *setup*, and return its command."""
-    is_home = setup != "zones"
+    is_home = setup.startswith("home")
     config = {
         "nodes": {"0": {f"{kind}_loc": f"127.0.0.1:{port}" for kind, port in ports.items()}},
         "data_dir": str(server.directory / "data"),
@@ -110,7 +110,7 @@ def dns_node(
         },
         "logging": {"keep_queries": is_home},
         "transfers": {"notify_ns": False},
-        "zone_files": [] if is_home else [write_zone(server.directory, zone) for zone in ZONES],
+        "zone_files": [write_zone(server.directory, zone) for zone in ZONES if setup == "zones"],
     }
     path = write_file(server.directory / "dns-config.json", json.dumps(config))
     return [str(machine.HOME / "dns-node"), "-n", "0", "-c", path]

@@ -1,0 +1,53 @@
+"""A dnsmasq with many routed domains is imported into a node with two workers."""
+
+from contextlib import ExitStack
+
+import pytest
+
+from tests.end_to_end.old_resolvers.home import Home, OldResolver, ask
+from tests.end_to_end.test_moving_resolvers import RESOLVED, ROUTED
+from tests.resolver.pipeline.upstream import Upstream
+
+pytestmark = [pytest.mark.long, pytest.mark.needs("dnsmasq")]
+
+HEAD = "port=PORT listen-address=127.0.0.1 bind-interfaces no-resolv no-hosts pid-file= user=root"
+UNUSUAL = ["lab.test", "sub.lan", "ad.hosted.example"]
+DOMAINS = [*UNUSUAL, *(f"d{number}.example" for number in range(600))]
+
+
+def test_routes_answer_as_in_dnsmasq_and_follow_later_changes(tmp_path):
+    def wait_for(**answers):
+        clients = [f"127.0.0.{number}" for number in range(1, 9)]
+        home.wait_for(
+            {(f"{one}.example", each): answers[one] for one in answers for each in clients}
+        )
+
+    with Upstream() as upstream, Upstream() as router, ExitStack() as stack:
+        router.address = "192.0.2.2"
+        home = Home(tmp_path, upstream)
+        home.cluster.config["workers"] = 2
+        home.cluster.write_config()
+        stack.callback(home.cluster.stop)
+        home.cluster.start_all(zones=False)
+        home.cluster.done(0, "ADD: www.hosted.example A 192.0.2.9")
+        lines = [*HEAD.split(), f"server=127.0.0.1#{upstream.port}", "local=/lan/"]
+        lines += [f"server=/{each}/127.0.0.1#{router.port}" for each in ("", *DOMAINS)]
+        text = "\n".join([*lines, "server=/www.d7.example/#"])
+        old = OldResolver(tmp_path / "old", "dnsmasq.conf", text, awaited="lan")
+        old.start()
+        stack.callback(old.stop)
+        text = old.file.read_text()
+        home.take("dnsmasq.conf", text)
+        wait_for(d1=ROUTED, d2=ROUTED, new=RESOLVED)
+        names = ["laptop", "pc.lan", "xd1.example", *(f"www.{each}" for each in DOMAINS[:20])]
+        assert {n: ask(home.port, n) for n in names} == {n: ask(old.port, n) for n in names}
+
+        home.cluster.done(0, "ROUTE remove d1.example")
+        wait_for(d1=RESOLVED)
+        home.take("dnsmasq.conf", text.replace("/d2.example/", "/new.example/"))
+        wait_for(d1=RESOLVED, d2=RESOLVED, d3=ROUTED, new=ROUTED)
+
+        home.cluster.done(0, "SETTINGS recursion.validation true")
+        home.cluster.stop()
+        home.cluster.start_all(zones=False)
+        assert ask(home.port, "d99.example") == ask(home.port, "printer") == ROUTED
