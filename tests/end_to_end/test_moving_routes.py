@@ -1,9 +1,11 @@
 """A dnsmasq with many routed domains is imported into a node with two workers."""
 
 from contextlib import ExitStack
+from io import StringIO
 
 import pytest
 
+from dns_node.interfaces.console.ctl import run_ctl
 from tests.end_to_end.old_resolvers.home import Home, OldResolver, ask
 from tests.end_to_end.test_moving_resolvers import RESOLVED, ROUTED
 from tests.resolver.pipeline.upstream import Upstream
@@ -39,7 +41,7 @@ def test_routes_answer_as_in_dnsmasq_and_follow_later_changes(tmp_path):
         text = old.file.read_text()
         home.take("dnsmasq.conf", text)
         wait_for(d1=ROUTED, d2=ROUTED, new=RESOLVED)
-        names = ["laptop", "pc.lan", "xd1.example", *(f"www.{each}" for each in DOMAINS[:20])]
+        names = ["pc.lan", "xd1.example", *(f"www.{each}" for each in DOMAINS[:20])]
         assert {n: ask(home.port, n) for n in names} == {n: ask(old.port, n) for n in names}
 
         home.cluster.done(0, "ROUTE remove d1.example")
@@ -47,7 +49,22 @@ def test_routes_answer_as_in_dnsmasq_and_follow_later_changes(tmp_path):
         home.take("dnsmasq.conf", text.replace("/d2.example/", "/new.example/"))
         wait_for(d1=RESOLVED, d2=RESOLVED, d3=ROUTED, new=ROUTED)
 
+        # A long line is either taken whole or refused.
+        for gap, status in ((3 << 20, 0), (5 << 20, 1)):
+            lines = iter([f"ROUTE include @long a.example{',' * gap}b{status}.example"])
+            assert (
+                min(1, run_ctl(str(home.cluster.data_dir(0)), ["-"], StringIO(), StringIO(), lines))
+                == status
+            )
+        assert home.cluster.done(0, "ROUTE domains @long").out.split() == [
+            "a.example",
+            "b0.example",
+        ]
+
         home.cluster.done(0, "SETTINGS recursion.validation true")
         home.cluster.stop()
         home.cluster.start_all(zones=False)
-        assert ask(home.port, "d99.example") == ask(home.port, "printer") == ROUTED
+        assert ask(home.port, "d99.example") == ROUTED
+        assert ask(home.port, "printer")[0] == "NOERROR"
+        assert "printer" in str(router.asked).lower()
+        assert "printer" not in str(upstream.asked).lower()

@@ -45,7 +45,7 @@ from dns_node.wire.names import ParseError, parse_name
 QUEUE_MAX = 1024
 """Maximum number of pipelined lines per client; reading pauses at this limit."""
 CONNECTIONS_MAX = 256
-REQUEST_OCTETS_MAX = 8 << 20
+REQUEST_OCTETS_MAX = 16 << 20
 """Maximum request size. It fits a line that sets `views` with its quotes escaped, and is more than
 `ctl` ever sends, because `ctl` truncates overlong lines."""
 

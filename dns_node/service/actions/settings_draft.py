@@ -89,6 +89,10 @@ class SettingsDraft:
             PutSetting(name, self._text(name), self._renames.get(name, ()))
             for name in sorted(self._written)
         )
+        if self.rows:  # The reply must not say that nothing has changed.
+            operations = tuple(
+                op for op in operations if op.value != self.snapshot.setting(op.name)
+            )
         operations += tuple(PutSetting(*each) for each in self.rows.items())
         read = (*self._values, *self.rows)
         conditions = tuple(SettingIs(name, self.snapshot.setting(name)) for name in read)

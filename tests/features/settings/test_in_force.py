@@ -25,7 +25,7 @@ def node(tmp_path):
 
 def keeper_of(node):
     """Return a keeper whose workers and policy process take everything."""
-    workers = SimpleNamespace(apply=lambda launch: "")
+    workers = SimpleNamespace(apply=lambda launch: "", follow_sets=lambda: None)
     return SettingsManager(node, SimpleNamespace(feed=lambda *_: None), workers, node.orders)
 
 
@@ -105,6 +105,8 @@ def test_at_the_start_the_store_corrects_the_cached_settings(node, tmp_path, oct
     (tmp_path / FILE_NAME).write_bytes(octets)
     fed = set()
     feeds = SimpleNamespace(feed=lambda: fed.add(node.settings.default_ttl_s))
-    SettingsManager(node, feeds, SimpleNamespace(apply=lambda _: ""), node.orders).start()
+    SettingsManager(
+        node, feeds, SimpleNamespace(apply=lambda _: "", follow_sets=lambda: None), node.orders
+    ).start()
     assert fed == {60} and node.settings.access.query
     assert read_cached_settings(str(tmp_path))["default_ttl_s"] == "60"

@@ -95,7 +95,7 @@ def test_pi_hole_5_and_6_give_the_same_result(tmp_path: Path) -> None:
     assert new.settings["recursion.upstreams"] == ["127.0.0.1:5335"]
     assert new.settings["logging.query_log_days"] == 30
     suffixes = {route["suffix"] for route in new.settings["recursion.routes"]}
-    assert suffixes == {"7.168.192.in-addr.arpa.", "office.internal."}
+    assert suffixes == {"7.168.192.in-addr.arpa.", "office.internal.", "@short-names"}
     assert new.views["unfiltered"] == {"devices": ["laptop"], "block_lists": []}
     assert [LAPTOP] in [device["addresses"] for device in new.settings["devices"]]
     assert "querytype" not in new.report
@@ -142,8 +142,7 @@ def test_a_rule_that_means_less_here_is_reported(tmp_path: Path, rule: str) -> N
     ("unbound.conf", f"{UNBOUND}view:\n  name: inner", "view"),
     ("AdGuardHome.yaml", f"{ADGUARD_HOME}new_key: a-secret", "new_key"),
     ("AdGuardHome.yaml", ADGUARD_HOME.replace("tls://dns.example", "sdns://a-secret"), "sdns"),
-    ("AdGuardHome.yaml", ADGUARD_HOME.replace("/office.internal/", "//"), "without a dot"),
-    ("pihole.toml", '[dns]\nrevServers = ["true,10.0.0.0/8,10.0.0.1,lan"]', "without a dot"),
+    ("dnsmasq.conf", "local=//", "without a dot"),
     ("pihole.toml", '[dns]\nupstreams = ["172.18.0.2#5335"]', "recursion.validation"),
     ("AdGuardHome.yaml", ADGUARD_HOME.replace("2160h", "9999h"), "365"),
     ("pihole.toml", '[dns]\nnewKey = "a-secret"', "dns.newKey"),
@@ -491,3 +490,10 @@ def test_the_files_around_pihole_toml_are_read_or_reported(tmp_path: Path, place
 def test_dnsmasq_allows_quotes_anywhere_in_a_field(tmp_path: Path, text: str, rdata: bytes) -> None:
     found = Imported(tmp_path, "dnsmasq.conf", f'txt-record=a."lan",{text}\n').found
     assert list(found.records[b"\1a\3lan\0"].values()) == [{rdata: 60}]
+
+
+def test_adguard_homes_upstream_for_unqualified_names_becomes_a_route(tmp_path):
+    new = Imported(tmp_path, "AdGuardHome.yaml", ADGUARD_HOME.replace("/office.internal/", "//"))
+    assert new.settings["recursion.routes"] == [
+        {"suffix": "@short-names", "servers": ["192.168.7.1"]}
+    ]
