@@ -5,6 +5,7 @@ from typing import Final
 # Options.
 NSID: Final = 3
 CLIENT_SUBNET: Final = 8
+EXPIRE: Final = 9
 COOKIE: Final = 10
 TCP_KEEPALIVE: Final = 11
 PADDING: Final = 12
