@@ -23,7 +23,9 @@ from dns_node.transfers.parts import BadTransfer, Part, read_parts
 from dns_node.transports.dns_client import ClosedError, DeadlineError, Stream
 from dns_node.transports.source_addresses import Sources, bind_address
 from dns_node.wire import tsig
-from dns_node.wire.codes import IN, NOERROR, QR, QUERY
+from dns_node.wire.codes import AA, FORMERR, IN, NOERROR, NOTIMP, QR, QUERY
+from dns_node.wire.edns import UDP_SIZE_OCTETS, Edns
+from dns_node.wire.edns_codes import EXPIRE
 from dns_node.wire.messages import BULK_LIMITS, Message, Question, Record, compose, parse
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AXFR, IXFR, SOA
@@ -35,6 +37,20 @@ UNSIGNED_MESSAGES_MAX: Final = 99
 
 class TransferError(Exception):
     """The primary gave no complete, valid response; the text says why."""
+
+
+class _NotUnderstood(BadTransfer):
+    """The reply is FORMERR or NOTIMP, as from a server without EDNS (RFC 6891 section 7)."""
+
+
+@dataclass(frozen=True, slots=True)
+class SoaReply:
+    """A primary's reply to an SOA query.  *expire_s* is the time until the zone expires there, if
+    the primary reports it (RFC 7314)."""
+
+    rdata: bytes
+    is_authoritative: bool
+    expire_s: int | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,18 +82,26 @@ def fetch_soa(
     primary: Primary,
     key: TsigKey | None = None,
     limits: TransferLimits = TransferLimits(),  # noqa: B008 (it is immutable)
-) -> Record:
-    """Query *primary* for the SOA record of the zone at *apex*, and return it. Raises TransferError
-    if the query fails or the reply has no such record."""
+) -> SoaReply:
+    """Query *primary* for the SOA record of the zone at *apex*. Raises TransferError if the query
+    fails or the reply has no such record."""
+    query = _query(apex, SOA)
+    edns = Edns(UDP_SIZE_OCTETS, 0, False, {EXPIRE: b""})
     try:
-        with _connect(primary, _query(apex, SOA), key, limits) as connection:
-            records = connection.first_records
+        try:
+            connection = _connect(primary, replace(query, edns=edns), key, limits)
+        except _NotUnderstood:
+            connection = _connect(primary, query, key, limits)
+        with connection:
             connection.check_last_signature()
     except (WireError, OSError, ValueError) as error:
         raise TransferError(_reason(error)) from None
-    for record in records:
+    reply = connection.first_message
+    option = reply.edns.options.get(EXPIRE, b"") if reply.edns else b""
+    expire_s = int.from_bytes(option, "big") if len(option) == 4 else None
+    for record in _answers(reply):
         if record.rrtype == SOA and record.owner == apex:
-            return record
+            return SoaReply(record.rdata, bool(reply.flags & AA), expire_s)
     raise TransferError("the reply has no SOA record: the primary does not serve the zone")
 
 
@@ -101,8 +125,8 @@ def transfer(
         serial = int.from_bytes(soa.rdata[-20:-16], "big")
     try:
         with _connect(primary, query, key, limits) as connection:
-            messages = chain([connection.first_records], iter(connection.read_records, None))
-            yield from read_parts(apex, serial, messages)
+            messages = chain([connection.first_message], iter(connection.read_message, None))
+            yield from read_parts(apex, serial, map(_answers, messages))
             connection.check_last_signature()
     except (WireError, OSError, ValueError) as error:
         raise TransferError(_reason(error)) from None
@@ -110,6 +134,10 @@ def transfer(
 
 def _query(apex: WireName, rrtype: int) -> Message:
     return Message(secrets.randbelow(1 << 16), QUERY, question=Question(apex, rrtype))
+
+
+def _answers(message: Message) -> list[Record]:
+    return [record for record in message.answer if record.rrclass == IN]
 
 
 def _connect(
@@ -125,8 +153,8 @@ def _connect(
 
 
 class _Connection:
-    """A connection from *source* on which *query* was sent, signed with *key*.  *first_records* are
-    those of the first message of the response."""
+    """A connection from *source* on which *query* was sent, signed with *key*.  *first_message* is
+    the start of the response."""
 
     def __init__(
         self, primary: Primary, source: str, query: Message, key: TsigKey | None,
@@ -148,7 +176,7 @@ class _Connection:
         )
         try:
             self._stream.send(octets)
-            self.first_records = self.read_records()
+            self.first_message = self.read_message()
         except (WireError, OSError, ValueError):
             self._stream.close()
             raise
@@ -159,8 +187,8 @@ class _Connection:
     def __exit__(self, *_: object) -> None:
         self._stream.close()
 
-    def read_records(self) -> list[Record]:
-        """Return the records in the answer section of the next message."""
+    def read_message(self) -> Message:
+        """Return the next message of the response."""
         try:
             octets = self._stream.receive(self._deadline_s, self._limits.silence_s)
         except DeadlineError:
@@ -176,13 +204,15 @@ class _Connection:
         self._records += len(message.answer)
         if self._records > self._limits.records:
             raise BadTransfer("the zone has too many records")
-        return [record for record in message.answer if record.rrclass == IN]
+        return message
 
     def _check(self, octets: bytes, message: Message) -> None:
         """Raise BadTransfer or WireError unless *message* is a successful reply to our query, with
         a valid TSIG signature where one is required."""
         if message.rcode != NOERROR:
             what = f"the reply is {dns.rcode.to_text(dns.rcode.Rcode(message.rcode))}"
+            if message.rcode in (FORMERR, NOTIMP):
+                raise _NotUnderstood(what)
             error = 0 if message.tsig is None else message.tsig.error
             raise BadTransfer(f"{what}: {PEER_ERRORS[error]}" if error in PEER_ERRORS else what)
         query, asked = self._query, message.question

@@ -22,7 +22,7 @@ class CopyState(msgspec.Struct, frozen=True, omit_defaults=True):
     that the zone is current, and *next_ms* when this node checks next (0 if another node does);
     both are Unix times. *primary* is the server contacted last, and *problem* says why that failed.
     *is_lower* means that the primary's serial is lower, so the zone stays unchanged until
-    `RETRANSFER`.
+    expiry or `RETRANSFER`.
     """
 
     name: str

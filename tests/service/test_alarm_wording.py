@@ -17,6 +17,7 @@ from dns_node.features.statistics.readings import add_readings, compose_readings
 from dns_node.features.transfers.processes.copy_list import CopyReport, RefreshStatus
 from dns_node.features.transfers.processes.refresh_schedule import (
     FAILURES_MIN,
+    CheckResult,
     RefreshSchedule,
     ZoneProgress,
 )
@@ -103,7 +104,7 @@ def test_the_refusal_of_a_zone_file_keeps_the_hint_for_the_page():
 def test_both_wordings_come_back_from_the_transfer_process():
     schedule = RefreshSchedule({b"\0": (zone := ZoneProgress(None, (), 0.0))})
     for _ in range(FAILURES_MIN):
-        schedule.end(zone, "primary", AlarmText.of(PROBLEM), 1.0, 0.0)
+        schedule.end(zone, CheckResult("primary", AlarmText.of(PROBLEM)), 1.0, 0.0)
     sent = RefreshStatus({name: text.as_hint() for name, text in schedule.alarms(2.0)}, None)
     text = AlarmText.of(parse_message(msgspec.to_builtins(sent), CopyReport).alarms["."])
     assert text.endswith(HINT.console) and text.summary.endswith(HINT.page)

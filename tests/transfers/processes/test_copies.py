@@ -9,6 +9,7 @@ from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZo
 from dns_node.features.transfers.processes.refresh_schedule import (
     FAILURES_MIN,
     STALE_MAX,
+    CheckResult,
     RefreshSchedule,
 )
 from dns_node.transfers.client import Primary
@@ -34,7 +35,7 @@ def copying(*, is_leading=True, now_s=0.0, ages_s=None):
 def check(copies, now_s, problem=""):
     """Let the check that is due end."""
     (copy,) = copies.due(now_s)
-    copies.end(copy, str(ONE), problem, now_s, 0.0)
+    copies.end(copy, CheckResult(str(ONE), problem), now_s, 0.0)
     return copy
 
 
@@ -96,7 +97,7 @@ def test_a_notice_during_a_check_leads_to_another():
     copy.is_busy = True
     copies.tell(ZONE, OTHER.host, 1)
     assert not is_due(copies, 1)
-    copies.end(copy, str(ONE), "", 2, 0.0)
+    copies.end(copy, CheckResult(str(ONE), ""), 2, 0.0)
     assert is_due(copies, 2)
 
 
@@ -105,7 +106,7 @@ def test_other_primaries_are_asked_after_a_check_of_the_old_ones():
     (copy,) = copies.due(0)
     copy.is_busy = True
     copies.follow([(ENTRY[0], (OTHER,))], {}, 1)
-    copies.end(copy, str(ONE), "no reply", 2, 0.0)
+    copies.end(copy, CheckResult(str(ONE), "no reply"), 2, 0.0)
     assert is_due(copies, 2)
 
 
@@ -130,13 +131,23 @@ def test_a_zone_expires_after_the_last_good_check_that_this_node_has_heard_of():
     assert copying(ages_s={ZONE: 1001.0}).expired(0) == [ZONE], "a restart changes nothing"
 
 
-def test_a_lower_serial_keeps_the_zone_and_its_age():
+def test_a_lower_serial_raises_an_alarm_and_does_not_delay_expiry():
     copies = copying()
-    for now_s in range(0, 3000, 100):
+    for now_s in (0, 500, 999):
         (copy,) = copies.due(now_s)
-        copies.end(copy, str(ONE), "serial 1 is lower", now_s, 0.0, is_lower=True)
-    assert not copies.expired(3000)
-    assert "RETRANSFER example." in dict(copies.alarms(3000))["example."]
+        copies.end(copy, CheckResult(str(ONE), "serial 1 is lower", is_lower=True), now_s, 0.0)
+        assert not copies.expired(now_s)
+        assert "RETRANSFER example." in dict(copies.alarms(now_s))["example."]
+    assert copies.expired(1000) and is_due(copies, 1000)
+
+
+@pytest.mark.parametrize("is_leading", [True, False])
+def test_an_old_zone_at_the_primary_is_reported_and_checked_at_the_usual_rate(is_leading):
+    copies = copying(is_leading=is_leading)
+    (copy,) = copies.due(500)
+    copies.end(copy, CheckResult(str(ONE), age_s=400), 500, 0.0)
+    assert copies.stale(500) == {ZONE: 400}
+    assert not is_due(copies, 599) and is_due(copies, 600)
 
 
 def test_an_alarm_begins_after_some_failures_and_ends_with_a_good_check():

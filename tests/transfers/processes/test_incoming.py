@@ -45,6 +45,7 @@ def reply(octets, lines):
     """A message of a transfer with these records."""
     query = dns.message.from_wire(octets)
     found = dns.message.make_response(query)
+    found.use_edns(False)
     for line in lines:
         owner, ttl, rrtype, data = line.split(None, 3)
         found.answer.append(dns.rrset.from_text(owner, int(ttl), "IN", rrtype, data))
@@ -104,7 +105,7 @@ class Site:
     def check(self):
         """Ask for the serial."""
         with serve(self.answer, closes_at_once=True) as port:
-            return self.fetcher.check(WANTED, Primary("127.0.0.1", port))[0]
+            return self.fetcher.check(WANTED, Primary("127.0.0.1", port)).version
 
 
 @pytest.fixture

@@ -90,7 +90,7 @@ class SigningSite:
     def check(self):
         """Compare the serials."""
         with serve(self.answer, closes_at_once=True) as port:
-            return self.fetcher.check(WANTED, Primary("127.0.0.1", port))[0]
+            return self.fetcher.check(WANTED, Primary("127.0.0.1", port)).version
 
     def do(self, *operations, conditions=(), actor=ME):
         """Make a change."""

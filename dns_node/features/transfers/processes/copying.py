@@ -21,6 +21,7 @@ import socket
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from itertools import count, islice
 from pathlib import Path
 from typing import Any, Final
@@ -29,7 +30,7 @@ import msgspec
 
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.owner import is_listed_as, primary_serial
 from dns_node.features.transfers.processes.copy_list import (
     CheckEnded,
@@ -46,11 +47,13 @@ from dns_node.features.transfers.processes.copy_list import (
 from dns_node.features.transfers.processes.expired_zones import write_expired
 from dns_node.features.transfers.processes.handover import DIRECTORY, OUTDATED
 from dns_node.features.transfers.processes.incoming import (
+    ConfiguredSecondaryZone,
     Fetcher,
-    ForeignZone,
+    Offer,
     Outdated,
     find_known,
 )
+from dns_node.features.transfers.processes.refresh_check import RefreshCheck
 from dns_node.features.transfers.processes.refresh_schedule import RefreshSchedule, ZoneProgress
 from dns_node.store.private_files import make_directory
 from dns_node.store.reader import LmdbReader
@@ -59,7 +62,6 @@ from dns_node.system import pipe
 from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
 from dns_node.transfers.client import Primary, TransferError
-from dns_node.transfers.refresh import Version
 from dns_node.transfers.secondary_zone_state import read_states, write_states
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -76,7 +78,6 @@ ZONES_PER_WRITE_S: Final = 500
 ZONES_PER_LOOK_S: Final = 5000
 REPORT_S: Final = 1.0
 COMMIT_TIMEOUT_S: Final = 900.0
-TRIES: Final = 4
 ALARMS_MAX: Final = 20
 
 _log = logging.getLogger("dns_node.copies")
@@ -121,6 +122,8 @@ class ZoneRefresher:
             await asyncio.sleep(TICK_S)
 
     def _tick(self, now_s: float) -> None:
+        if not self._has_zone_list:
+            return  # An empty report or state file would say that no zone is stale.
         self._read_versions(now_s)
         for copy in list(islice(self._copies.due(now_s), CHECKS)):
             copy.is_busy = True
@@ -128,7 +131,7 @@ class ZoneRefresher:
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)
         expired = self._copies.expired(now_s)
-        if self._has_zone_list and expired != self._expired:
+        if expired != self._expired:
             write_expired(self._data_directory, expired)
             self._expired = expired
         if now_s - self._reported_s >= REPORT_S:
@@ -184,72 +187,47 @@ class ZoneRefresher:
             send_message(self._channel, CheckEnded(number, why[:1000]))
 
     async def _check_with(self, copy: ZoneProgress, is_forced: bool) -> str:
-        """Refresh the secondary zone *copy*, trying each of its primaries in turn. Return '' on
-        success, otherwise the reasons for the failure."""
-        problems: list[str] = []
-        lower = primary_text = ""
-        for primary in copy.in_order():
-            primary_text = str(primary)
-            try:
-                outcome = await self._refresh_with_retries(copy, primary, is_forced)
-            except ForeignZone as error:
-                problems = [AlarmText.of(error)]
-                break
-            except Exception as error:
-                if not isinstance(error, TransferError | InputError | OSError):
-                    _log.exception("internal error")
-                why = AlarmText.of(error) or type(error).__name__
-                problems.append(AlarmText.of(f"{primary}: ", why))
-                continue
-            if not outcome:
-                self._end(copy, primary_text, "")
-                return ""
-            lower = outcome
-        copy.is_forced |= is_forced
-        problem = AlarmText.of(*filter(None, [*problems, lower]), separator="; ")
-        self._end(copy, primary_text, problem, is_lower=bool(lower) and not problems)
-        return str(problem)
-
-    def _end(
-        self, copy: ZoneProgress, primary: str, problem: str, *, is_lower: bool = False
-    ) -> None:
-        if problem and problem != copy.problem:
-            _log.warning("the zone %s: %s", name_text(copy.wanted.apex), problem)
+        """Refresh the secondary zone *copy*. Return '' on success, otherwise the reasons for the
+        failure."""
+        check = RefreshCheck(self._copies, copy, self, time.monotonic, is_forced=is_forced)
+        result = await check.run()
+        if result.problem:
+            copy.is_forced |= is_forced
+            if result.problem != copy.problem:
+                _log.warning("the zone %s: %s", name_text(copy.wanted.apex), result.problem)
         now_s = time.monotonic()
         with self._store.snapshot() as snapshot:
             self._read_version(snapshot, copy, now_s)
-        self._copies.end(copy, primary, problem, now_s, random.random(), is_lower=is_lower)
+        self._copies.end(copy, result, now_s, random.random())
+        return str(result.problem)
 
-    async def _refresh_with_retries(
-        self, copy: ZoneProgress, primary: Primary, is_forced: bool
-    ) -> str:
-        """Refresh a zone from *primary*, retrying if another node changed the zone meanwhile."""
-        for _ in range(TRIES):
-            try:
-                return await self._ask(copy, primary, is_forced)
-            except Outdated:
-                continue
-        raise TransferError("the local zone kept changing during the transfer")
+    async def query(self, copy: ZoneProgress, primary: Primary, *, is_optional: bool) -> Offer:
+        """Run `Fetcher.check` in a thread."""
+        check = partial(self._fetcher.check, copy.wanted, primary, is_optional=is_optional)
+        offer = await asyncio.get_running_loop().run_in_executor(self._checks, check)
+        if offer.stored_serial != copy.serial:
+            # Another node has stored a new version, which must not be treated as expired.
+            with self._store.snapshot() as snapshot:
+                self._read_version(snapshot, copy, time.monotonic())
+        return offer
 
-    async def _ask(self, copy: ZoneProgress, primary: Primary, is_forced: bool) -> str:
-        """Bring the zone up to date with *primary*.  Return '' on success, or a message if the
-        primary's serial is lower than the stored one.  Raises TransferError, Outdated, InputError
-        and OSError."""
-        loop, wanted = asyncio.get_running_loop(), copy.wanted
-        found, serial = await loop.run_in_executor(
-            self._checks, self._fetcher.check, wanted, primary
-        )
-        if found is Version.SAME and not is_forced:
-            return ""
-        if found is Version.LOWER and not is_forced:
-            return (
-                f"serial {serial} at {primary} is lower than {copy.serial}, the one here; the zone "
-                "stays as it is"
-            )
+    async def transfer(
+        self,
+        wanted: ConfiguredSecondaryZone,
+        primary: Primary,
+        *,
+        is_forced: bool,
+        replacement: Offer | None,
+    ) -> None:
+        """Run `Fetcher.fetch` in a thread, and have the node store the result."""
         started_s = time.monotonic()
-        path, serial = await loop.run_in_executor(
-            self._transfers, lambda: self._fetcher.fetch(wanted, primary, is_forced=is_forced)
+        fetch = partial(
+            self._fetcher.fetch, wanted, primary, is_forced=is_forced, replacement=replacement
         )
+        fetched = await asyncio.get_running_loop().run_in_executor(self._transfers, fetch)
+        if fetched is None:
+            return
+        path, serial = fetched
         why = await self._hand_over(path)
         if why == OUTDATED:
             raise Outdated
@@ -259,7 +237,6 @@ class ZoneRefresher:
             "%s has serial %d now, from %s (%.1f s)",
             name_text(wanted.apex), serial, primary, time.monotonic() - started_s,
         )  # fmt: skip
-        return ""
 
     async def _hand_over(self, path: Path) -> str:
         """Ask the node to propose the zone version in the file *path*.  Return '' on success,

@@ -1,6 +1,7 @@
 """Transfers zones from their primaries, compares them with the store, and writes the changes to a
 handover file.  All functions block: call them in threads."""
 
+import time
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from hashlib import sha256
@@ -47,10 +48,14 @@ from dns_node.wire.messages import Record
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA
-from dns_node.wire.soa import soa_serial, with_serial
+from dns_node.wire.soa import soa_serial, soa_timers, with_serial
 from dns_node.wire.tsig import TsigKey
 
 CHECK_LIMITS: Final = TransferLimits(silence_s=5.0, time_s=10.0, size_octets=1 << 17)
+SLOW_FAILURE_S: Final = 1.0
+UNREACHABLE_S: Final = 60.0
+"""A primary whose SOA query took `SLOW_FAILURE_S` to fail gets no optional queries for this long.
+Otherwise the check of every zone would wait for it."""
 STAGED_NAMES_MIN: Final = 20_000
 """A zone with at least this many names is replicated in chunks, then published in one step."""
 FEW_NAMES: Final = 1000
@@ -94,6 +99,27 @@ class Known:
         return self.header.zone_id, self.header.serial
 
 
+@dataclass(frozen=True, slots=True)
+class Offer:
+    """The *serial* that a primary has, and the *stored_serial* at the time of the query.  If that
+    server is a secondary itself, *age_s* is the time since its own last refresh."""
+
+    serial: int
+    stored_serial: int | None
+    is_authoritative: bool = True
+    age_s: int = 0
+
+    @property
+    def version(self) -> Version:
+        """How the primary's serial compares with the stored one."""
+        return compare_serials(self.serial, self.stored_serial)
+
+    @property
+    def serials_behind(self) -> int:
+        """The distance from the primary's serial up to the stored one (RFC 1982)."""
+        return ((self.stored_serial or 0) - self.serial) % 2**32
+
+
 def find_known(snapshot: LmdbReader, wanted: ConfiguredSecondaryZone) -> Known | None:
     """Return the stored version of the zone, or None if it does not exist or has a different
     owner."""
@@ -113,37 +139,61 @@ class Fetcher:
     def __init__(self, store: SharedStore, directory: Path):
         self._store, self._directory = store, directory
         self.limits = TransferLimits()
+        self._unreachable_until_s: dict[Primary, float] = {}
 
-    def check(self, wanted: ConfiguredSecondaryZone, primary: Primary) -> tuple[Version, int]:
-        """Query the SOA at *primary*; return how its serial compares with the stored one, and that
-        serial.  Raises TransferError if the query fails, and ForeignZone if the stored zone has a
-        different owner."""
+    def check(
+        self, wanted: ConfiguredSecondaryZone, primary: Primary, *, is_optional: bool = False
+    ) -> Offer:
+        """Query the SOA at *primary*.  A query that *is_optional* fails at once if the primary was
+        unreachable recently.  Raises TransferError if the query fails, and ForeignZone if the
+        stored zone has a different owner."""
         with self._store.snapshot() as snapshot:
             header = snapshot.zone(wanted.apex)
         if header is not None and not is_listed_as(header, wanted.owner):
             name, owner = name_text(wanted.apex), describe_owner(owner_of(header))
             what = f"it belongs to {owner}. To make it a secondary zone, delete the zone here first"
             raise ForeignZone(AlarmText.with_hints(what, console=f"(ZONE remove {name})"))
-        serial = soa_serial(fetch_soa(wanted.apex, primary, wanted.key, CHECK_LIMITS).rdata)
-        return compare_serials(serial, None if header is None else primary_serial(header)), serial
+        started_s = time.monotonic()
+        if is_optional and started_s < self._unreachable_until_s.get(primary, 0.0):
+            raise TransferError("it was unreachable recently")
+        try:
+            reply = fetch_soa(wanted.apex, primary, wanted.key, CHECK_LIMITS)
+        except TransferError:
+            if time.monotonic() - started_s >= SLOW_FAILURE_S:
+                self._unreachable_until_s[primary] = started_s + UNREACHABLE_S
+            raise
+        if reply.expire_s == 0:
+            raise TransferError("the zone has expired there")
+        age_s = max(0, soa_timers(reply.rdata).expire_s - reply.expire_s) if reply.expire_s else 0
+        stored_serial = None if header is None else primary_serial(header)
+        return Offer(soa_serial(reply.rdata), stored_serial, reply.is_authoritative, age_s)
 
     def fetch(
-        self, wanted: ConfiguredSecondaryZone, primary: Primary, *, is_forced: bool
-    ) -> tuple[Path, int]:
-        """Transfer the zone, and return the handover file and the serial.  With *is_forced*, the
-        whole stored zone is replaced regardless of the serials.  Raises TransferError, Outdated,
-        InputError for an invalid zone, and OSError."""
+        self,
+        wanted: ConfiguredSecondaryZone,
+        primary: Primary,
+        *,
+        is_forced: bool,
+        replacement: Offer | None = None,
+    ) -> tuple[Path, int] | None:
+        """Transfer the zone, and return the handover file and the serial.
+
+        With *is_forced*, the whole stored zone is replaced regardless of the serials.  A
+        *replacement* is transferred in full, and accepted even if its serial is not later; the
+        result is None if it equals the stored zone.  Raises TransferError, Outdated, InputError for
+        an invalid zone, and OSError.
+        """
         with self._store.snapshot() as snapshot:
             known = find_known(snapshot, wanted)
-        if known is not None and not is_forced:
+        if known is not None and not is_forced and replacement is None:
             soa = Record(wanted.apex, SOA, IN, known.soa.ttl_s, known.soa.rdatas[0])
             try:
                 parts = transfer(wanted.apex, primary, wanted.key, soa, self.limits)
-                return self._take(wanted, known, primary, parts, is_forced=False)
+                return self._take(wanted, known, primary, parts, None, is_forced=False)
             except (BadTransfer, TransferError):
                 pass  # Fall back to AXFR: the server may lack IXFR or the history.
         parts = transfer(wanted.apex, primary, wanted.key, None, self.limits)
-        return self._take(wanted, known, primary, parts, is_forced=is_forced)
+        return self._take(wanted, known, primary, parts, replacement, is_forced=is_forced)
 
     def _take(
         self,
@@ -151,14 +201,15 @@ class Fetcher:
         known: Known | None,
         primary: Primary,
         parts: Iterator[Part],
+        replacement: Offer | None,
         *,
         is_forced: bool,
-    ) -> tuple[Path, int]:
+    ) -> tuple[Path, int] | None:
         first = next(parts)
         if isinstance(first, ZonePart):
             whole = chain([first], parts)
             nodes = self._read_whole(wanted.apex, primary, whole)  # type: ignore[arg-type]
-            return self._write_whole(wanted, known, nodes, is_forced=is_forced)
+            return self._write_whole(wanted, known, nodes, replacement, is_forced=is_forced)
         if not isinstance(first, Difference) or known is None:
             raise Outdated
         differences: list[Difference] = [first, *parts]  # type: ignore[list-item]
@@ -224,33 +275,42 @@ class Fetcher:
         wanted: ConfiguredSecondaryZone,
         known: Known | None,
         nodes: ZoneNodes,
+        replacement: Offer | None,
         *,
         is_forced: bool,
-    ) -> tuple[Path, int]:
-        """Write the handover file for a full transfer.
+    ) -> tuple[Path, int] | None:
+        """Write the handover file for a full transfer, unless it changes nothing.
 
         It holds the difference from *known*, or the whole zone if there is no known version, too
-        many names differ, or *is_forced* is set.  A zone that this cluster signs is always written
-        as a difference.
+        many names differ, the serial is not later, or *is_forced* is set.  A zone that this cluster
+        signs is always written as a difference.
         """
         apex = wanted.apex
         serial = soa_serial(nodes[apex][SOA].rdatas[0])
-        is_next = known is not None and not is_forced
         here = None if known is None else primary_serial(known.header)
-        if is_next and compare_serials(serial, here) is not Version.LATER:
+        is_later = compare_serials(serial, here) is Version.LATER
+        expected = replacement and (replacement.serial, replacement.stored_serial)
+        if not (is_later or is_forced or expected == (serial, here)):
             raise Outdated
         if known is not None and known.is_signed_here:
             with self._store.snapshot() as snapshot:
                 self._require_unchanged(snapshot, wanted, known)
                 changes = compare_whole(snapshot, known.header, apex, nodes)
+            if not is_forced and changes == ((), ((apex, known.soa.with_signatures(())),)):
+                return None
             return self._write_changes(wanted, known, *changes)
-        if known is not None and is_next:
+        if known is not None and not is_forced:
             with self._store.snapshot() as snapshot:
                 self._require_unchanged(snapshot, wanted, known)
                 old, new = nodes.compare(snapshot.stored_rows(known.header.zone_id, _ROWS_AT_ONCE))
+            if not old and not new and serial == here:
+                return None
             is_few = len(new) < max(FEW_NAMES, min(STAGED_NAMES_MIN, len(nodes) // 2))
-            if is_few or has_own_serials(owner_of(known.header)):
-                return self._write_changes(wanted, known, *compare(old, new))
+            if (is_few and is_later) or has_own_serials(owner_of(known.header)):
+                removes, adds = compare(old, new)
+                if all(rrset.rrtype != SOA for _, rrset in adds):
+                    adds += ((apex, nodes[apex][SOA]),)  # The primary's serial equals our own.
+                return self._write_changes(wanted, known, removes, adds)
         base = None if known is None else known.version
         handover = Handover(apex, compose_owner(wanted.owner), serial, base, "copy")
         if len(nodes) < STAGED_NAMES_MIN:

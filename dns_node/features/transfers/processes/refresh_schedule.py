@@ -12,7 +12,7 @@ from typing import Final
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone
 from dns_node.transfers.client import Primary
-from dns_node.transfers.refresh import wait_s
+from dns_node.transfers.refresh import WAIT_S_MIN, wait_s
 from dns_node.transfers.secondary_zone_state import CopyState
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
@@ -25,7 +25,24 @@ LATE_S_MIN: Final = 20
 FAILURES_MIN: Final = 3
 """Number of consecutive failures that raises an alarm."""
 STALE_MAX: Final = 1000
+REPORT_VALID_S: Final = 15.0
+"""How long other nodes rely on the leader's report that a zone has expired."""
+_NOT_REFRESHED: Final = "no refresh has succeeded for a long time, here or at its primary"
 NEVER_S: Final = float("inf")
+
+
+@dataclass(frozen=True, slots=True)
+class CheckResult:
+    """The result of a refresh check; *problem* is '' on success."""
+
+    primary: str
+    problem: str = ""
+    age_s: int = 0
+    """The part of the EXPIRE time that has already passed at the primary (RFC 7314)."""
+    is_lower: bool = False
+    """Whether all primaries have a lower serial."""
+    is_behind: bool = False
+    """Whether *primary* confirmed the zone, but another's later version failed to transfer."""
 
 
 @dataclass(slots=True)
@@ -47,6 +64,7 @@ class ZoneProgress:
     primary: str = ""
     problem: str = ""
     is_lower: bool = False
+    is_behind: bool = False
     is_busy: bool = False
     is_notified: bool = False
     """Whether a NOTIFY arrived during the current check, so that another check must follow."""
@@ -64,6 +82,13 @@ class ZoneProgress:
         """The time at which the zone expires and is no longer served."""
         return NEVER_S if self.timers is None else self.good_s + self.timers.expire_s
 
+    def is_overdue(self, now_s: float) -> bool:
+        """Return whether the zone has expired, or has missed several refreshes."""
+        if self.timers is None:
+            return False
+        timeout_s = FOLLOWER_TIMEOUT * max(WAIT_S_MIN, self.timers.refresh_s)
+        return now_s >= min(self.expires_s, self.good_s + timeout_s)
+
     def in_order(self) -> list[Primary]:
         """Return the primaries in the order to query them: the sender of a NOTIFY first."""
         return sorted(self.primaries, key=lambda one: one.host != self.notified_by)
@@ -75,6 +100,8 @@ class RefreshSchedule:
 
     zones: dict[WireName, ZoneProgress] = field(default_factory=dict)
     is_leading: bool = False
+    heard_s: float = -NEVER_S
+    """The time of the leader's last report."""
 
     def follow(
         self,
@@ -145,26 +172,28 @@ class RefreshSchedule:
         copy.asked += [number] if number else []
         return True
 
-    def end(
-        self, copy: ZoneProgress, primary: str, problem: str, now_s: float, rng: float, *,
-        is_lower: bool = False,
-    ) -> None:  # fmt: skip
-        """Record the result of a check and schedule the next; *problem* is '' on success.  If the
-        primary has a lower serial (*is_lower*), the stored zone is kept and does not expire."""
-        copy.is_busy, copy.is_checked, copy.primary = False, True, primary
-        copy.problem, copy.is_lower, copy.notified_by = problem, is_lower, ""
-        copy.failures = copy.failures + 1 if problem and not is_lower else 0
-        if not copy.failures:
-            copy.good_s = now_s
-        # A non-leader checks only for a specific reason, and retries until it succeeds.
-        is_mine = self.is_leading or copy.failures
-        copy.next_s = now_s + wait_s(copy.timers, copy.failures, rng) if is_mine else NEVER_S
+    def end(self, copy: ZoneProgress, result: CheckResult, now_s: float, rng: float) -> None:
+        """Record the *result* of a check and schedule the next."""
+        copy.is_busy, copy.is_checked, copy.notified_by = False, True, ""
+        copy.primary, copy.problem = result.primary, result.problem
+        copy.is_lower, copy.is_behind = result.is_lower, result.is_behind
+        copy.failures = copy.failures + 1 if result.problem else 0
+        if not result.problem or result.is_behind:
+            copy.good_s = max(copy.good_s, now_s - result.age_s)
+        delay_s = wait_s(copy.timers, copy.failures, rng)
+        if now_s < copy.expires_s:
+            # Check shortly before and after expiry, to avoid an outage or to keep it short.
+            delay_s = min(delay_s, max(WAIT_S_MIN, (copy.expires_s - now_s) / 2))
+        # A non-leader checks only for a specific reason, and repeats while that reason lasts.
+        is_mine = self.is_leading or copy.failures or self._is_late(copy, now_s)
+        copy.next_s = now_s + delay_s if is_mine else NEVER_S
         if copy.is_notified:
             copy.is_notified, copy.next_s = False, now_s
 
     def hear(self, stale_s: Mapping[WireName, float], now_s: float) -> None:
         """Apply the leader's status report.  *stale_s* gives the age of the last successful check
         for each stale zone; all other zones are up to date."""
+        self.heard_s = now_s
         for apex, copy in self.zones.items():
             copy.good_s = max(copy.good_s, now_s - stale_s.get(apex, 0.0))
 
@@ -178,17 +207,23 @@ class RefreshSchedule:
 
     def stale(self, now_s: float) -> dict[WireName, float] | None:
         """Return the age of the last successful check for each zone that is failing, unchecked or
-        expired.  Return None if there are more than `STALE_MAX`."""
+        overdue.  Return None if there are more than `STALE_MAX`."""
         found = {
             apex: now_s - copy.good_s
             for apex, copy in self.zones.items()
-            if copy.failures or not copy.is_checked or now_s >= copy.expires_s
+            if copy.failures or not copy.is_checked or copy.is_overdue(now_s)
         }
         return found if len(found) <= STALE_MAX else None
 
     def expired(self, now_s: float) -> list[WireName]:
         """Return the zones that are too old to be served."""
         return [apex for apex, copy in self.zones.items() if now_s >= copy.expires_s]
+
+    def is_expired_in_cluster(self, copy: ZoneProgress, now_s: float) -> bool:
+        """Return whether the zone has expired on the leader too.  A node that was stopped or cut
+        off may only have missed the successful checks."""
+        is_informed = self.is_leading or now_s - self.heard_s <= REPORT_VALID_S
+        return is_informed and now_s >= copy.expires_s
 
     def alarms(self, now_s: float) -> Iterator[tuple[str, AlarmText]]:
         """Yield (zone name, alarm message) for each zone that needs an operator's attention."""
@@ -197,14 +232,16 @@ class RefreshSchedule:
             age_s, timers = now_s - copy.good_s, copy.timers
             is_old = timers is not None and age_s > timers.expire_s / 2
             # Another node may have reached the primaries.
-            is_failing = copy.failures >= FAILURES_MIN and age_s > (timers.retry_s if timers else 0)
+            is_stale = copy.is_behind or age_s > (timers.retry_s if timers else 0)
+            is_failing = copy.failures >= FAILURES_MIN and is_stale
             if copy.is_lower:
-                hint = f"To accept the lower serial: RETRANSFER {name}"
+                what = f"the zone {name}: {copy.problem}.{_expiry(copy, now_s)}"
+                hint = f"To accept the lower serial without waiting for expiry: RETRANSFER {name}"
                 summary = f"The secondary zone {name} is not updated: {copy.problem}"
-                yield name, AlarmText(f"the zone {name}: {copy.problem}. {hint}", summary)
+                yield name, AlarmText(f"{what} {hint}", summary)
             elif is_failing or is_old:
                 what = f"the zone {name} is not kept up to date: "
-                why = AlarmText.of(copy.problem or "no refresh has succeeded for a long time")
+                why = AlarmText.of(copy.problem or _NOT_REFRESHED)
                 yield name, AlarmText.of(what, why.without_stop(), ".", _expiry(copy, now_s))
 
     def states(self, now_s: float, now_ms: int) -> Iterator[CopyState]:
