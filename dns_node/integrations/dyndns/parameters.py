@@ -2,11 +2,12 @@
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from ipaddress import IPv4Address, IPv6Address, IPv6Network, ip_address
+from ipaddress import IPv4Address, IPv6Address, IPv6Interface, IPv6Network, ip_address
 from typing import Final
 
 Address = IPv4Address | IPv6Address
 
+INTERFACE: Final = "dyndns2"
 HOSTS_MAX: Final = 20
 ADDRESSES_MAX: Final = 20
 _ADDRESS_KEYS: Final = ("myip", "myipv4", "myipv6")
@@ -32,7 +33,14 @@ class Parameters:
         self._fields = fields
         listed = self._items(*_ADDRESS_KEYS)
         self._addresses = [each for each in listed if not _is_prefix(each)]
-        self._prefixes = [*self._items(*_PREFIX_KEYS), *filter(_is_prefix, listed)]
+        prefixes = [*self._items(*_PREFIX_KEYS), *filter(_is_prefix, listed)]
+        # An address with a length, as `ip address` prints it, supplies whichever of the IPv6
+        # address and the prefix the request lacks.
+        interfaces = list(filter(_is_interface, listed))
+        if not any(":" in each for each in self._addresses):
+            self._addresses += [each.partition("/")[0] for each in interfaces]
+        explicit = [each for each in prefixes if each not in interfaces]
+        self._prefixes = explicit or list(filter(_parse_prefix, interfaces))
 
     def _items(self, *keys: str) -> list[str]:
         return [item for key in keys for item in _split(self._fields.get(key, ""))]
@@ -106,6 +114,16 @@ def scope_of(network: IPv6Network) -> IPv6Network | None:
 
 def _is_prefix(text: str) -> bool:
     return ":" in text and "/" in text
+
+
+def _is_interface(text: str) -> bool:
+    """Return whether *text* is a usable IPv6 address of a host, followed by a prefix length."""
+    try:
+        address = IPv6Interface(text).ip
+    except ValueError:
+        return False
+    has_host_part = any(address.packed[8:])
+    return _is_prefix(text) and has_host_part and any(address in each for each in _SCOPES)
 
 
 def _parse_prefix(text: str) -> IPv6Network | None:

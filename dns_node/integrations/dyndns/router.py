@@ -19,7 +19,8 @@ from dns_node.cluster.operations.records import Replace
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.accounts.logins import Logins
-from dns_node.integrations.dyndns.parameters import Address, DynDnsError, Parameters
+from dns_node.integrations.dyndns.old_prefix import renumbering_reason
+from dns_node.integrations.dyndns.parameters import INTERFACE, Address, DynDnsError, Parameters
 from dns_node.integrations.dyndns.prefixes import plan_renumbering
 from dns_node.interfaces.http.router import HttpReply, HttpRequest, Router
 from dns_node.service.actions.endpoint import Call, Endpoint
@@ -34,7 +35,6 @@ from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, A
 
-INTERFACE: Final = "dyndns2"
 NEW_TTL_S: Final = 60
 TRY_LATER: Final = "911"
 _HOST_NAME: Final = re.compile(r"(\*\.)?([\w-]+\.){2,}")
@@ -184,11 +184,12 @@ async def _set_prefix(
                 edits = plan_renumbering(snapshot, zone, owner, prefix, partial(may_move, zone[0]))
                 if edits.operations:
                     return edits
-        why = f"{plain(owner)} has no hosts with AAAA records that the account may move to {prefix}"
+        why = f"{plain(owner)} has no hosts in its old prefix that the account may move to {prefix}"
         raise DynDnsError("nohost", why)
 
     await store.verify_reads(call.actor)  # A read set can't record the search for hosts.
-    done = await _carry_out(owner, partial(store.change_as_planned, call.actor, (), plan))
+    change = partial(store.change_as_planned, call.actor, (), plan)
+    done = await _carry_out(owner, change, renumbering_reason(owner, prefix))
     return done.has_changed
 
 
@@ -198,10 +199,12 @@ def _find_zone(snapshot: LmdbSnapshot, owner: WireName) -> tuple[WireName, ZoneH
     raise DynDnsError("nohost", f"There is no zone for {plain(owner)}.")
 
 
-async def _carry_out(owner: WireName, change: Callable[[Options], Awaitable[Answer]]) -> Done:
+async def _carry_out(
+    owner: WireName, change: Callable[[Options], Awaitable[Answer]], reason: str = INTERFACE
+) -> Done:
     """Make the *change* of *owner*, and return when all nodes serve it. Raises DynDnsError."""
     host = plain(owner)
-    options = Options(wait="all", reason=INTERFACE, must_be_served=True, is_refresh=True)
+    options = Options(wait="all", reason=reason, must_be_served=True, is_refresh=True)
     answer = await change_with_retries(change, options)
     if isinstance(answer, Unknown):
         raise DynDnsError(TRY_LATER, f"It is not known whether {host} was changed: {answer.why}")
