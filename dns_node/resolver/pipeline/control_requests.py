@@ -9,6 +9,7 @@ from typing import Any, Final, assert_never
 
 import msgspec
 
+from dns_node.config.route_names import is_set_key
 from dns_node.resolver.cache.invalidations import Invalidation
 from dns_node.resolver.cache.negative_answers import WHOLE_NAME
 from dns_node.resolver.cache.rrset_entry import key_of
@@ -166,7 +167,7 @@ def _manage_anchors(resolving: Resolving, request: ManageAnchors) -> dict[str, A
         resolving.check_trust(name)
         if not is_known:
             return {"is_unknown": True}
-    held = sets[0].current(resolving.now_s)
+    held = [each for each in sets[0].current(resolving.now_s) if not is_set_key(each[0])]
     return {"anchors": [[name_text(name), until_s] for name, until_s in held]}
 
 

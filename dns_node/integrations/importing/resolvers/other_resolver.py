@@ -4,6 +4,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import lru_cache
 from ipaddress import ip_address, ip_network
 from typing import Any, Final
 
@@ -240,7 +241,7 @@ class OtherResolver:
 
     def check_server(self, where: str, server: str) -> list[str]:
         """Return [*server*] if it is valid as an upstream here; otherwise report it."""
-        if check_shape(upstream(), server):
+        if not _is_upstream(server):
             what = f"the server {shown_url(server)} can't be used, so it is not asked."
             self.leave(where, what, "docs/resolving.md lists the kinds of upstreams.")
             return []
@@ -360,6 +361,11 @@ def check_shape(shape: Shape, value: Any) -> str:
     return next((str(each.what) for each in (*reading.problems, *reading.warnings)), "")
 
 
+@lru_cache  # A list of routes repeats its servers on every line.
+def _is_upstream(server: str) -> bool:
+    return not check_shape(upstream(), server)
+
+
 def compose_table(
     imported: str, irrelevant: str, reported: Iterable[tuple[str, Reported]]
 ) -> StatementTable:
@@ -396,6 +402,7 @@ def reverse_suffixes(network: str) -> list[WireName]:
     return [parse_name(zone) for zone in reverse_zones(ip_network(network, strict=False))]
 
 
+@lru_cache
 def compose_server(host: str, port: str = "", tls_name: str = "") -> str:
     """Return a server as our settings write it. Raises ValueError if *port* is not a number."""
     text = f"[{host}]" if ":" in host and port else host
