@@ -68,8 +68,8 @@ def import_all(
         run.source = replace(run.source, configuration=found)
     for name, domains in sets.items():
         run.node.edit_set("include", name, domains)
-        line = f"The suggested route {name} stands for {counted(len(domains), 'domain')}."
-        yield ImportSection("settings", [line])
+        text = f"The suggested route {name} stands for {counted(len(domains), 'domain')}."
+        yield ImportSection("settings", [text])
     run.run(found.zones)
     if resolver:
         yield ImportSection("settings", resolver.finish(found))
