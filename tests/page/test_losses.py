@@ -119,6 +119,24 @@ def test_whole_values_are_replaced_in_many_records(person: Person, api: Ask) -> 
     assert values(0, "b0.test", "TXT") == ['"v=spf1 ip4:198.51.100.7 ip4:203.0.113.55 -all"']
 
 
+def test_a_name_server_is_replaced_in_soa_records_too(person: Person) -> None:
+    cluster, zones = person.cluster, ("moved.test", "old-ns.test")
+    for zone in zones:
+        cluster.done(0, f"ZONE add {zone} ns=old-ns.test")
+    person.page.keyboard.press("/")
+    person.page.locator("dialog .big").fill("old-ns.test")
+    eventually(lambda: person.page.locator("div.result").count() == 4, 20, "NS and SOA records")
+    person.click(person.page.get_by_label("Select all shown"))
+    person.page.get_by_label("Replace the value with").fill("ns.example.net")
+    person.page.wait_for_selector("dialog form [role=status]")
+    person.click("Add to pending changes")
+    cluster.done(0, "ADD: www.moved.test A 192.0.2.1")  # A new serial is no conflict.
+    person.publish()
+    for zone in zones:
+        assert cluster.values(0, zone, "NS") == ["ns.example.net."]
+        assert cluster.values(0, zone, "SOA")[0].split()[0] == "ns.example.net."
+
+
 def test_a_new_account_replaces_nobody(person: Person, api: Ask) -> None:
     rules = ["allow read", "allow update on a.test"]
     api("PUT", "/v1/accounts/anna", {"rules": rules})

@@ -28,6 +28,16 @@ const TYPING_MS = 120;
 type Found = { zones: Zones["zones"]; entries: Entries; records: Hit[]; isDone: boolean; problems: Problem[] };
 const NOTHING: Found = { zones: [], entries: NO_ENTRIES, records: [], isDone: false, problems: [] };
 
+/** Return whether `rrset` is an SOA record that was found only because `text` is in its zone's name. */
+function isIncidentalSoa(rrset: RecordSets["rrsets"][number], text: string): boolean {
+  if (rrset.type !== "SOA") return false;
+  const wanted = text.toLowerCase();
+  // A server may have the name of its zone.
+  const server = rrset.records[0]?.toLowerCase().split(" ")[0];
+  if (server === wanted || server === `${wanted}.`) return false;
+  return [rrset.name, nameOf(rrset)].some((name) => name.toLowerCase().includes(wanted));
+}
+
 /** Yield what there is for *text*, more each time: the node looks at so many records per request. */
 async function* search(text: string): AsyncGenerator<Found> {
   if (text.length < 2) return yield { ...NOTHING, isDone: true };
@@ -42,7 +52,7 @@ async function* search(text: string): AsyncGenerator<Found> {
     do {
       const page: RecordSets = await get("/v1/records", { view, search: text, differences: view && "true", disabled: "true", after, limit: 500 });
       for (const rrset of page.rrsets) {
-        if (rrset.type !== "SOA" && !isClutter(rrset.type, text) && rrset.state !== "hidden") records.set(keyOf({ ...rrset, view }), { ...rrset, view });
+        if (!isIncidentalSoa(rrset, text) && !isClutter(rrset.type, text) && rrset.state !== "hidden") records.set(keyOf({ ...rrset, view }), { ...rrset, view });
       }
       after = page.next ?? undefined;
       yield { ...NOTHING, zones, entries, records: sorted() };
