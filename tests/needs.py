@@ -80,6 +80,7 @@ PACKAGES = {
     "named": "bind9",
     "named-checkconf": "bind9-utils",
     "named-checkzone": "bind9-utils",
+    "named-compilezone": "bind9-utils",
     "nc": "netcat-openbsd",
     "nft": "nftables",
     "nghttp": "nghttp2-client",

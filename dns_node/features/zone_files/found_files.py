@@ -1,14 +1,11 @@
 """Finds the zone files for a load, and determines which are unchanged and already loaded."""
 
-import glob
 import os
 import re
 import time
 from collections import deque
-from collections.abc import Collection, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from fnmatch import translate
 from heapq import merge
 from itertools import islice
 from operator import attrgetter
@@ -18,12 +15,14 @@ import msgspec
 
 from dns_node.config.nodes import ZoneFile
 from dns_node.diagnostics.errors import Problem
-from dns_node.dns.zone.sent_files import SentFiles
-from dns_node.features.zone_files.listing import Listing, is_copy, is_pattern
+from dns_node.diagnostics.printable import printable
+from dns_node.features.zone_files.listing import Listing
+from dns_node.features.zone_files.load_run import LoadRun
 from dns_node.features.zone_files.readings import FileReadings, Stamp
-from dns_node.features.zone_files.report import Findings
 from dns_node.native_module import find_module
 from dns_node.store.reader import LmdbReader
+from dns_node.system.file_patterns import FileSearch, Omission, is_copy, is_pattern
+from dns_node.system.systemd_service import describe_file_error
 
 SCAN_BATCH: Final = 2000
 SORTED_AT_ONCE: Final = 10_000
@@ -37,6 +36,7 @@ same timestamp."""
 
 ROWS_AT_ONCE: Final = 50_000
 """Number of rows scanned per call of `note_loaded`, which takes about a tenth of a second."""
+_SKIPPED_SHOWN_MAX: Final = 10
 _WILDCARDS: Final = re.compile(rb"[]*?[]")
 
 Status = tuple[int, int, int, int] | None
@@ -86,40 +86,68 @@ class FoundFiles:
 
 
 def find_files(
-    files: Sequence[ZoneFile], findings: Findings, readings: FileReadings | None = None
+    files: Sequence[ZoneFile], load: LoadRun, readings: FileReadings | None = None
 ) -> FoundFiles:
     """Expand *files* to distinct absolute paths, with large files last.
 
-    A name that matches no file is reported in *findings*. A file counts as unchanged if *readings*
-    has an entry with the same metadata.
+    The files that the client has sent are included. A name that matches no file, and the paths that
+    a pattern leaves out, are reported in *load*. A file counts as unchanged if *readings* has an
+    entry with the same metadata.
     """
     found = FoundFiles()
     seen: set[str] = set()
     for file in files:
         waiting: list[WaitingFile] = []
-        is_there = False
-        for path, status in _expand(os.path.abspath(file.file)):
+        is_there, search = False, FileSearch(describe_file_error)
+        for path, status in _expand(os.path.abspath(file.file), search, load):
             is_there = True
             if path in seen or path in found.unchanged:
                 continue
             stamp = None if status is None else (file.origin, *status)
-            if stamp and readings is not None and readings.is_of(path, stamp):
+            if path in load.sent.sizes:
+                seen.add(path)
+                waiting.append(WaitingFile(path, file.origin, load.sent.sizes[path]))
+            elif stamp and readings is not None and readings.is_of(path, stamp):
                 found.unchanged[path] = None
             else:
                 seen.add(path)
                 waiting.append(_waiting_file(path, file.origin, stamp))
-        if not is_there:
-            problem = Problem(file.file, "no such file.", "Correct zone_files, or create it.")
-            findings.add_problems(file.file, problem)
+        omitted = _omitted_by_both(search, load)
+        _report_omissions(omitted, load)
+        if not is_there and not any(each.kind == "unreadable" for each in omitted.values()):
+            hint = "" if load.is_asked else "Correct zone_files, or create it."
+            load.findings.add_problems(file.file, Problem(file.file, "no such file.", hint))
         found.waiting += _in_order(waiting)
     found.waiting = _with_large_last(found.waiting)
     return found
 
 
-def queue_sent(file: ZoneFile, sent: SentFiles) -> deque[WaitingFile]:
-    """Return the files that a client has *sent* for the name or pattern *file*, large ones last."""
-    paths = [path for path in sent.sizes if not (is_pattern(file.file) and is_copy(path))]
-    return _with_large_last([WaitingFile(path, file.origin, sent.sizes[path]) for path in paths])
+def _omitted_by_both(search: FileSearch, load: LoadRun) -> dict[str, Omission]:
+    """Return the paths that neither the node's *search* nor the client's has covered."""
+    own = {path: why for path, why in search.omitted.items() if path not in load.sent.searched}
+    return {**own, **load.sent.omitted}
+
+
+def _report_omissions(omitted: Mapping[str, Omission], load: LoadRun) -> None:
+    findings, skipped = load.findings, []
+    for path, omission in sorted(omitted.items()):
+        shown = printable(path)
+        match omission.kind:
+            case "unreadable":
+                what = f"cannot search it for zone files: {omission.reason}."
+                findings.add_problems(path, Problem(shown, what))
+                load.read[path] = ()  # The file of a zone may have moved there: withdraw nothing.
+            case "dangling":
+                findings.warnings.append(Problem(shown, "the target of this link does not exist."))
+            case "skipped":
+                skipped.append(shown)
+    # Editors keep backup copies beside followed files, which is no news at each reload.
+    if skipped and load.is_asked:
+        listed = ", ".join(skipped[:_SKIPPED_SHOWN_MAX])
+        if more := skipped[_SKIPPED_SHOWN_MAX:]:
+            listed += f" and {len(more)} more"
+        what = f"patterns skip hidden files and backup copies: {listed}."
+        findings.warnings.append(Problem("", what, "To load such a file, write its whole name."))
 
 
 def note_loaded(
@@ -165,37 +193,33 @@ def _waiting_file(path: str, origin: str | None, stamp: Stamp) -> WaitingFile:
     return WaitingFile(path, origin, stamp[2], stamp if is_settled else None)
 
 
-def _expand(name: str) -> Iterator[tuple[str, Status]]:
-    """Yield the path and `Status` of each file that matches the absolute path or pattern *name*."""
-    folder, last = os.path.split(name)
-    if not is_pattern(name):
-        yield name, _stat(name)
-    elif last == "**":
-        for path in glob.iglob(name, recursive=True):
-            if not is_copy(path):
-                yield os.path.abspath(path), _stat(path)
+def _expand(name: str, search: FileSearch, load: LoadRun) -> Iterator[tuple[str, Status]]:
+    """Yield the path and `Status` of each file that matches the absolute path or pattern *name*,
+    here or at the client. Paths may repeat."""
+    sent = load.sent.sizes
+    if is_pattern(name) and name not in sent and not (load.is_asked and os.path.lexists(name)):
+        yield from search.expand(name, _scan_directory)
+        yield from ((path, None) for path in sent if not is_copy(path))
+        if search.omitted:  # The node may be able to open files in a folder that it can't list.
+            yield from ((path, _stat(path)) for path in load.sent.readable)
+    elif sent and not os.access(name, os.R_OK):
+        yield from ((path, None) for path in sent)  # The path differs from *name* after a ~.
     else:
-        folders = glob.iglob(f"{folder}/", recursive=True) if is_pattern(folder) else [folder]
-        is_named = re.compile(translate(last)).match
-        for each in folders:
-            folder = os.path.abspath(each)
-            prefix = os.path.join(folder, "")
-            for name, status in _scan_directory(folder, last):
-                if is_named(name) and not is_copy(name):
-                    yield prefix + name, status
+        yield name, _stat(name)
 
 
 def _scan_directory(folder: str, pattern: str) -> Iterator[tuple[str, Status]]:
     """Yield the name and `Status` of the files in *folder* that match *pattern*, and possibly of
-    others. Yields nothing if the folder can't be read."""
+    others. Raises OSError if the folder can't be read."""
     if (native := find_module()) is not None:
+        os.scandir(folder).close()  # The native module takes an unreadable folder for an empty one.
         # In Python, each system call releases the GIL and then has to wait for it.
         parts = _WILDCARDS.split(os.fsencode(pattern))
         files = native.FolderFiles(folder, parts[0], parts[-1])
         while some := files.next(SCAN_BATCH):
             yield from some
         return
-    with suppress(OSError), os.scandir(folder) as entries:
+    with os.scandir(folder) as entries:
         for entry in entries:
             yield entry.name, _stat(entry)
 

@@ -6,20 +6,7 @@ from fnmatch import fnmatchcase, translate
 from os.path import abspath
 
 from dns_node.config.nodes import ZoneFile
-
-_COPIES = ("~", ".bak", ".orig")
-
-
-def is_pattern(name: str) -> bool:
-    """Return whether *name* contains glob characters."""
-    return any(sign in name for sign in "*?[")
-
-
-def is_copy(path: str) -> bool:
-    """Return whether patterns skip the file at *path*: a hidden file, or a backup copy left by an
-    editor or a package manager."""
-    name = path[path.rfind("/") + 1 :]
-    return name.startswith(".") or name.endswith(_COPIES) or ".dpkg-" in name
+from dns_node.system.file_patterns import is_copy, is_pattern
 
 
 class Listing:

@@ -25,10 +25,11 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.nodes import ZoneFile
 from dns_node.diagnostics.errors import NeedsForce, Problem
 from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.apex import template
 from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
-from dns_node.features.zone_files.found_files import WaitingFile, find_files, queue_sent
+from dns_node.features.zone_files.found_files import WaitingFile, find_files
 from dns_node.features.zone_files.grouping import group_zones
 from dns_node.features.zone_files.import_plan import STAGED_NAMES_MIN
 from dns_node.features.zone_files.listing import Listing
@@ -42,6 +43,8 @@ from dns_node.service.changes.request import Edits
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
+from dns_node.wire.names import name_text
+from dns_node.wire.rrset import WireName
 
 PROPOSALS_MAX = 32
 """Maximum number of single-zone imports in flight per load."""
@@ -132,7 +135,7 @@ class Loader:
           written.
         - *sending*: set if the zone was pushed by a server.
         - *is_forced*: a file may replace a zone that has another owner.
-        - *sent*: the client's files for the only item of *files*, if the node can't read its own.
+        - *sent*: the client's files for the only item of *files* that the node can't read.
         """
         listing, managed = Listing(listed), Listing(files)
         load = LoadRun(
@@ -163,6 +166,11 @@ class Loader:
                 under_way.append(ensureDeferred(self._finish(importing, together, left, slots)))
                 of_many += under_way[-1:] if slots is large else ()
         await gatherResults(under_way)
+        if waiting and is_asked:
+            what = f"the node is stopping, and has left {counted(len(waiting), 'file')} unread."
+            load.findings.problems.append(Problem("", what, "Try again when the node is back."))
+        if mode == "replace" and files_found > 1:
+            await deferToThread(_warn_of_shared_zones, load)
         if not is_asked and not self.reader.is_stopping:
             await self._withdraw(load, propose)
         await self._in_thread(self._save_readings, load)
@@ -175,13 +183,9 @@ class Loader:
 
     async def _find(self, files: Sequence[ZoneFile], load: LoadRun) -> deque[WaitingFile]:
         """Expand *files*, and return those that need to be read."""
-        if load.sent.sizes:
-            return queue_sent(files[0], load.sent)
         if load.is_asked or load.mode is not None:
-            return (await deferToThread(find_files, files, load.findings)).waiting
-        found = await self._finding.run(
-            deferToThread, find_files, files, load.findings, self._readings
-        )
+            return (await deferToThread(find_files, files, load)).waiting
+        found = await self._finding.run(deferToThread, find_files, files, load, self._readings)
         start = b""
         while found.unchanged and not self.reader.is_stopping:
             start = await self._in_thread(self.reader.skip_loaded, found, load, start)
@@ -348,6 +352,16 @@ class Loader:
         if isinstance(answer, Refused):
             await self._discard(stage)
         return answer
+
+
+def _warn_of_shared_zones(load: LoadRun) -> None:
+    """Warn of files that hold the same zone, and have therefore replaced each other."""
+    first_paths: dict[WireName, str] = {}
+    for path, zones in load.read.items():
+        for zone in zones:
+            if (first := first_paths.setdefault(zone, path)) != path:
+                what = f"{first} holds {name_text(zone)} too, so one file replaces the other."
+                load.findings.warnings.append(Problem(path, what, "Load the right file by itself."))
 
 
 def _comments_of(read: ReadZone) -> tuple[PutComments, ...]:

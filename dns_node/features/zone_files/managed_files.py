@@ -100,7 +100,7 @@ class ManagedFiles:
         report = await self._load(
             (file,), mode, options, actor, is_asked=True, note_progress=note_progress, sent=sent
         )
-        if not options.is_dry_run and not sent.sizes:
+        if not options.is_dry_run and not sent.contents:
             known = {path: why for path, why in report.files.items() if path in self._unloaded}
             self._note_unloaded(self._unloaded | known)
         return report

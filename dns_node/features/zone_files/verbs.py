@@ -1,6 +1,5 @@
 """The LOAD and RELOAD commands: read zone files and report the results."""
 
-import glob
 import os
 from collections import deque
 from collections.abc import Sequence
@@ -11,7 +10,6 @@ from typing import Annotated, Final, Literal, get_args
 
 import msgspec
 from msgspec import structs
-from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.errors import InputError, NeedsForce, NeedsReplace, StoreError
 from dns_node.diagnostics.messages import warning_line
@@ -169,16 +167,10 @@ class FileVerbs:
 
 
 async def _fetch_unreadable(call: Call, name: str) -> SentFiles:
-    """Return the client's files for the file name or pattern *name*, unless the node can read its
-    own."""
-    if call.fetch_files is None or await deferToThread(_is_readable, _resolve(call, name)):
+    """Return the client's files for the name or pattern *name* that the node can't read."""
+    if call.fetch_files is None:
         return NOT_SENT
     return await call.fetch_files(name, call.api.settings.limits.zone_file_mib << 20)
-
-
-def _is_readable(path: str) -> bool:
-    matches = glob.iglob(path, recursive=True)
-    return os.access(path, os.R_OK) or any(os.access(each, os.R_OK) for each in matches)
 
 
 def _with_preview(report: LoadReport, call: Call) -> LoadReport:

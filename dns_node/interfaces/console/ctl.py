@@ -372,7 +372,8 @@ def _send_files(link: socket.socket, request: dict[str, Any], wanted: dict[str, 
     peer = link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, struct.calcsize("3I"))
     _, node_uid, _ = struct.unpack("3I", peer)
     line = " ".join([request.get("line", ""), *request.get("arguments", ())])
-    for message in file_messages(line, wanted["send"], wanted["octets_max"], node_uid):
+    name, octets_max = wanted["send"], wanted["octets_max"]
+    for message in file_messages(line, name, octets_max, node_uid, wanted.get("only")):
         link.sendall(f"{json.dumps(message)}\n".encode())
 
 

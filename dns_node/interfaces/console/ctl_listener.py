@@ -27,6 +27,7 @@ from dns_node.interfaces.console.completion import complete
 from dns_node.interfaces.console.continued_lines import first_whole_lines
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.ctl import PROTOCOL
+from dns_node.interfaces.console.file_requests import fetch_unreadable
 from dns_node.interfaces.console.json_session import JsonSession
 from dns_node.interfaces.console.layout import Terminal
 from dns_node.interfaces.console.node_selection import DATA_DIR_VARIABLE
@@ -48,15 +49,6 @@ CONNECTIONS_MAX = 256
 REQUEST_OCTETS_MAX = 16 << 20
 """Maximum request size. It fits a line that sets `views` with its quotes escaped, and is more than
 `ctl` ever sends, because `ctl` truncates overlong lines."""
-
-
-class _FileMessage(msgspec.Struct):
-    """A message of `file_transfer`."""
-
-    data: bytes = b""
-    file: str = ""
-    is_named: bool = False
-    error: str = ""
 
 
 class ControlProtocol(LineOnlyReceiver):
@@ -152,9 +144,8 @@ class ControlProtocol(LineOnlyReceiver):
     async def _fetch_files(self, name: str, octets_max: int) -> SentFiles:
         """Ask the client for the files *name*. A transfer that breaks off yields no files."""
         self._file_lines = DeferredQueue()
-        self.transport.write(f"{json.dumps({'send': name, 'octets_max': octets_max})}\n".encode())
         try:
-            return await _receive_files(self._file_lines)
+            return await fetch_unreadable(self.transport.write, self._file_lines, name, octets_max)
         except (ValueError, msgspec.ValidationError):
             self.transport.loseConnection()
             return NOT_SENT
@@ -200,21 +191,6 @@ class ControlProtocol(LineOnlyReceiver):
             if self._session.talk.has_failed_transaction:
                 end["failed"] = True
         self.transport.write(_compose_lines(reply.lines) + f"{json.dumps(end)}\n".encode())
-
-
-async def _receive_files(lines: DeferredQueue[bytes]) -> SentFiles:
-    sizes: dict[str, int] = {}
-    contents: dict[str, bytes | str] = {}
-    chunks: list[bytes] = []
-    while fields := json.loads(await lines.get()):
-        message = msgspec.convert(fields, _FileMessage)
-        chunks.append(message.data)
-        if message.is_named:
-            sizes[message.file] = sum(map(len, chunks))
-        if message.file:
-            contents[os.path.realpath(message.file)] = message.error or b"".join(chunks)
-            chunks.clear()
-    return SentFiles(sizes, contents)
 
 
 def _compose_lines(lines: Iterable[str]) -> bytes:

@@ -2,51 +2,90 @@
 
 The node asks with ``{"send": NAME, "octets_max": …}``. For each file, ``ctl`` sends any number of
 ``{"data": BASE64}``, and then ``{"file": PATH, "is_named": …, "error": …}``. ``{}`` ends the list.
+With ``"only": [PATH, …]``, all other files are listed without their data. For a pattern,
+``{"path": …, "omission": …}`` reports each path that was left out, or searched (``null``).
 
 ``ctl`` often has more rights than the node. So it sends only files that the user's line names, and
 those that they include from their own directory.
 """
 
 import base64
-import glob
 import os
 import re
 import stat
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
+from dns_node.system.file_patterns import FileSearch, Omission, is_pattern
+
 CHUNK_OCTETS: Final = 192 << 10
+_NOT_TRUSTED: Final = Omission(
+    "unreadable", "the node can't reach it, and ctl does not send what the node's user controls"
+)
 _INCLUDE: Final = re.compile(
     rb'(?:^|\r|\A\xef\xbb\xbf)[ \t]*\$INCLUDE[ \t]+(?:"([^"\r\n\0]+)"|([^\s;\0]+))',
     re.IGNORECASE | re.MULTILINE,
 )
 
 
-def file_messages(line: str, name: str, octets_max: int, node_uid: int) -> Iterator[dict[str, Any]]:
+def file_messages(
+    line: str, name: str, octets_max: int, node_uid: int, only: Iterable[str] | None = None
+) -> Iterator[dict[str, Any]]:
     """Yield the answer to a node that asks for the files *name* while it runs *line*."""
-    named = _expand(name) if _is_named(line, name) else []
+    if _is_named(line, name):
+        search = FileSearch(_describe)
+        named = _expand(name, search)
+        wanted = None if only is None else set(only)
+        yield from _contents(named, wanted, octets_max, node_uid)
+        if search.searched or search.omitted:
+            yield from _search_results(search, named, node_uid)
+    yield {}
+
+
+def _search_results(
+    search: FileSearch, named: list[str], node_uid: int
+) -> Iterator[dict[str, Any]]:
+    """Yield the results of *search*, without any name from below a path that the node controls."""
+    found = {**dict.fromkeys(search.searched), **search.omitted}
+    results = {
+        path: omission for path, omission in found.items() if not _controlled_part(path, node_uid)
+    }
+    for path in (*named, *found):
+        if part := _controlled_part(path, node_uid):
+            results[part] = _NOT_TRUSTED
+    for path, omission in results.items():
+        yield {"path": path, "omission": omission}
+
+
+def _contents(
+    named: list[str], wanted: set[str] | None, octets_max: int, node_uid: int
+) -> Iterator[dict[str, Any]]:
+    """Yield the messages for the *named* files and their includes, with the data of the *wanted*
+    ones (None: all)."""
     waiting = deque((path, os.path.dirname(path)) for path in named)
-    named_paths, seen = set(named), set(named)
+    named_paths, seen, octets_left = set(named), set(named), octets_max
     while waiting:
         path, folder = waiting.popleft()
-        if _is_controlled_by_node(path, node_uid):
+        if _controlled_part(path, node_uid):
             continue
         end = {"file": path, "is_named": path in named_paths, "error": ""}
+        is_wanted = wanted is None or path in wanted
         try:
-            octets = _read(path, octets_max)
+            octets = _read(path, octets_left if is_wanted else octets_max)
         except OSError as error:
-            yield end | {"error": error.strerror or str(error)}
+            yield end | {"error": _describe(error)}
             continue
-        octets_max -= len(octets)
-        for start in range(0, len(octets), CHUNK_OCTETS):
-            yield {"data": base64.b64encode(octets[start : start + CHUNK_OCTETS]).decode()}
+        if is_wanted:
+            octets_left -= len(octets)
+            for start in range(0, len(octets), CHUNK_OCTETS):
+                yield {"data": base64.b64encode(octets[start : start + CHUNK_OCTETS]).decode()}
         yield end
         for included in set(_includes(path, octets, folder)) - seen:
             seen.add(included)
             waiting.append((included, folder))
-    yield {}
 
 
 def _is_named(line: str, name: str) -> bool:
@@ -54,20 +93,31 @@ def _is_named(line: str, name: str) -> bool:
     return bool(re.search(rf"""{verb}.*[\s:"']{re.escape(name)}(?:[\s"';]|$)""", line))
 
 
-def _expand(name: str) -> list[str]:
+def _describe(error: OSError) -> str:
+    return error.strerror or str(error)
+
+
+def _expand(name: str, search: FileSearch) -> list[str]:
     path = os.path.abspath(os.path.expanduser(name))
-    if os.path.lexists(path) or glob.escape(path) == path:
+    if os.path.lexists(path) or not is_pattern(path):
         return [path]
-    return sorted(glob.glob(path, recursive=True))
+    found = search.expand(path, lambda folder, _: ((each, None) for each in os.listdir(folder)))
+    return sorted({each for each, _ in found})
 
 
-def _is_controlled_by_node(path: str, node_uid: int) -> bool:
-    """Return whether the node's user could have made *path* a link to somebody else's file."""
+def _controlled_part(path: str, node_uid: int) -> str:
+    """Return the first folder or link in *path* through which the node's user could redirect it to
+    somebody else's file, or ''."""
     if node_uid in (0, os.geteuid()):
-        return False
-    parts = [Path(path)] if os.path.islink(path) else []
-    parts += filter(os.path.lexists, Path(path).parents)
-    return any(part.lstat().st_uid == node_uid for part in parts)
+        return ""
+    part = ""
+    for name in path.split("/"):
+        part = os.path.join(part or "/", name)
+        with suppress(OSError):
+            status = os.lstat(part)
+            if status.st_uid == node_uid and not stat.S_ISREG(status.st_mode):
+                return part
+    return ""
 
 
 def _read(path: str, octets_max: int) -> bytes:
