@@ -28,7 +28,8 @@ _LINE_CHARACTERS_MAX: Final = 200
 _ROWS_AT_ONCE: Final = 1000
 
 _Row = tuple[bytes, bytes]
-_END: Final = (b"\xff", b"")
+_END: Final = (b"\xff" * 64, b"")
+"""Sorts after every row, because a label has at most 63 octets."""
 
 _Written = tuple[int, bytes, bytes]
 """A record's TTL, with its owner and RDATA in their original case."""
