@@ -92,7 +92,7 @@ from dns_node.service.features import Features
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text, parse_name
-from dns_node.wire.rdata import rdata_text, type_text
+from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import serial_from, soa_serial, with_serial
@@ -230,7 +230,7 @@ async def export_zone(call: Call) -> HttpReply:
             for rdata in rrset.written_rdatas:
                 name = name_text(rrset.spelled_owner or owner)
                 fields = name, str(rrset.ttl_s), "IN", type_text(rrtype)
-                file.write("\t".join([*fields, rdata_text(rrtype, rdata) + "\n"]).encode())
+                file.write("\t".join([*fields, portable_text(rrtype, rdata) + "\n"]).encode())
     return _finish(file, "text/plain; charset=us-ascii")
 
 
