@@ -58,6 +58,7 @@ _IN = dns.rdataclass.IN
 _SEA_LEVEL_CM = 10_000_000  # RFC 1876 section 2
 _ADDRESS_OCTETS = {A: 4, AAAA: 16}
 _AT_END = re.compile(r"(?<=[^\s\\])\.@(?!\S)")
+_STRING_OR_AT_END = re.compile(rf'(\\.|"(?:[^"\\]|\\.)*+"?)|{_AT_END.pattern}')
 _AT_SIGN = re.compile(r"(?<=[^\\])@.")
 
 _EMPTY_REASONS = ("", "Text input is malformed.", "Text input ended unexpectedly.")
@@ -337,10 +338,11 @@ def replace_at_sign(rrtype: int, text: str, origin: WireName | None) -> str:
     layout = TYPES[rrtype].layout if rrtype in TYPES else None
     if layout is None or not layout.names or not _AT_END.search(text):
         return text
-    if origin is None:
+    plain = _STRING_OR_AT_END.sub(r"\1", text)
+    if origin is None and plain != text:
         what = "@ stands for the origin, and there is none here; write the whole name"
         raise RdataParseError(f"{type_text(rrtype)}: {what}")
-    return _AT_END.sub("", text)
+    return plain
 
 
 def has_at_sign(soa_text: str) -> bool:

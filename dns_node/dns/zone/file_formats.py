@@ -140,7 +140,7 @@ def _is_certainly_legacy(line: str) -> bool | None:
         return None
     if fields[2].startswith("["):
         return True
-    return False if _SOA.search(_QUOTED.sub("", line)) else None
+    return False if _SOA.search(line) or _SOA.search(_QUOTED.sub("", line)) else None
 
 
 def _hints_at_master(line: str) -> bool:

@@ -48,7 +48,8 @@ def has_names_without_dots(apex: WireName, nodes: ZoneNodes) -> bool:
 def complete_owner(text: str, origin: WireName | None, apex: WireName) -> tuple[str, str]:
     """Add a final dot to the owner *text* if it would otherwise end with *apex* twice.  Return the
     text and a warning or ''.  Raises ParseError."""
-    if not is_doubled(parse_name(text, origin), apex):
+    name = parse_name(text, origin)
+    if not is_doubled(name, apex) or name == parse_name(text, ROOT):
         return text, ""
     return f"{text}.", f"a final dot was missing: {name_text(parse_name(text))}"
 

@@ -5,6 +5,7 @@ rejected.
 """
 
 import re
+from contextlib import suppress
 from typing import Final
 
 from dns_node.dns.zone.chunks import lines_of, search
@@ -13,6 +14,7 @@ from dns_node.wire.own_types import OBSOLETE
 from dns_node.wire.pasted_text import ANY_QUOTE, straighten_line
 from dns_node.wire.rdata import (
     RdataParseError,
+    canonical_rdata,
     has_at_sign,
     replace_at_sign,
     spell_master_rdata,
@@ -32,6 +34,7 @@ _DIGESTS: Final = {
 
 _AGE: Final = re.compile(r"(\s*)\[AGE:\d+\]", re.IGNORECASE)
 _VENDOR_TYPE: Final = re.compile(r"\s*(?:(?:\d\w*|IN)\s+)*(WINS|WINSR|WINS-R|LUA)\s", re.IGNORECASE)
+_GENERIC: Final = re.compile(r"\\# ([0-9]{1,5}) ([0-9a-f]+)")
 _NO_HOST: Final = re.compile(r"[&$^%!{}<>\[\]@]")
 
 
@@ -46,6 +49,25 @@ def straighten_strings(text: str) -> tuple[str, list[int]]:
         if lines[-1] != line:
             changed.append(number)
     return "\n".join(lines), changed
+
+
+def unquote_owner(text: str) -> str:
+    """Remove the quotes around the owner name *text*. An escaped quote is a part of the name."""
+    if '"' not in text:
+        return text
+    bare = text.strip('"')
+    backslashes = len(bare) - len(bare.rstrip("\\"))
+    return f'{bare}"' if backslashes % 2 else bare
+
+
+def escape_placeholders(host: str) -> str:
+    """Return the name server *host* with decimal escapes for the characters that `read_rdata`
+    refuses, because they suggest a placeholder of a template."""
+
+    def escape(found: re.Match[str]) -> str:
+        return f"\\{ord(found[1]):03}" if _NO_HOST.match(found[1]) else found[0]
+
+    return re.sub(r"\\?(.)", escape, host) if _NO_HOST.search(host) else host
 
 
 def without_age(fields: str) -> tuple[str, str]:
@@ -88,7 +110,8 @@ def read_rdata(rrtype: int, text: str, origin: bytes | None) -> tuple[bytes, str
             split = spell_rdata(rrtype, text)
             return split, "a string of over 255 octets is split (RFC 1035 section 3.3)."
         odd = (
-            _read_digest(rrtype, text)
+            _read_generic(rrtype, text)
+            or _read_digest(rrtype, text)
             or _read_alias(rrtype, text, origin)
             or _read_locator(rrtype, text)
         )
@@ -102,6 +125,21 @@ def read_rdata(rrtype: int, text: str, origin: bytes | None) -> tuple[bytes, str
         what = f"the SOA's mailbox {mailbox} has an @, which is served unchanged"
         return rdata, f"{what}; write {mailbox.replace('@', '.', 1)} (RFC 1035 section 8)."
     return rdata, ""
+
+
+def _read_generic(rrtype: int, text: str) -> bytes | None:
+    """Parse the data that `_read_digest` and `_read_alias` accept, in the generic form of RFC 3597,
+    in which it is exported. Return None for any other *text*."""
+    found = _GENERIC.fullmatch(text)
+    if found is None or len(found[2]) != 2 * int(found[1]):
+        return None
+    rdata = bytes.fromhex(found[2])
+    if rrtype in _DIGESTS and len(rdata) > sum(_DIGESTS[rrtype]):
+        return rdata
+    if rrtype in (SVCB, HTTPS) and rdata.startswith(bytes(2)):
+        with suppress(RdataParseError):
+            return bytes(2) + canonical_rdata(rrtype, b"\0\1" + rdata[2:])[2:]
+    return None
 
 
 def _read_digest(rrtype: int, text: str) -> bytes | None:

@@ -31,6 +31,7 @@ from dns_node.dns.zone.leniency import (
     normalize_ttl,
     read_rdata,
     straighten_strings,
+    unquote_owner,
     vendor_type,
     without_age,
 )
@@ -196,9 +197,10 @@ class MasterFileReader:
         if owner_text:
             if first_pass is not None:
                 owner_text = self.note(
-                    place, *complete_owner(owner_text.strip('"'), state.origin, first_pass.origin)
+                    place,
+                    *complete_owner(unquote_owner(owner_text), state.origin, first_pass.origin),
                 )
-            state.owner = self.find_owner(owner_text.strip('"'), rrtype, place)
+            state.owner = self.find_owner(unquote_owner(owner_text), rrtype, place)
             if rrtype == PTR:
                 self.warn_of_address(owner_text, state.owner, place)
         if state.owner is None:

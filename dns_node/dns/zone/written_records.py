@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from dns_node.dns.zone.contents import ZoneBuilder, normalize_line_ends
-from dns_node.dns.zone.leniency import WRITTEN_TTL_S_MAX, without_age
+from dns_node.dns.zone.leniency import WRITTEN_TTL_S_MAX, unquote_owner, without_age
 from dns_node.dns.zone.master_file import MasterFileReader
 from dns_node.dns.zone.reading_limits import ReadBudget
 from dns_node.dns.zone.record_line import parse_fields, split_field
@@ -95,7 +95,7 @@ class _CheckingReader(MasterFileReader):
         check_comment(rrtype, straighten_line(self._lines[place - 1]), warnings.append)
         try:
             if owner:
-                check_owner(owner.strip('"'), warnings.append, origin)
+                check_owner(unquote_owner(owner), warnings.append, origin)
             data = parse_fields(without_age(rest)[0], WRITTEN_TTL_S_MAX)[2]
             check_data(rrtype, data, warnings.append, origin)
         except ParseError as error:

@@ -27,7 +27,7 @@ from dns_node.wire.rrset import WireName
 _PLAUSIBLE_NAME: Final = re.compile(r"(?:_?[^_.]+\.)+(?:[a-z]+|xn--[^_.]+)")
 """Matches plausible zone names, but not names with additions, such as ``example.com-2026``."""
 _ABSOLUTE_SOA: Final = re.compile(
-    r"^([^\s;()\"$]+\.)[ \t]+(?:(?:IN|CLASS1|\d\w*)[ \t]+){0,2}SOA[ \t]",
+    r"^((?:[^\s;()\"$\\]++|\\\S)++(?<=\.))[ \t]+(?:(?:IN|CLASS1|\d\w*)[ \t]+){0,2}SOA[ \t]",
     re.IGNORECASE | re.MULTILINE,
 )
 

@@ -6,8 +6,10 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from dns_node.dns.zone.file_formats import read_zone_file
 from dns_node.dns.zone.master_file import read_master_file
-from dns_node.dns.zone.zone_text import zone_file_lines
+from dns_node.dns.zone.record_line import rrset_lines
+from dns_node.dns.zone.zone_text import portable_text, zone_file_lines
 from dns_node.service.reading import rrsets_of
 from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, canonical_key, parse_name
 from dns_node.wire.rrset import RRset
@@ -28,6 +30,7 @@ a\.b CNAME www
 _sip._tcp SRV 0 5 5060 sip
 a-name-that-is-longer-than-its-column-in-the-file 2w MX 10 mail
 svc HTTPS 1 . alpn=h2 ohttp
+cert CERT 1 1 7 AQID
 new TYPE65280 \# 3 abcdef
 """
 
@@ -47,6 +50,33 @@ def test_odd_names_and_data_survive():
     again = read_master_file("again", text)
     assert (again.origin, again.nodes) == (zone.origin, zone.nodes)
     assert written(again) == text
+
+
+@pytest.mark.parametrize(
+    ("apex", "line"),
+    [
+        ("shop.test.", "www.shop.test.shop.test. A 192.0.2.1"),
+        ("shop.test.", r"a\034 A 192.0.2.1"),
+        ("shop.test.", r"a NS a\038\\\064b.test."),
+        ("shop.test.", r'a NAPTR 1 1 "u" "a.\064 b" "" .'),
+        ("shop.test.", "a TLSA 3 1 1 abcd"),
+        ("shop.test.", "a HTTPS 0 Other.test. alpn=h2"),
+        (r"a\034b.test.", "a A 192.0.2.1"),
+        (".", "shop.test. A 192.0.2.1"),
+    ],
+)
+def test_data_that_resembles_a_mistake_is_not_repaired(apex, line):
+    text = f"{apex} 60 SOA . . 1 1 1 1 1\n{line}\n"
+    zone = read_master_file("odd", text, origin=parse_name(apex), is_evaluated=False)
+    absolute = "".join(
+        f"{each}\n"
+        for owner, node in zone.nodes.items()
+        for rrset in node.values()
+        for each in rrset_lines(owner, rrset, portable_text)
+    )
+    for export in written(zone), absolute:
+        (again,) = read_zone_file("export", text=export)
+        assert (again.origin, again.nodes) == (zone.origin, zone.nodes)
 
 
 @given(wire_names(), wire_names(), st.binary(min_size=1, max_size=40))
