@@ -25,6 +25,10 @@ from dns_node.diagnostics.messages import Message
 from dns_node.wire.netblock import address_octets
 
 DEVICES: Final = "devices"
+IGNORED_CLIENTS: Final = "logging.ignored_clients"
+UNCOUNTED_CLIENTS: Final = "logging.uncounted_clients"
+CLIENT_LISTS: Final = (IGNORED_CLIENTS, UNCOUNTED_CLIENTS)
+"""The settings whose items are networks or devices."""
 NAME_CHARACTERS_MAX: Final = 64
 ROAMING_ID_CHARACTERS_MIN: Final = 16
 PROBLEMS_MAX: Final = 20
@@ -101,12 +105,12 @@ def device_reference() -> Shape:
 
 
 def is_network(text: str) -> bool:
-    """Return whether *text*, an item of `logging.ignored_clients`, is meant as a network."""
+    """Return whether *text*, an item of the `CLIENT_LISTS`, is meant as a network."""
     return text == "any" or bool(_NETWORK_LIKE.fullmatch(text.strip()) and not parse_mac(text))
 
 
 def network_or_device() -> Shape:
-    """Return the parser for an item of `logging.ignored_clients`. A mistyped address is refused,
+    """Return the parser for an item of the `CLIENT_LISTS`. A mistyped address is refused,
     and not taken for a name."""
     network = client_network()
     expected = "an address, a network, or the name, id or MAC address of a device"
