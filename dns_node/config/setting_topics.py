@@ -139,6 +139,7 @@ TITLES: Final = {
     "logging.query_log_mib": "Disk space for queries",
     "logging.ignored_clients": "Clients that are not logged",
     "logging.ignored_names": "Names that are not logged",
+    "logging.uncounted_clients": "Clients that are left out of the statistics",
     "logging.top_lists": "Keep top clients and names",
     "openid.provider": "Identity provider",
     "openid.groups": "Roles of its groups",

@@ -2,7 +2,15 @@
 
 from collections.abc import Iterator, Sequence
 
-from dns_node.config.devices_section import Devices, DeviceSection, is_network, parse_id, parse_mac
+from dns_node.config.devices_section import (
+    IGNORED_CLIENTS,
+    UNCOUNTED_CLIENTS,
+    Devices,
+    DeviceSection,
+    is_network,
+    parse_id,
+    parse_mac,
+)
 from dns_node.config.network_ranges import CONNECTED, spans_of
 from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, Logging
@@ -67,13 +75,15 @@ def find_unmatched_devices(
 def find_unknown_ignored_clients(
     logging: Logging, sections: Sequence[DeviceSection], views: Sequence[ViewSection]
 ) -> Iterator[Problem]:
-    """Yield the items of `logging.ignored_clients` that are names or ids of no device."""
+    """Yield the ignored and uncounted clients that are names or ids of no device."""
     devices = Devices(sections)
     in_views = {item for view in views for item in view.devices if item == parse_id(item)}
-    for item in logging.ignored_clients:
+    items = [(IGNORED_CLIENTS, item) for item in logging.ignored_clients]
+    items += [(UNCOUNTED_CLIENTS, item) for item in logging.uncounted_clients]
+    for key, item in items:
         if not (is_network(item) or parse_mac(item) or devices.named(item) or item in in_views):
             yield Problem(
-                "logging.ignored_clients",
+                key,
                 f"there is no device {item}, so no queries are left out for it.",
                 did_you_mean(item, (each.name for each in sections))
                 or Hint(

@@ -177,6 +177,14 @@ class Logging:
         is_live=True,
         since=7,
     )
+    uncounted_clients: tuple[str, ...] = setting(
+        list_of(network_or_device()),
+        "Clients that are left out of the statistics: totals, charts and top lists. The query "
+        "logs, alarms and Prometheus still include them.",
+        [],
+        is_live=True,
+        since=15,
+    )
     ignored_names: tuple[str, ...] = setting(
         list_of(plain_name(domain_name(), "An entry includes all names below it.")),
         "Names that are left out of the query logs and the top lists, with all names below them.",
@@ -267,5 +275,5 @@ class WorkerSettings:
         """Whether any client is listed by its MAC address."""
         items = [item for view in self.views for item in view.devices]
         items += [each.device for each in self.device_rules]
-        items += self.logging.ignored_clients
+        items += self.logging.ignored_clients + self.logging.uncounted_clients
         return any(map(attrgetter("macs"), self.devices)) or any(map(parse_mac, items))

@@ -50,6 +50,14 @@ def test_the_query_log_is_set_for_the_cluster_from_schema_7_on(tmp_path, schema,
     node.close()
 
 
+@pytest.mark.parametrize("schema, status", [(14, 1), (15, 0)])
+def test_clients_are_left_out_of_the_statistics_from_schema_15_on(tmp_path, schema, status):
+    node = FakeNode(tmp_path, schema)
+    line = "SETTINGS logging.uncounted_clients add 192.0.2.7"
+    assert ask(session_at(node), line).exit_status == status
+    node.close()
+
+
 @pytest.mark.parametrize("line", ["round_robin true", "recursion.aggressive_nsec false"])
 @pytest.mark.parametrize("schema, status", [(9, 1), (10, 0)])
 def test_round_robin_and_aggressive_nsec_are_set_from_schema_10_on(
