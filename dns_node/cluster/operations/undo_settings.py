@@ -20,7 +20,7 @@ from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.config.block_lists import parse_allowed_name
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.device_rules import DEVICE_RULES
-from dns_node.config.devices_section import DEVICES, Devices, parse_address, parse_mac
+from dns_node.config.devices_section import CLIENT_LISTS, DEVICES, Devices, parse_address, parse_mac
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.route_names import DOMAIN_SETS
 from dns_node.config.shared_settings import read_shared
@@ -38,20 +38,19 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, find_entry, with_entry
 
 _TIME_ZONE: Final = "recursion.policy.time_zone"
-_IGNORED: Final = "logging.ignored_clients"
 _REFERRING_KEYS: Final = {
     (DEVICES, DEVICES): "name",
     (VIEWS, VIEWS): "name",
     (VIEWS, DEVICES): "devices",
     (DEVICE_RULES, DEVICES): "device",
     (LOCAL_NAMES, VIEWS): "view",
-    (_IGNORED, DEVICES): "",
+    **{(name, DEVICES): "" for name in CLIENT_LISTS},
 }
 """The key by which an entry of one setting names a device or a view; '' if the entry is a name."""
 MERGED: Final = frozenset((
     *LISTS,
     *(f"recursion.policy.{key}" for key in (*RULE_LISTS, "block_lists")),
-    _IGNORED,
+    *CLIENT_LISTS,
 ))  # fmt: skip
 """The settings in which a change can be undone after other entries have changed."""
 
@@ -206,8 +205,8 @@ class SettingsUndo:
             for holder, key in _references(name, source, entries):
                 old = str(holder[key]).strip()
                 is_address = parse_address(old) or parse_mac(old)
-                if is_address and name == _IGNORED:
-                    continue  # In this list, an address does not follow its device.
+                if is_address and name in CLIENT_LISTS:
+                    continue  # In these lists, an address does not follow its device.
                 may_stay = old.lower() in own or (is_address and not self._devices.named(old))
                 if not (new := names.find(old)) and not may_stay:
                     raise ConflictError(old)
