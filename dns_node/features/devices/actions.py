@@ -8,7 +8,7 @@ from msgspec import Struct, structs
 
 from dns_node.config.cluster_settings import VIEWS, parse_setting
 from dns_node.config.device_rules import DEVICE_RULES
-from dns_node.config.devices_section import DEVICES, Devices, DeviceSection
+from dns_node.config.devices_section import CLIENT_LISTS, DEVICES, Devices, DeviceSection
 from dns_node.config.shared_settings import find_setting, in_force, read_shared
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
@@ -24,8 +24,7 @@ from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
 from dns_node.service.changes.answer import Answer
 from dns_node.service.known_views import view_names_hint
 
-_IGNORED: Final = "logging.ignored_clients"
-_SETTINGS: Final = (DEVICES, DEVICE_RULES, VIEWS, _IGNORED)
+_SETTINGS: Final = (DEVICES, DEVICE_RULES, VIEWS, *CLIENT_LISTS)
 """The settings that a change of a device may read or write."""
 
 
@@ -170,7 +169,8 @@ class _Draft:
             raise _missing(self._name, [])
         self._items.remove(self._entry)
         self._values[DEVICES] = self._items
-        self._replace_ignored([*self._device.addresses, *self._device.macs])
+        for setting in CLIENT_LISTS:
+            self._replace_name(setting, [*self._device.addresses, *self._device.macs])
         if not self._values.is_in_file(VIEWS):
             self._move(self._device, "")
 
@@ -199,12 +199,12 @@ class _Draft:
                     self._move(device, view.name)
                 return
 
-    def _replace_ignored(self, replacements: list[str]) -> None:
-        """Keep the device out of the query log when it loses its name."""
-        items = self._values[_IGNORED]
+    def _replace_name(self, setting: str, replacements: list[str]) -> None:
+        """Keep the device in the list *setting* when it loses its name."""
+        items = self._values[setting]
         others = [each for each in items if not self._is_its_name(each)]
         if others != items:
-            self._values[_IGNORED] = others + [each for each in replacements if each not in others]
+            self._values[setting] = others + [each for each in replacements if each not in others]
 
     def _is_listed_by(self, item: str) -> bool:
         return self._device is not None and self._before.named(item) is self._device

@@ -6,6 +6,7 @@ from typing import Any, Final
 from dns_node.cluster.operations.needs import plain
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.device_rules import DEVICE_RULES
+from dns_node.config.devices_section import CLIENT_LISTS
 from dns_node.config.local_names import LOCAL_NAMES, with_renamed_views
 from dns_node.config.patterns import matches
 from dns_node.config.secondary_servers import SecondaryServer, parse_secondary
@@ -18,7 +19,6 @@ from dns_node.service.known_views import find_visibility
 
 _NOTIFY: Final = "transfers.notify"
 _BACKENDS: Final = "backends.servers"
-_IGNORED: Final = "logging.ignored_clients"
 
 
 def _server(entry: str) -> SecondaryServer:
@@ -41,7 +41,7 @@ _REFERENCES: Final[tuple[tuple[NameKind, str, Callable[[Any], Iterable[str]]], .
     (NameKind.ACCOUNT, "directadmin.servers", lambda server: [server.account]),
     (NameKind.DEVICE, VIEWS, lambda view: view.devices),
     (NameKind.DEVICE, DEVICE_RULES, lambda rules: [rules.device]),
-    (NameKind.DEVICE, _IGNORED, lambda entry: [entry]),
+    *((NameKind.DEVICE, name, lambda entry: [entry]) for name in CLIENT_LISTS),
 )
 """Each row has a kind of name, a setting that is a list, and the names in one of its items."""
 
@@ -106,9 +106,11 @@ def _rename_devices(draft: ReferenceDraft, renames: Renames) -> None:
     def rename(items: list[str]) -> list[str]:
         return list(dict.fromkeys(renames.get(each.strip().lower()) or each for each in items))
 
-    ignored, views = draft.json_value(_IGNORED), draft.json_value(VIEWS)
-    if rename(ignored) != ignored:
-        draft.put_setting(_IGNORED, rename(ignored))
+    for name in CLIENT_LISTS:
+        clients = draft.json_value(name)
+        if rename(clients) != clients:
+            draft.put_setting(name, rename(clients))
+    views = draft.json_value(VIEWS)
     after = [v | {"devices": rename(v["devices"])} if v.get("devices") else v for v in views]
     if after != views:
         draft.put_setting(VIEWS, after)

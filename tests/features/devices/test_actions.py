@@ -141,21 +141,27 @@ def test_an_account_that_may_not_read_every_zone_gets_no_names(node, rules):
         assert client.ask("GET", f"/v1/{path}")[0] == 403
 
 
-def test_a_device_stays_out_of_the_log_when_it_is_renamed_or_removed(node):
+@pytest.mark.parametrize("key", ["logging.ignored_clients", "logging.uncounted_clients"])
+def test_a_device_stays_left_out_when_it_is_renamed_or_removed(node, key):
     def ignored():
         with node.store.snapshot() as snapshot:
-            return json.loads(snapshot.setting("logging.ignored_clients"))
+            return json.loads(snapshot.setting(key))
 
-    do(node, """SETTINGS logging.ignored_clients ["10.1.0.0/16", "kim's tv"]""")
+    do(node, f"""SETTINGS {key} ["10.1.0.0/16", "kim's tv"]""")
     do(node, 'DEVICE rename "Kim\'s TV" Screen')
     assert ignored() == ["10.1.0.0/16", "Screen"]
     do(node, "DEVICE remove Screen")
     assert ignored() == ["10.1.0.0/16", "10.0.0.7"]
+    removal = node.store.shared_snapshot().revision()
+    do(node, f"SETTINGS {key} add 10.2.0.0/16")
+    do(node, f"UNDO {removal}")
+    assert set(ignored()) == {"10.1.0.0/16", "10.2.0.0/16", "Screen"}
 
 
-def test_an_ignored_client_that_matches_nothing_is_refused_or_reported(node):
+@pytest.mark.parametrize("key", ["logging.ignored_clients", "logging.uncounted_clients"])
+def test_an_ignored_client_that_matches_nothing_is_refused_or_reported(node, key):
     def add(item):
-        return ask(session_at(node), f"SETTINGS logging.ignored_clients add {item}")
+        return ask(session_at(node), f"SETTINGS {key} add {item}")
 
     for mistyped in ("10.0.0.300", "10.0.0.7/8", "10.0.0.*", "fd00:::1"):
         assert add(mistyped).exit_status == 1
