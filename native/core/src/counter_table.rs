@@ -195,11 +195,47 @@ pub enum Counter {
     BlockedRefused,
     /// Blocked queries that got another error, or no reply.
     BlockedOther,
+    /// The share of uncounted clients in queries_udp.
+    UncountedQueriesUdp,
+    /// The share of uncounted clients in queries_tcp.
+    UncountedQueriesTcp,
+    /// The share of uncounted clients in noerror.
+    UncountedNoerror,
+    /// The share of uncounted clients in nxdomain.
+    UncountedNxdomain,
+    /// The share of uncounted clients in servfail.
+    UncountedServfail,
+    /// The share of uncounted clients in refused.
+    UncountedRefused,
+    /// The share of uncounted clients in formerr.
+    UncountedFormerr,
+    /// The share of uncounted clients in notimp.
+    UncountedNotimp,
+    /// The share of uncounted clients in badcookie.
+    UncountedBadcookie,
+    /// The share of uncounted clients in other_rcodes.
+    UncountedOtherRcodes,
+    /// The share of uncounted clients in message_cache_hits.
+    UncountedMessageCacheHits,
+    /// The share of uncounted clients in message_cache_misses.
+    UncountedMessageCacheMisses,
+    /// The share of uncounted clients in rrset_cache_hits.
+    UncountedRrsetCacheHits,
+    /// The share of uncounted clients in recursion_questions.
+    UncountedRecursionQuestions,
+    /// The share of uncounted clients in recursion_blocked.
+    UncountedRecursionBlocked,
+    /// The share of uncounted clients in blocked_noerror.
+    UncountedBlockedNoerror,
+    /// The share of uncounted clients in blocked_refused.
+    UncountedBlockedRefused,
+    /// The share of uncounted clients in blocked_other.
+    UncountedBlockedOther,
 }
 
 /// Their names in Python.
 #[rustfmt::skip]
-pub const NAMES: [&str; 96] = [
+pub const NAMES: [&str; 114] = [
     "queries_udp", "queries_tcp", "queries_ipv6", "replies_udp", "replies_tcp", "dropped",
     "noerror", "formerr", "servfail", "nxdomain", "notimp", "refused", "other_rcodes", "truncated",
     "nodata", "edns_queries", "send_failures", "batches", "received_octets", "sent_octets",
@@ -223,7 +259,12 @@ pub const NAMES: [&str; 96] = [
     "stage_sender_100us", "stage_sender_1000us", "stage_sender_10000us", "stage_sender_100000us",
     "stage_sender_1000000us", "stage_sender_10000000us", "stage_sender_over", "recursion_blocked",
     "message_cache_failures", "rrset_cache_hits", "blocked_noerror", "blocked_refused",
-    "blocked_other",
+    "blocked_other", "uncounted_queries_udp", "uncounted_queries_tcp", "uncounted_noerror",
+    "uncounted_nxdomain", "uncounted_servfail", "uncounted_refused", "uncounted_formerr",
+    "uncounted_notimp", "uncounted_badcookie", "uncounted_other_rcodes",
+    "uncounted_message_cache_hits", "uncounted_message_cache_misses", "uncounted_rrset_cache_hits",
+    "uncounted_recursion_questions", "uncounted_recursion_blocked", "uncounted_blocked_noerror",
+    "uncounted_blocked_refused", "uncounted_blocked_other",
 ];
 
 /// The upper bounds of the latency histogram's buckets.
