@@ -45,6 +45,18 @@ FALLBACK_REASONS: Final = (
 )  # fmt: skip
 """The reasons for which the native core leaves a question to Python (docs/monitoring.md)."""
 
+LATENCIES: Final = (*(f"latency_{bound_us}us" for bound_us in LATENCY_BOUNDS_US), "latency_over")
+"""The names of the latency histogram's buckets."""
+
+UNCOUNTED: Final = {name: f"uncounted_{name}" for name in (
+    "queries_udp", "queries_tcp", "noerror", "nxdomain", "servfail", "refused", "formerr", "notimp",
+    "badcookie", "other_rcodes", "message_cache_hits", "message_cache_misses", "rrset_cache_hits",
+    "recursion_questions", "recursion_blocked", "blocked_noerror", "blocked_refused",
+    "blocked_other", *LATENCIES,
+)}  # fmt: skip
+"""For each counter of the statistics, the counter of the share that `logging.uncounted_clients`
+have in it. The statistics subtract that share; alarms and Prometheus don't."""
+
 
 class Counter(NamedTuple):
     """The definition of one per-worker counter or gauge."""
@@ -261,6 +273,10 @@ COUNTERS: Final = {counter.name: counter for counter in (
               is_native=stage in _NATIVE_STAGES and part not in ("failed", "waiting"))
       for number, stage in enumerate(STAGES)
       for place, (part, meaning) in enumerate(_STAGE_PARTS)),
+    # Shares of uncounted clients
+    *(Counter(298 + number, share, f"the share of uncounted clients in {name}",
+              f'uncounted_total{{counter="{name}"}}', is_native=name not in LATENCIES)
+      for number, (name, share) in enumerate(UNCOUNTED.items())),
 )}
 """All counters by name.  STATUS shows the counters of one line in this order.  After a change, run
 `scripts/generate`, which writes the table of the native core."""
@@ -282,6 +298,7 @@ LABELLED: Final = {
     "recursion_fallbacks_total": "Questions that the native core left to Python",
     "recursion_over_limit_total": "Questions that were not resolved because of a limit",
     "upstream_failures_total": "Queries to other servers that failed",
+    "uncounted_total": "The share of logging.uncounted_clients in other counters",
 }
 """Help texts of the Prometheus metrics that combine several counters under labels."""
 
@@ -306,6 +323,7 @@ FIRST_BUCKET: Final = "latency_1us"
 
 _FIRST_BUCKET_AT: Final = INDEX[FIRST_BUCKET]
 _LATENCY_SUM: Final = INDEX["latency_sum_us"]
+_SHARE_AT: Final = {INDEX[name]: INDEX[share] for name, share in UNCOUNTED.items()}
 
 
 class Counters:
@@ -346,6 +364,25 @@ class Counters:
     def release(self) -> None:
         """Release the buffer, so that its mmap can be closed."""
         self._numbers.release()
+
+
+class UncountedShare(Counters):
+    """Adds to a worker's *counters* on behalf of a client that is left out of the statistics."""
+
+    def __init__(self, counters: Counters):
+        self._numbers = counters.numbers  # A second view would keep the mmap from being closed.
+
+    def add(self, index: int, n: int = 1) -> None:
+        """Add *n* to the counter at *index*, and to its share in `UNCOUNTED` if it has one."""
+        if index in _SHARE_AT:
+            super().add(_SHARE_AT[index], n)
+        super().add(index, n)
+
+
+def without_uncounted(counters: Mapping[str, int]) -> dict[str, int]:
+    """Return *counters* less the shares of uncounted clients."""
+    shares = {name: counters.get(share, 0) for name, share in UNCOUNTED.items()}
+    return {name: max(0, number - shares.get(name, 0)) for name, number in counters.items()}
 
 
 def status_row(line: str, counters: Mapping[str, int]) -> dict[str, int]:

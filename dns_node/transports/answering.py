@@ -14,7 +14,7 @@ from dns_node.config.devices_section import Sender
 from dns_node.config.protection import RateLimit
 from dns_node.config.stored_views import listed_zones, view_names
 from dns_node.diagnostics.errors import WireError
-from dns_node.diagnostics.metrics import INDEX, Counters
+from dns_node.diagnostics.metrics import INDEX, Counters, UncountedShare
 from dns_node.dns.answer.cookies import NO_SECRETS
 from dns_node.dns.answer.neighbours import Neighbours
 from dns_node.dns.answer.padding import pad
@@ -41,7 +41,7 @@ from dns_node.store.entry_lists import MARK
 from dns_node.store.item_edits import complete_edits, read_id, renames
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
 from dns_node.transports.events import Event, EventRing, Lines, Sink, Source, count_queries
-from dns_node.transports.ignored_queries import Ignored
+from dns_node.transports.ignored_queries import ClientSet, Ignored
 from dns_node.transports.native import (
     NativeFaultError,
     configure_core,
@@ -91,6 +91,10 @@ _RATE_DROPPED: Final = INDEX["rate_dropped"]
 _RATE_SLIPPED: Final = INDEX["rate_slipped"]
 _RATE_NOTED: Final = INDEX["rate_noted"]
 _RATE_OCTETS: Final = INDEX["rate_octets"]
+_UNCOUNTED_UDP: Final = INDEX["uncounted_queries_udp"]
+_UNCOUNTED_TCP: Final = INDEX["uncounted_queries_tcp"]
+
+_QUERY_WITHOUT_OPTIONS: Final = bytes.fromhex("0000 0000 0001 0000 0000 0000 00 0001 0001")
 
 
 class Hold(NamedTuple):
@@ -218,6 +222,8 @@ class Answering:
         and transfers."""
         self._rechecks = None if link is None else CatchUpQueue(link.catch_up, UNAUTHENTICATED_MAX)
         self.counters = counters
+        self._uncounted_share = UncountedShare(counters)
+        self._uncounted: ClientSet | None = None
         self.sinks: list[Sink] = []
         """Consumers of all answers. While there is one, Python composes all lines of the logs."""
         self.ignored = Ignored(self.settings.config.logging)
@@ -435,6 +441,8 @@ class Answering:
             sampler.switch(is_on=settings.config.logging.top_lists)
         self._secrets_version = -1
         self.ignored = Ignored(settings.config.logging, settings.config.devices)
+        uncounted = settings.config.logging.uncounted_clients
+        self._uncounted = ClientSet(uncounted, settings.config.devices) if uncounted else None
         if self.native is not None:
             try:
                 configure_core(self.native, settings)
@@ -512,7 +520,9 @@ class Answering:
     def _answer(self, octets: bytes, client: Client, local: Local) -> bytes | Later | None:
         if self._lan is not None and needs_mac(octets, client, self.settings):
             return Hold(client)
-        if self.settings.may_be_named(client):
+        if self.is_uncounted(client, octets):
+            self.counters.add(_UNCOUNTED_UDP if client.transport is UDP else _UNCOUNTED_TCP)
+        elif self.settings.may_be_named(client):
             self._note(self._asked, octets, identify(octets, client, self.settings))
         else:
             self._asked.note(octets, client.address)
@@ -527,10 +537,26 @@ class Answering:
         )
         return reply.octets if isinstance(reply, Reply) else None
 
+    def is_uncounted(self, client: Client, octets: bytes) -> bool:
+        """Return whether the query *octets* of *client* is left out of the statistics."""
+        if self._uncounted is None:
+            return False
+        settings, address = self.settings, client.address
+        if client.claimed_id or settings.routers.lists(address):
+            return self._uncounted.has_sender(identify(octets, client, settings).sender)
+        return self._uncounted.has_sender(Sender(address, settings.neighbours.mac_of(address)))
+
+    def counters_for(self, client: Client, octets: bytes = _QUERY_WITHOUT_OPTIONS) -> Counters:
+        """Return the counters for the query *octets* of *client*, or else for its connection."""
+        return self._uncounted_share if self.is_uncounted(client, octets) else self.counters
+
     def count_blocked(self, octets: bytes, client: Client, rcode: int | None) -> None:
         """Count a query whose answer a policy has replaced by one with *rcode*, or dropped."""
-        count_block(self.counters, rcode)
-        self._note(self._blocked, octets, client)
+        if self.is_uncounted(client, octets):
+            count_block(self._uncounted_share, rcode)
+        else:
+            count_block(self.counters, rcode)
+            self._note(self._blocked, octets, client)
 
     def _note(self, sampler: Sampler, octets: bytes, client: Client) -> None:
         """Offer a query to *sampler*, under the identifier by which its device is known."""
@@ -660,7 +686,7 @@ class Answering:
             padded = pad(octets, reply.octets, client.signature_octets)
             reply = msgspec.structs.replace(reply, octets=padded)
         self._refused.note(reply.octets, client.address)
-        count_reply(self.counters, octets, reply)
+        count_reply(self.counters_for(client, octets), octets, reply)
         if self.sinks or self._logs:
             self._log_event(
                 Event(now_s, client, local, octets, reply.octets, "", resolving_s, source, upstream)

@@ -105,7 +105,7 @@ class HttpsConnection(TcpConnection):
         )
         others = streams.copy()
         for index, ticket in reversed(tickets):
-            send = counted(answering, self._defer(http.keep_open(others.pop(index))))
+            send = counted(answering, client, self._defer(http.keep_open(others.pop(index))))
             answering.await_ticket(ticket, client, self._local, send)
         sent, sent_octets = http.respond_fast_path(others, replies)
         if sent < len(others):

@@ -1,6 +1,6 @@
-"""The clients and names that are left out of the query logs and the top lists."""
+"""The clients and names that are left out of the query logs or the statistics."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from dns_node.config.devices_section import (
     Devices,
@@ -22,11 +22,11 @@ from dns_node.wire.rrset import WireName
 _LABEL_OCTETS_MAX = 63
 
 
-class Ignored:
-    """Applies `ignored_clients` and `ignored_names` of the *settings*, which may name *devices*."""
+class ClientSet:
+    """The clients that the *items* of a setting list, which may name *devices*."""
 
-    def __init__(self, settings: Logging, devices: Iterable[DeviceSection] = ()):
-        items, identifiers_of = settings.ignored_clients, Devices(devices).identifiers_of
+    def __init__(self, items: Sequence[str], devices: Iterable[DeviceSection] = ()):
+        identifiers_of = Devices(devices).identifiers_of
         self._identifiers = frozenset(
             each for item in items if not is_network(item) for each in identifiers_of(item)
         )
@@ -34,7 +34,6 @@ class Ignored:
         self.networks = Networks([*filter(is_network, items), *addresses])
         self.macs = tuple(filter(parse_mac, self._identifiers))
         self.ids = tuple(filter(parse_id, self._identifiers))
-        self.names = frozenset(map(parse_name, settings.ignored_names))
 
     def has_sender(self, sender: Sender) -> bool:
         """Return whether the queries of *sender* are left out."""
@@ -45,6 +44,14 @@ class Ignored:
         """Return whether the client with the *key* in a top list is left out: an address, a MAC
         address or an id."""
         return key in self._identifiers or bool(parse_address(key) and self.networks.lists(key))
+
+
+class Ignored(ClientSet):
+    """Applies `ignored_clients` and `ignored_names` of the *settings*, which may name *devices*."""
+
+    def __init__(self, settings: Logging, devices: Iterable[DeviceSection] = ()):
+        super().__init__(settings.ignored_clients, devices)
+        self.names = frozenset(map(parse_name, settings.ignored_names))
 
     def has_event(self, event: Event) -> bool:
         """Return whether the query of *event* is left out."""

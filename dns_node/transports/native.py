@@ -18,7 +18,7 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.respond import AnswerSettings
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.lmdb_snapshot import TABLES, LmdbSnapshot
-from dns_node.transports.ignored_queries import Ignored
+from dns_node.transports.ignored_queries import ClientSet, Ignored
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrtypes import CAA
 
@@ -36,6 +36,8 @@ def configure_core(core: "Core", settings: AnswerSettings) -> None:
     core.configure(msgspec.json.encode(_needed_part(settings.config)))
     configure_exchange(core, settings)
     core.configure_routes(list(settings.routes), settings.domain_sets)
+    uncounted = ClientSet(settings.config.logging.uncounted_clients, settings.config.devices)
+    core.configure_uncounted(uncounted.networks.texts, uncounted.macs, uncounted.ids)
     configure_neighbours(core, settings)
 
 

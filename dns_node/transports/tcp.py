@@ -269,7 +269,7 @@ class TcpConnection(Protocol):
             if done:
                 answering.end()
         if replies:
-            answering.counters.add_latency(time.perf_counter() - began_s, replies)
+            answering.counters_for(self._client).add_latency(time.perf_counter() - began_s, replies)
         return done
 
     def _answer_natively(self, began_s: float) -> tuple[int, bool]:
@@ -332,7 +332,7 @@ class TcpConnection(Protocol):
     def _send_later(self, began_s: float, reply: bytes | None) -> None:
         """Send a deferred reply, if there is one."""
         if reply is not None and not self._is_closing:
-            counters = self.factory.answering.counters
+            counters = self.factory.answering.counters_for(self._client)
             counters.add(_REPLIES_TCP)
             counters.add_latency(time.perf_counter() - began_s, 1)
             write_now(self.transport, frame(reply))

@@ -11,7 +11,7 @@ import msgspec
 from twisted.internet.interfaces import IReadDescriptor
 from zope.interface import implementer
 
-from dns_node.diagnostics.metrics import INDEX
+from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.dns.answer.respond import Client, Recurse
 from dns_node.transports.answering import Answering
 from dns_node.transports.clients import NO_PROXIES, Place, Problem
@@ -174,8 +174,8 @@ class UdpReader:
         # Open the snapshot after receiving, so that answers include all earlier commits.
         answering.begin()
         try:
-            for octets, peer, ancillary in batch:
-                replies += self._answer(octets, peer, ancillary, waited_s, handover)
+            for datagram in batch:
+                replies += self._answer(datagram, began_s, waited_s, handover)
         finally:
             answering.end()
         self._zone_manager.done(time.perf_counter() - deciding_s, len(batch))
@@ -207,9 +207,9 @@ class UdpReader:
             return batch
         return batch
 
-    def _answer(
-        self, octets: bytes, peer: Peer, ancillary: Ancillary, waited_s: float, handover: object
-    ) -> int:
+    def _answer(self, datagram: Datagram, began_s: float, waited_s: float, handover: object) -> int:
+        """Answer *datagram*. Return 1 if a reply was sent that is to be counted with its batch."""
+        octets, peer, ancillary = datagram
         source = (peer[0], peer[1])
         if is_probe(octets, peer[0]):
             if probe_reply := self._answering.answer_probe(octets, Client(*source)):
@@ -219,14 +219,21 @@ class UdpReader:
         if octets.startswith(SIGNATURES) and (found := self._read_header(octets, source)):
             size_octets, source = found
             octets = octets[size_octets:]
-        reply = self._answering.answer(octets, Client(source[0], source[1]), self.local)
+        client = Client(source[0], source[1])
+        reply = self._answering.answer(octets, client, self.local)
         if reply is None or not peer[1]:
             return 0
+        counters = self._answering.counters_for(client, octets)
         if isinstance(reply, bytes):
-            return self._send(reply, peer, ancillary)
+            if counters is self._answering.counters:
+                return self._send(reply, peer, ancillary)
+            self._send_and_count(counters, peer, ancillary, began_s, reply)
+            return 0
         if waited_s and isinstance(reply, Recurse):
             reply = msgspec.structs.replace(reply, waited_s=waited_s, handover=handover)
-        send = partial(self._send_later, peer, ancillary, time.perf_counter() - waited_s)
+        send = partial(
+            self._send_and_count, counters, peer, ancillary, time.perf_counter() - waited_s
+        )
         self._answering.reply_later(reply, octets, self.local, send)
         return 0
 
@@ -243,12 +250,16 @@ class UdpReader:
         log_problem(problem, peer[0])
         return None
 
-    def _send_later(
-        self, peer: Peer, ancillary: Ancillary, began_s: float, reply: bytes | None
+    def _send_and_count(
+        self,
+        counters: Counters,
+        peer: Peer,
+        ancillary: Ancillary,
+        began_s: float,
+        reply: bytes | None,
     ) -> None:
-        """Send a deferred reply, if there is one."""
+        """Send *reply*, if there is one, and count it apart from any batch."""
         if reply is not None and self._send(reply, peer, ancillary):
-            counters = self._answering.counters
             counters.add(_REPLIES_UDP)
             counters.add_latency(time.perf_counter() - began_s, 1)
 

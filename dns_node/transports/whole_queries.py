@@ -41,7 +41,9 @@ def answer_all(
             asked = asked.copy()
             for index, ticket in reversed(tickets):
                 request, _ = asked.pop(index)
-                answering.await_ticket(ticket, client, local, counted(answering, defer(request)))
+                answering.await_ticket(
+                    ticket, client, local, counted(answering, client, defer(request))
+                )
             served = done - len(tickets), replies, end
         done, fallbacks = 0, len(asked)
         if served is not None:
@@ -54,9 +56,9 @@ def answer_all(
         asked = asked[done + fallbacks :]
 
 
-def counted(answering: Answering, send: Send) -> Send:
+def counted(answering: Answering, client: Client, send: Send) -> Send:
     """Return a callback that counts a deferred reply and its latency, and passes it to *send*."""
-    counters, began_s = answering.counters, time.perf_counter()
+    counters, began_s = answering.counters_for(client), time.perf_counter()
 
     def count_and_send(reply: bytes | None) -> None:
         if reply is not None:
@@ -86,9 +88,11 @@ def _answer_in_python(
                 send(request, reply)
             else:
                 # A zone transfer is refused, as over UDP: the reply is one message.
-                answering.reply_later(reply, query, local, counted(answering, defer(request)))
+                answering.reply_later(
+                    reply, query, local, counted(answering, client, defer(request))
+                )
     finally:
         answering.end()
     if replies:
         counters.add(_REPLIES, replies)
-        counters.add_latency(time.perf_counter() - began_s, replies)
+        answering.counters_for(client).add_latency(time.perf_counter() - began_s, replies)

@@ -11,9 +11,9 @@ from typing import Annotated, Final, Literal, NamedTuple, TypeVar
 
 from msgspec import Meta, Struct
 
-from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US
+from dns_node.diagnostics.metrics import LATENCIES
 from dns_node.features.statistics.recent_blocks import BLOCKS_MAX, Block
-from dns_node.transports.ignored_queries import Ignored
+from dns_node.transports.ignored_queries import ClientSet, Ignored
 
 SpanName = Literal["1h", "24h", "7d", "30d"]
 
@@ -34,7 +34,6 @@ SPANS: Final[dict[SpanName, Span]] = {
     "30d": Span(30 * 86_400, 6 * 3600, 86_400),
 }
 
-LATENCIES: Final = (*(f"latency_{bound_us}us" for bound_us in LATENCY_BOUNDS_US), "latency_over")
 KEPT: Final = (
     "queries_udp", "queries_tcp", "noerror", "nxdomain", "servfail", "refused", "formerr", "notimp",
     "badcookie", "other_rcodes", "message_cache_hits", "message_cache_misses", "recursion_blocked",
@@ -81,9 +80,13 @@ class Top(Struct):
         """Return a copy with the upstream server statistics only, without clients or names."""
         return Top(asked=self.asked, answered=self.answered, took_us=self.took_us)
 
-    def without(self, ignored: Ignored) -> "Top":
-        """Return a copy without the *ignored* clients and names."""
-        clients = {key: n for key, n in self.clients.items() if not ignored.has_client(key)}
+    def without(self, ignored: Ignored, uncounted: ClientSet) -> "Top":
+        """Return a copy without the *ignored* clients and names, and the *uncounted* clients."""
+        clients = {
+            key: n
+            for key, n in self.clients.items()
+            if not ignored.has_client(key) and not uncounted.has_client(key)
+        }
         names, blocked = (
             {key: n for key, n in numbers.items() if not ignored.has_name(key)}
             for numbers in (self.names, self.blocked)

@@ -13,8 +13,12 @@ import msgspec
 from msgspec import Meta, Struct
 
 from dns_node.diagnostics.errors import WireError
-from dns_node.diagnostics.metrics import latency_quantile_us
-from dns_node.features.statistics.history import LATENCIES
+from dns_node.diagnostics.metrics import (
+    LATENCIES,
+    UNCOUNTED,
+    latency_quantile_us,
+    without_uncounted,
+)
 from dns_node.service.workers import Workers
 from dns_node.system.memory_use import MemoryUse
 from dns_node.transfers.backend_state import BackendState
@@ -31,7 +35,7 @@ COUNTED: Final = (
 """The most important counters, which are included in `Readings`."""
 
 _RATED: Final = tuple(name for name in COUNTED if name != "recursion_in_flight")
-_SAMPLED: Final = (*COUNTED, *LATENCIES)
+_SAMPLED: Final = (*COUNTED, *LATENCIES, *UNCOUNTED.values())
 
 _Name = Annotated[str, Meta(max_length=64)]
 _ZoneName = Annotated[str, Meta(max_length=1100)]
@@ -160,7 +164,7 @@ class OwnStatistics:
 
     def _take(self) -> _Sample:
         cpu_s = {pid: self._find_cpu_s(pid) for pid in (os.getpid(), *self._workers.pids())}
-        return _Sample(self._seconds(), self._workers.totals(_SAMPLED), cpu_s)
+        return _Sample(self._seconds(), without_uncounted(self._workers.totals(_SAMPLED)), cpu_s)
 
     def memory_octets(self) -> int:
         """Return the memory used by all processes of this node. The value is cached until the

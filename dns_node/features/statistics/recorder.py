@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import msgspec
 
+from dns_node.diagnostics.metrics import UNCOUNTED
 from dns_node.features.statistics.files import TrafficFiles, compose_files
 from dns_node.features.statistics.history import (
     GROWING_ENTRIES,
@@ -28,7 +29,7 @@ PAUSE_S: Final = 30.0
 """If more time than this passes between two recordings and no queries were counted, the excess
 counts as downtime."""
 
-READ: Final = (*KEPT, "upstream_queries")
+READ: Final = (*KEPT, "upstream_queries", *UNCOUNTED.values())
 """The counters that a recorder needs."""
 
 Replies = Mapping[int, Mapping[str, Any]]
@@ -55,6 +56,7 @@ class Recorder:
         self._now_s, self._steady_s, self._memory_octets = now_s, steady_s, memory_octets
         self._counted, self._ranked = files.read()
         self._before = counters()
+        self._uncounted = Counter[str]()
         self._counted_s = self._ranked_s = self._saved_s = steady_s()
         self._servers_s = float("-inf")
         self._servers: dict[tuple[int, str], tuple[int, int]] | None = None
@@ -118,7 +120,7 @@ class Recorder:
         if elapsed_s <= 0:
             return
         now = self._counters()
-        risen = {name: n for name in KEPT if (n := now[name] - self._before[name]) > 0}
+        risen = self._take_increase(now)
         # Stored, because older releases have counted misses of the message cache but no RRset hits.
         if (missed := risen.get("message_cache_misses", 0) - risen.get("rrset_cache_hits", 0)) > 0:
             risen["rrset_cache_misses"] = missed
@@ -127,6 +129,17 @@ class Recorder:
         if risen or is_answering:
             seen_s = elapsed_s if risen else min(elapsed_s, PAUSE_S)
             self._counted.add(self._now_s(), seen_s, risen, self._memory_octets())
+
+    def _take_increase(self, now: Mapping[str, int]) -> dict[str, int]:
+        """Return the increase of the counters up to *now*, without uncounted clients."""
+        risen = Counter(now) - Counter(self._before)
+        totals = Counter({name: risen[name] for name in KEPT})
+        shares = Counter({name: risen[UNCOUNTED[name]] for name in KEPT if name in UNCOUNTED})
+        shares += self._uncounted
+        # A query is counted before its client is identified, so its share may come in the next
+        # period. Carry over what can't be subtracted yet, or these errors would add up.
+        self._uncounted = shares - totals
+        return dict(totals - shares)
 
     def _compare_servers(self, replies: Replies) -> Top:
         """Return each upstream server's query counts and response time since the previous call."""

@@ -7,10 +7,9 @@ from typing import Final
 from msgspec import Struct
 
 from dns_node.config.devices_section import Devices, DeviceSection, Sender
-from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US, latency_quantile_us
+from dns_node.diagnostics.metrics import LATENCIES, LATENCY_BOUNDS_US, latency_quantile_us
 from dns_node.features.statistics.history import (
     ENTRIES,
-    LATENCIES,
     SPANS,
     Report,
     SpanName,

@@ -23,7 +23,7 @@ from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.workers import Workers
-from dns_node.transports.ignored_queries import Ignored
+from dns_node.transports.ignored_queries import ClientSet, Ignored
 
 _log = logging.getLogger("dns_node.statistics")
 
@@ -96,12 +96,15 @@ class TrafficStatistics:
         report = self._recorder.report(question.span, question.now_s, shows_names=shows_names)
         settings = self._api.settings
         ignored = Ignored(settings.logging, settings.devices)
-        report.top = report.top.without(ignored)
+        uncounted = ClientSet(settings.logging.uncounted_clients, settings.devices)
+        report.top = report.top.without(ignored, uncounted)
         if question.wants_blocks and report.has_names:
             report.blocks = [
                 block
                 for block in self._recorder.recent_blocks
-                if not ignored.has_client(block.client) and not ignored.has_name(block.name)
+                if not ignored.has_client(block.client)
+                and not ignored.has_name(block.name)
+                and not uncounted.has_client(block.client)
             ]
         return report
 

@@ -9,7 +9,7 @@ import msgspec
 from twisted.internet.task import deferLater
 
 from dns_node.cluster.operations.needs import EXCEPTIONS
-from dns_node.diagnostics.metrics import latency_quantile_us
+from dns_node.diagnostics.metrics import latency_quantile_us, without_uncounted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.history.actions import revision_of
@@ -138,7 +138,7 @@ class EventStream:
         return row.identity, row.rules, row.token_hash, has_session
 
     def _statistics(self, call: Call) -> dict[str, Any]:
-        counters = call.api.counters()
+        counters = without_uncounted(call.api.counters())
         found: dict[str, Any] = {name: counters[name] for name in COUNTED}
         found["memory_octets"] = self._own.memory_octets()
         found["latency_p50_us"] = latency_quantile_us(counters, 0.5)

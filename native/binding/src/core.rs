@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 
 use dns_node_core::cached_reply::Prefetch;
+use dns_node_core::client_set::ClientSet;
 use dns_node_core::clock::Now;
 use dns_node_core::cookies::CookieSecrets;
 use dns_node_core::counters::Places;
@@ -16,7 +17,6 @@ use dns_node_core::mapping::map_numbers;
 use dns_node_core::message_cache::MessageCache;
 use dns_node_core::neighbours::Neighbours;
 use dns_node_core::query_lines::{LineSettings, QueryLines};
-use dns_node_core::router_options::Mac;
 use dns_node_core::serve::{Server, StreamLimits};
 use dns_node_core::shared_block::SharedBlock;
 use dns_node_core::tcp::Connection;
@@ -180,13 +180,12 @@ impl Core {
         ignored_macs: Vec<String>,
         ignored_ids: Vec<String>,
     ) -> PyResult<()> {
+        let ignored_networks = networks(&ignored_clients)?;
         self.lines = Some(QueryLines::new(LineSettings {
             source,
             types,
-            ignored_clients: networks(&ignored_clients)?,
+            ignored_clients: ClientSet::new(ignored_networks, &ignored_macs, &ignored_ids),
             ignored_names,
-            ignored_macs: ignored_macs.iter().filter_map(|text| Mac::parse(text)).collect(),
-            ignored_ids: ignored_ids.iter().filter_map(|text| DeviceId::parse(text)).collect(),
             recursion: self.server.settings.config.access.recursion.clone(),
             forwarders: self.server.settings.config.access.client_subnet.clone(),
             routers: self.server.settings.config.access.routers.clone(),
@@ -194,6 +193,17 @@ impl Core {
             views: self.server.settings.config.views.clone(),
             geo: self.server.settings.geo.clone(),
         }));
+        Ok(())
+    }
+
+    /// Leave the clients with the *addresses* (or networks), *macs* or *ids* out of the statistics.
+    fn configure_uncounted(
+        &mut self,
+        addresses: Vec<String>,
+        macs: Vec<String>,
+        ids: Vec<String>,
+    ) -> PyResult<()> {
+        self.server.settings.uncounted = ClientSet::new(networks(&addresses)?, &macs, &ids);
         Ok(())
     }
 

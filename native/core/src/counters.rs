@@ -7,11 +7,39 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 pub use crate::counter_table::{Counter, LATENCY_BOUNDS_US, NAMES, STAGE_BOUNDS_US};
+use crate::transport::Transport;
 
 const COUNT: usize = NAMES.len();
 
 /// The number of the latency histogram's buckets.
 pub const BUCKETS: usize = LATENCY_BOUNDS_US.len() + 1;
+
+/// The counters that an answer changes, each with its share for uncounted clients.
+const SHARES: [(Counter, Counter); 15] = [
+    (Counter::Noerror, Counter::UncountedNoerror),
+    (Counter::Nxdomain, Counter::UncountedNxdomain),
+    (Counter::Servfail, Counter::UncountedServfail),
+    (Counter::Refused, Counter::UncountedRefused),
+    (Counter::Formerr, Counter::UncountedFormerr),
+    (Counter::Notimp, Counter::UncountedNotimp),
+    (Counter::Badcookie, Counter::UncountedBadcookie),
+    (Counter::OtherRcodes, Counter::UncountedOtherRcodes),
+    (Counter::MessageCacheHits, Counter::UncountedMessageCacheHits),
+    (Counter::MessageCacheMisses, Counter::UncountedMessageCacheMisses),
+    (Counter::RecursionQuestions, Counter::UncountedRecursionQuestions),
+    (Counter::RecursionBlocked, Counter::UncountedRecursionBlocked),
+    (Counter::BlockedNoerror, Counter::UncountedBlockedNoerror),
+    (Counter::BlockedRefused, Counter::UncountedBlockedRefused),
+    (Counter::BlockedOther, Counter::UncountedBlockedOther),
+];
+
+/// Return the counter of the queries that uncounted clients send over *transport*.
+pub fn uncounted_queries(transport: Transport) -> Counter {
+    match transport {
+        Transport::Udp => Counter::UncountedQueriesUdp,
+        _ => Counter::UncountedQueriesTcp,
+    }
+}
 
 /// The counts of one batch.
 #[derive(Clone, Debug)]
@@ -59,6 +87,25 @@ impl Tally {
         *sum = sum.wrapping_sub(number as u64);
     }
 
+    /// Attribute all counts from now until `end_uncounted` to an uncounted client.
+    ///
+    /// Each share gets the difference of its counter between the two calls, so `add` needs no branch.
+    #[cold]
+    pub fn begin_uncounted(&mut self) {
+        for (counter, share) in SHARES {
+            self.remove(share, self.count_of(counter) as usize);
+        }
+    }
+
+    /// End the period that `begin_uncounted` has begun.
+    #[cold]
+    pub fn end_uncounted(&mut self) {
+        for (counter, share) in SHARES {
+            self.numbers[share as usize] =
+                self.count_of(share).wrapping_add(self.count_of(counter));
+        }
+    }
+
     /// How many of *counter* were counted.
     pub fn count_of(&self, counter: Counter) -> u64 {
         self.numbers[counter as usize]
@@ -98,6 +145,7 @@ impl Tally {
 pub struct Places {
     counters: [usize; COUNT],
     first_bucket: usize,
+    first_uncounted_bucket: usize,
 }
 
 impl Places {
@@ -111,11 +159,12 @@ impl Places {
         for (number, name) in NAMES.iter().enumerate() {
             counters[number] = place(name)?;
         }
+        let first_uncounted_bucket = place(&format!("uncounted_{first_bucket}"))?;
         let first_bucket = place(first_bucket)?;
-        if first_bucket + BUCKETS > names.len() {
+        if first_bucket.max(first_uncounted_bucket) + BUCKETS > names.len() {
             return Err("the buckets of the histogram".to_string());
         }
-        Ok(Places { counters, first_bucket })
+        Ok(Places { counters, first_bucket, first_uncounted_bucket })
     }
 
     /// The places of a block that nobody else reads.
@@ -124,11 +173,11 @@ impl Places {
         for (number, place) in counters.iter_mut().enumerate() {
             *place = number;
         }
-        Places { counters, first_bucket: COUNT }
+        Places { counters, first_bucket: COUNT, first_uncounted_bucket: COUNT + BUCKETS }
     }
 
     /// The size of the block that `private` is about.
-    pub const PRIVATE_SIZE: usize = COUNT + BUCKETS;
+    pub const PRIVATE_SIZE: usize = COUNT + 2 * BUCKETS;
 
     /// Write *tally* to *block*, which has a number for every name.
     pub fn write(&self, tally: &Tally, block: &[AtomicU64]) {
@@ -139,11 +188,19 @@ impl Places {
         }
     }
 
-    /// Count *number* replies that took *latency* in the histogram of *block*.
-    pub fn write_latency(&self, latency: Duration, number: usize, block: &[AtomicU64]) {
+    /// Count *number* replies that took *latency* in the histogram of *block*. Of these,
+    /// *uncounted* went to uncounted clients.
+    pub fn write_latency(
+        &self,
+        latency: Duration,
+        number: usize,
+        uncounted: usize,
+        block: &[AtomicU64],
+    ) {
         let latency_us = latency.as_nanos().div_ceil(1000) as u64;
         let bucket = LATENCY_BOUNDS_US.partition_point(|&bound_us| bound_us < latency_us);
         add(&block[self.first_bucket + bucket], number as u64);
+        add(&block[self.first_uncounted_bucket + bucket], uncounted.min(number) as u64);
         add(&block[self.counters[Counter::LatencySumUs as usize]], latency_us * number as u64);
     }
 }

@@ -12,6 +12,7 @@ pub mod ahead;
 pub mod allocator;
 pub mod cached_reply;
 pub mod client;
+pub mod client_set;
 pub mod client_subnet;
 pub mod clock;
 pub mod closest_zone;

@@ -122,6 +122,13 @@ impl MessageCache {
         }
     }
 
+    /// Take back the use that `find` has just counted for a reply with *tag*.
+    pub fn discount_use(&mut self, tag: u32) {
+        if tag != 0 {
+            self.tag_uses[tag as usize] -= 1;
+        }
+    }
+
     fn keep(&mut self, key: &Key, reply: Option<CachedReply>) -> bool {
         if let Some(slot) = self.slot_of(key) {
             self.remove(slot);

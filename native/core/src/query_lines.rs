@@ -9,12 +9,12 @@ use std::net::IpAddr;
 
 use crate::access::Networks;
 use crate::client::Client;
-use crate::device_id::DeviceId;
+use crate::client_set::{ClientSet, Sender};
 use crate::geo::Geo;
 use crate::name::is_at_or_below;
 use crate::neighbours::Neighbours;
 use crate::query::{Query, HEADER_SIZE_OCTETS};
-use crate::router_options::{Forwarded, Mac};
+use crate::router_options::Forwarded;
 use crate::rrtypes::SOA;
 use crate::transport::Transport;
 use crate::views::{Identified, Views};
@@ -34,11 +34,7 @@ pub struct LineSettings {
     /// The mnemonics of the record types, by number.
     pub types: Vec<String>,
     /// Clients that are left out.
-    pub ignored_clients: Networks,
-    /// The MAC addresses of clients that are left out.
-    pub ignored_macs: Vec<Mac>,
-    /// The ids of clients that are left out.
-    pub ignored_ids: Vec<DeviceId>,
+    pub ignored_clients: ClientSet,
     /// Names that are left out with all names below them, in wire format and lower case.
     pub ignored_names: Vec<Vec<u8>>,
     /// Resolvers whose Client Subnet option may choose the view; Python writes their lines.
@@ -138,7 +134,8 @@ impl QueryLines {
             settings.views.identify(client, named, &settings.recursion, &settings.geo);
         let Forwarded { address, mac } = named;
         let address = address.unwrap_or(client.address);
-        if settings.ignores_client(address, mac, device_id) || settings.ignores(parsed.qname()) {
+        let sender = Sender { address, mac, device_id: device_id.copied() };
+        if settings.ignored_clients.has(&sender) || settings.ignores(parsed.qname()) {
             return Some(());
         }
         out.extend_from_slice(&self.head);
@@ -190,12 +187,6 @@ impl QueryLines {
 }
 
 impl LineSettings {
-    fn ignores_client(&self, address: IpAddr, mac: Option<Mac>, id: Option<&DeviceId>) -> bool {
-        self.ignored_clients.lists(address)
-            || mac.is_some_and(|mac| self.ignored_macs.contains(&mac))
-            || id.is_some_and(|id| self.ignored_ids.contains(id))
-    }
-
     fn ignores(&self, qname: &[u8]) -> bool {
         if self.ignored_names.is_empty() {
             return false;

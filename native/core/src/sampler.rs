@@ -4,10 +4,10 @@
 use std::net::IpAddr;
 
 use crate::client::Client;
+use crate::client_set::Sender;
 use crate::device_id::DeviceId;
-use crate::query::Query;
 use crate::refused_clients::RefusedClients;
-use crate::router_options::{Forwarded, Mac};
+use crate::router_options::Mac;
 use crate::settings::Settings;
 
 /// Queries that a sample holds at most.
@@ -73,15 +73,12 @@ impl Sampler {
 
     #[cold]
     fn keep(&mut self, query: &[u8], client: &Client, settings: &Settings) {
-        let forwarded = identify(query, client, settings);
-        let named = settings.neighbours.identify(forwarded.unwrap_or_default(), client.address);
-        let device_id = forwarded.and_then(|_| settings.identify(client, named).device_id.copied());
-        let address = named.address.unwrap_or(client.address);
+        let Sender { address, mac, device_id } = settings.sender_of(query, client);
         let question = query.get(HEADER_OCTETS..).unwrap_or_default();
         let size = question.len().min(NAME_OCTETS_MAX);
         let mut octets = [0; NAME_OCTETS_MAX];
         octets[..size].copy_from_slice(&question[..size]);
-        self.kept.push(Sampled { address, mac: named.mac, device_id, size: size as u8, octets });
+        self.kept.push(Sampled { address, mac, device_id, size: size as u8, octets });
         if self.kept.len() == SAMPLE_SIZE {
             for pair in 0..SAMPLE_SIZE / 2 {
                 let chosen = 2 * pair + self.below(2) as usize;
@@ -110,18 +107,6 @@ impl Sampler {
         }
         (weight, self.kept.drain(..))
     }
-}
-
-/// Return the client that a listed router has named, if *octets* are a readable request.
-fn identify(octets: &[u8], client: &Client, settings: &Settings) -> Option<Forwarded> {
-    let routers = &settings.config.access.routers;
-    let may_be_named = !routers.is_empty() || client.claimed_id.is_some();
-    if !may_be_named || octets.len() < HEADER_OCTETS || octets[2] & 0x80 != 0 {
-        return None;
-    }
-    let query = Query::parse(octets, client.transport).ok()?;
-    let is_readable = !query.question.is_empty() || !settings.cookie_secrets.is_empty();
-    (is_readable && client.port != 0).then(|| Forwarded::of(&query, client.address, routers))
 }
 
 /// The samples of a worker.

@@ -192,7 +192,7 @@ impl Server {
             }
             let begin = Instant::now();
             self.tally.add_stage(Counter::StageListenerDone, received, begin - listening);
-            let (punts, probes) = self.answer_batch(socket, received, now, witness);
+            let (punts, probes, uncounted) = self.answer_batch(socket, received, now, witness);
             let answered = Instant::now();
             // From the decoder to the encoder it is one step here.
             self.tally.add_stage(Counter::StageZoneManagerDone, received, answered - begin);
@@ -204,7 +204,7 @@ impl Server {
             self.tally.add(Counter::SendFailures, sent.failures);
             if sent.replies > 0 {
                 self.tally.add_stage(Counter::StageSenderDone, sent.replies, answered.elapsed());
-                self.places.write_latency(begin.elapsed(), sent.replies, self.numbers);
+                self.places.write_latency(begin.elapsed(), sent.replies, uncounted, self.numbers);
             }
             self.run_questions(now, witness);
             served.received += received;
@@ -221,14 +221,15 @@ impl Server {
         served
     }
 
-    /// Return the numbers of queries that were handed up, and of health probes that were answered.
+    /// Return the numbers of queries that were handed up, of health probes that were answered, and
+    /// of replies to uncounted clients.
     fn answer_batch(
         &mut self,
         socket: RawFd,
         received: usize,
         now: Now,
         witness: &mut dyn Witness,
-    ) -> (usize, usize) {
+    ) -> (usize, usize, usize) {
         // Only now: a record that was committed before a query came must be seen by its answer.
         let is_readable = self.renew().is_ok();
         let wants_answers = witness.wants_answers();
@@ -290,8 +291,9 @@ impl Server {
             }
         }
         turn.tally.add(Counter::NativePunts, punts);
+        let uncounted = turn.uncounted_replies;
         self.reset();
-        (punts, probes)
+        (punts, probes, uncounted)
     }
 
     /// Answer whole queries at the beginning of *octets*, which *client* sent over a stream: at
@@ -355,9 +357,10 @@ impl Server {
         turn.tally.add(Counter::QueriesTcp, done.queries);
         turn.tally.add(Counter::RepliesTcp, replies);
         turn.tally.add(Counter::Batches, 1);
+        let uncounted = turn.uncounted_replies;
         self.reset();
         if replies > 0 {
-            self.places.write_latency(begin.elapsed(), replies, self.numbers);
+            self.places.write_latency(begin.elapsed(), replies, uncounted, self.numbers);
         }
         if let Some(questions) = self.questions.as_mut().filter(|_| !done.tickets.is_empty()) {
             questions.schedule();
@@ -431,6 +434,8 @@ impl Server {
             questions: self.questions.as_deref_mut().filter(|_| may_wait),
             miss: None,
             source: Source::Zone,
+            is_uncounted: false,
+            uncounted_replies: 0,
         };
         (turn, &mut self.datagrams, &mut self.stream)
     }

@@ -1,11 +1,13 @@
 //! What answers depend on.
 
 use crate::client::Client;
+use crate::client_set::{ClientSet, Sender};
 use crate::config::{Identity, WorkerSettings};
 use crate::cookies::CookieSecrets;
 use crate::domain_sets::DomainSets;
 use crate::geo::Geo;
 use crate::neighbours::Neighbours;
+use crate::query::{Query, HEADER_SIZE_OCTETS};
 use crate::router_options::Forwarded;
 use crate::views::{Identified, View};
 
@@ -30,6 +32,8 @@ pub struct Settings {
     pub geo: Geo,
     /// The MAC addresses of the clients in the connected networks.
     pub neighbours: Neighbours,
+    /// The clients that are left out of the statistics.
+    pub uncounted: ClientSet,
 }
 
 impl Settings {
@@ -37,6 +41,32 @@ impl Settings {
     #[inline]
     pub fn identify(&self, client: &Client, named: Forwarded) -> Identified<'_> {
         self.config.views.identify(client, named, &self.config.access.recursion, &self.geo)
+    }
+
+    /// Return whether the request *octets* of *client* is left out of the statistics.
+    #[inline]
+    pub fn is_uncounted(&self, octets: &[u8], client: &Client) -> bool {
+        !self.uncounted.is_empty() && self.uncounted.has(&self.sender_of(octets, client))
+    }
+
+    /// Return the identifiers of the *client* that has sent the request *octets*.
+    pub fn sender_of(&self, octets: &[u8], client: &Client) -> Sender {
+        let forwarded = self.forwarded_client(octets, client);
+        let named = self.neighbours.identify(forwarded.unwrap_or_default(), client.address);
+        let device_id = forwarded.and_then(|_| self.identify(client, named).device_id.copied());
+        Sender { address: named.address.unwrap_or(client.address), mac: named.mac, device_id }
+    }
+
+    /// Return the client that a listed router has named, if *octets* are a readable request.
+    fn forwarded_client(&self, octets: &[u8], client: &Client) -> Option<Forwarded> {
+        let routers = &self.config.access.routers;
+        let may_be_named = routers.lists(client.address) || client.claimed_id.is_some();
+        if !may_be_named || octets.len() < HEADER_SIZE_OCTETS || octets[2] & 0x80 != 0 {
+            return None;
+        }
+        let query = Query::parse(octets, client.transport).ok()?;
+        let is_readable = !query.question.is_empty() || !self.cookie_secrets.is_empty();
+        (is_readable && client.port != 0).then(|| Forwarded::of(&query, client.address, routers))
     }
 
     /// The scope of the cached replies that the clients of *view* may have, if it is known.
@@ -80,6 +110,7 @@ impl Default for Settings {
             cookie_secrets: CookieSecrets::default(),
             geo: Geo::default(),
             neighbours: Neighbours::default(),
+            uncounted: ClientSet::default(),
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::client::Client;
 use crate::clock::Now;
 use crate::config::RateLimit;
 use crate::cookies::{answer_cookie, COOKIES_SIZE_OCTETS};
-use crate::counters::{Counter, Tally};
+use crate::counters::{uncounted_queries, Counter, Tally};
 use crate::decision::{Decision, Facts};
 use crate::edns::{reply_size_octets_max, Opt};
 use crate::message_cache::MessageCache;
@@ -78,19 +78,50 @@ pub struct Turn<'a> {
     pub(crate) miss: Option<(TaskKey, Rc<Scope>, Asker, Waiter)>,
     /// The source of the last reply of `answer`.
     pub(crate) source: Source,
+    /// Whether the current query is left out of the statistics.
+    pub(crate) is_uncounted: bool,
+    /// The number of replies that `answer` has given to uncounted clients.
+    pub(crate) uncounted_replies: usize,
 }
 
 impl<'a> Turn<'a> {
     /// Answer *query* into *room*, and count it, unless it is handed up.
     #[inline]
     pub fn answer(&mut self, query: &[u8], client: &Client, room: &mut [u8]) -> Decision {
-        let work = || self.answer_or_panic(query, client, room);
-        catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| {
+        let work = || {
+            self.begin_query(self.settings.is_uncounted(query, client));
+            self.answer_or_panic(query, client, room)
+        };
+        let decision = catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| {
             // What it worked in may be in any state.
             *self.scratch = Scratch::default();
             self.tally.add(Counter::NativePanics, 1);
             Decision::Punt
-        })
+        });
+        if self.is_uncounted && decision != Decision::Punt {
+            self.tally.add(uncounted_queries(client.transport), 1);
+            self.uncounted_replies += usize::from(matches!(decision, Decision::Reply(_)));
+        }
+        self.end_query();
+        decision
+    }
+
+    /// Begin to count a query, which is left out of the statistics if it *is_uncounted*.
+    #[inline]
+    pub(crate) fn begin_query(&mut self, is_uncounted: bool) {
+        if is_uncounted {
+            self.is_uncounted = true;
+            self.tally.begin_uncounted();
+        }
+    }
+
+    /// Finish counting the query of `begin_query`.
+    #[inline]
+    pub(crate) fn end_query(&mut self) {
+        if self.is_uncounted {
+            self.is_uncounted = false;
+            self.tally.end_uncounted();
+        }
     }
 
     /// Answer a health probe into *room*, without limiting or counting it.
@@ -171,7 +202,9 @@ impl<'a> Turn<'a> {
     pub(crate) fn count_query(&mut self, query: &[u8], client: &Client) {
         self.tally.add(Counter::ReceivedOctets, query.len());
         self.tally.add(Counter::QueriesIpv6, usize::from(client.address.is_ipv6()));
-        self.samples.asked.note(query, client, self.settings);
+        if !self.is_uncounted {
+            self.samples.asked.note(query, client, self.settings);
+        }
     }
 
     /// What is sent over UDP where the first *size* octets of *room* answer *query*; None when
@@ -267,8 +300,11 @@ impl<'a> Turn<'a> {
                 self.replies.due.push(compose_due(&key));
             }
             let size = compose_found(&found, &parsed, client, self.now.s, self.settings, room);
-            let error = found.error();
-            self.source = if found.tag() == LOCAL_TAG { Source::Local } else { Source::Cache };
+            let (error, tag) = (found.error(), found.tag());
+            if self.is_uncounted {
+                self.replies.cache.discount_use(tag);
+            }
+            self.source = if tag == LOCAL_TAG { Source::Local } else { Source::Cache };
             self.count_blocked(error, room[3] & 15, query, client);
             if room[3] & 15 == SERVFAIL {
                 // A cached failure (RFC 9520) is no answer, so it is no hit.
@@ -296,8 +332,8 @@ impl<'a> Turn<'a> {
         let excess = match admitted.transpose() {
             Ok(admitted) => {
                 let (query, back) = (query.to_vec(), ReplyPath::Datagram(ReturnAddress::default()));
-                let since = Instant::now();
-                let waiter = Waiter { client: *client, query, back, facts, admitted, since };
+                let (client, since, is_uncounted) = (*client, Instant::now(), self.is_uncounted);
+                let waiter = Waiter { client, query, back, facts, admitted, since, is_uncounted };
                 self.miss = Some((TaskKey::new(&key), scope.clone(), asker, waiter));
                 return Decision::Wait;
             }
@@ -352,7 +388,9 @@ impl<'a> Turn<'a> {
                 5 => self.tally.add(Counter::BlockedRefused, 1),
                 _ => self.tally.add(Counter::BlockedOther, 1),
             }
-            self.samples.blocked.note(query, client, self.settings);
+            if !self.is_uncounted {
+                self.samples.blocked.note(query, client, self.settings);
+            }
         }
     }
 }

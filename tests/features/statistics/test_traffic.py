@@ -85,6 +85,15 @@ def test_the_rrset_cache_is_asked_for_the_misses_of_the_message_cache(tmp_path):
     assert counts.shared_cache_misses == 2
 
 
+def test_uncounted_queries_that_are_identified_a_period_later_do_not_add_up(tmp_path):
+    node = Node(tmp_path)
+    for _ in range(5):
+        node.live(10, 1)
+        node.counters["uncounted_queries_udp"] += 1
+        node.live(10)
+    assert node.live(10, 3).history().sum.queries == 3
+
+
 def test_a_pause_without_queries_is_no_time_without_traffic(tmp_path):
     points = Node(tmp_path).live(10).live(600).history().points
     assert (points[-5].counts, points[-5].missing) == (None, ["0"])

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::cached_reply::{CachedReply, PREFETCH};
 use crate::clock::Now;
-use crate::counters::Counter;
+use crate::counters::{uncounted_queries, Counter};
 use crate::decision::Decision;
 use crate::name::Owner;
 use crate::query_lines::{Provenance, Source, LOCAL_TAG};
@@ -140,14 +140,17 @@ impl Server {
         let (clients, outcome, state) =
             (task.waiters.len(), &answered.outcome, &task.resolution.state);
         let has_asked = state.budget.queries.spent.get() > 0;
+        let is_cached = !has_asked && state.has_outcome.get();
         for (counter, applies) in [
             (Counter::RecursionSecure, outcome.security == Security::Secure),
             (Counter::RecursionPolicy, answered.has_rule),
-            (Counter::RrsetCacheHits, !has_asked && state.has_outcome.get()),
+            (Counter::RrsetCacheHits, is_cached),
         ] {
             self.tally.add(counter, if applies { clients } else { 0 });
         }
-        self.replies.cache.count_uses(answered.tag, clients);
+        let uncounted = task.waiters.iter().filter(|waiter| waiter.is_uncounted).count();
+        self.tally.add(Counter::UncountedRrsetCacheHits, if is_cached { uncounted } else { 0 });
+        self.replies.cache.count_uses(answered.tag, clients - uncounted);
         let is_fruitless = has_asked && outcome.answer.is_empty();
         let Some(block) = self.limiter.block.as_ref().filter(|_| is_fruitless) else { return };
         let Some(apex) = task.scope.resolver.zone_asked(&task.key.question.qname, now.s) else {
@@ -175,15 +178,18 @@ impl Server {
             ReplyPath::Datagram(_) => outbox.room(),
             ReplyPath::Stream(_) => &mut stream[..client.transport.size_octets_max()],
         };
+        turn.begin_query(waiter.is_uncounted);
         turn.count_query(query, client);
         turn.tally.add_resolved(1, waited);
         let found = reply.at(now.s, PREFETCH);
-        if let Some(Decision::Reply(size)) =
-            turn.answer_pending(query, client, waiter.facts, &found, room)
-        {
-            let reply = &room[..size];
-            turn.tally.add_reply(query, reply);
+        let decision = turn.answer_pending(query, client, waiter.facts, &found, room);
+        if let Some(Decision::Reply(size)) = decision {
+            turn.tally.add_reply(query, &room[..size]);
             turn.count_cookie(waiter.facts);
+        }
+        turn.end_query();
+        if let Some(Decision::Reply(size)) = decision {
+            let reply = &room[..size];
             match &waiter.back {
                 ReplyPath::Datagram(back) => {
                     if witness.wants_answers() {
@@ -191,7 +197,7 @@ impl Server {
                         witness.answered_pending(back.socket, provenance, query, reply, &sender);
                     }
                     outbox.queue(size, back);
-                    self.places.write_latency(waited, 1, self.numbers);
+                    self.places.write_latency(waited, 1, waiter.is_uncounted.into(), self.numbers);
                 }
                 // The connection counts the reply and its latency, if it is still open.
                 ReplyPath::Stream(ticket) => {
@@ -217,6 +223,10 @@ impl Server {
         questions.schedule();
         for (task, reason) in &work.fallbacks {
             task.waiters.iter().for_each(|waiter| self.release(waiter));
+            for waiter in task.waiters.iter().filter(|waiter| waiter.is_uncounted) {
+                // Python adds every query that it answers to this counter.
+                self.tally.remove(uncounted_queries(waiter.client.transport), 1);
+            }
             self.tally.add(Counter::NativePunts, task.waiters.len());
             self.tally.add(Counter::NativePanics, usize::from(*reason == Fallback::Fault));
             self.write_tally();

@@ -61,6 +61,8 @@ pub enum ReplyPath {
 
 /// A client that waits for a reply.
 pub struct Waiter {
+    /// Whether the query is left out of the statistics.
+    pub is_uncounted: bool,
     /// The client.
     pub client: Client,
     /// The client's query.
