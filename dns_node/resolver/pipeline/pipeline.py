@@ -188,11 +188,11 @@ class Pipeline:
         self._lookup.done(time.perf_counter() - pending.began_s)
         # A cached failure (RFC 9520) is no answer, so it is no hit.
         is_failure = reply is not None and reply.octets[3] & 15 == SERVFAIL
-        self._counters.add(_MISSES if reply is None or is_failure else _HITS)
+        self._counters_for(pending).add(_MISSES if reply is None or is_failure else _HITS)
         if is_failure:
             self._counters.add(_CACHED_FAILURES)
         if found is not None and found.tag:
-            self.policy_counts.add(found.tag)
+            self._count_matches(pending, found.tag)
         if found is not None and found.error in BLOCKING_CODES:
             self._answering.count_blocked(pending.octets, client, found.reply.octets[3] & 15)
         if found is not None:
@@ -214,7 +214,7 @@ class Pipeline:
             pending.send(self._finish_reply(pending, reply))
             return False
         pending.admitted, self.is_asked = admitted, True
-        self._counters.add(_QUESTIONS)
+        self._counters_for(pending).add(_QUESTIONS)
         self._counters.add(_IN_FLIGHT)
         self._resolving.enter()
         if self.resolver.core is not None:
@@ -282,7 +282,7 @@ class Pipeline:
 
         def proceed(outcome: Outcome, shared: SharedQuestion) -> None:
             if is_at_once and outcome.rcode != SERVFAIL and not shared.has_local:
-                self._counters.add(_RRSET_HITS)
+                self._counters_for(pending).add(_RRSET_HITS)
             if shared.resolution is not None:
                 # Further questions of the policy share the budget of the client's question.
                 pending.budget = shared.resolution.budget
@@ -390,7 +390,7 @@ class Pipeline:
         self._resolving.done(took_s)
         reply: Reply | None = None
         if tag := self.policy_counts.tag(pending.matches):
-            self.policy_counts.add(tag)
+            self._count_matches(pending, tag)
         elif pending.source is Source.LOCAL:
             tag = LOCAL_TAG
         if isinstance(verdict, Answered):
@@ -437,6 +437,13 @@ class Pipeline:
         return self._answering.finish_reply(
             pending.octets, client, pending.local, reply, took_s, pending.source, upstream
         )
+
+    def _counters_for(self, pending: PendingQuestion) -> Counters:
+        return self._answering.counters_for(pending.recurse.client, pending.octets)
+
+    def _count_matches(self, pending: PendingQuestion, tag: int) -> None:
+        if not self._answering.is_uncounted(pending.recurse.client, pending.octets):
+            self.policy_counts.add(tag)
 
     def _count(self, pending: PendingQuestion, verdict: Answered, outcome: Outcome) -> None:
         apex = self.resolver.zone_asked(pending.question.qname, self._clock.seconds())
