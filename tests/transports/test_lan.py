@@ -277,6 +277,16 @@ def test_the_log_the_top_lists_and_why_follow_the_mac(home, data_directory):
     assert TABLET in run(msgspec.to_builtins(Explain("www.example.", 1, False, "10.1.0.7")))
 
 
+def test_a_neighbour_is_left_out_of_the_statistics_by_its_mac(home):
+    worker = home.start(logging={"uncounted_clients": [LAPTOP]})
+    for host, address in ((home.laptop, "10.1.0.8"), (home.tablet, "10.1.0.7")):
+        add(host, address)
+        for _ in range(2):
+            gets_kids_view(host, address, worker)
+    counts = worker.count()
+    assert (counts["queries_udp"], counts["uncounted_queries_udp"]) == (4, 2)
+
+
 def test_a_mac_opens_private_zones_only_to_clients_of_the_resolver(home):
     views = [{"name": "staff", "devices": [TABLET], "zones": ["example."]}]
     worker = home.start(views=views, access={"recursion": ["10.1.0.7/32"]})
