@@ -10,10 +10,11 @@ from dataclasses import replace
 from typing import Any, Final
 
 from dns_node.config.device_rules import DEVICE_RULES
+from dns_node.config.devices_section import UNCOUNTED_CLIENTS
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.shared_settings import find_setting
-from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_state import (
@@ -96,6 +97,7 @@ class ResolverImport:
         self._sets = plan.domain_sets
         for name, value in self._wanted_settings(plan.settings).items():
             self._plan_setting(name, value)
+        self._check_uncounted_clients()
         if found.serves_clients:
             self._plan_setting(RECURSION, own)
         zones = (*plan.configuration.zones, *self._nested)
@@ -169,6 +171,18 @@ class ResolverImport:
             edited_copies=() if self._node.is_replacing else edited,
             ruled_devices={each["device"] for each in self._last.settings.get(DEVICE_RULES, ())},
         )
+
+    def _check_uncounted_clients(self) -> None:
+        """Report and skip the uncounted clients if the cluster refuses them, as it does while a
+        member runs an older release."""
+        if not (clients := self._changes.get(UNCOUNTED_CLIENTS)):
+            return
+        try:
+            replace(self._node, is_dry_run=True).put_setting(UNCOUNTED_CLIENTS, clients)
+        except InputError as error:
+            del self._changes[UNCOUNTED_CLIENTS], self._last.settings[UNCOUNTED_CLIENTS]
+            for problem in error.problems:
+                self._found.leave(UNCOUNTED_CLIENTS, str(problem.what), str(problem.hint))
 
     def _submit(self, node: RunningNode) -> Change:
         if self._replaced_zones:  # Their records are kept as local names.

@@ -151,7 +151,8 @@ def test_a_rule_that_means_less_here_is_reported(tmp_path: Path, rule: str) -> N
     ("AdGuardHome.yaml", "schema_version: 29\nstatistics: {enabled: false}", "top_lists"),
     ("AdGuardHome.yaml", "schema_version: 29\nstatistics: {ignored: [a.example]}", "top_lists"),
     ("AdGuardHome.yaml", "schema_version: 29\nclients: {persistent: [{name: TV, ids: [tv], "
-     "ignore_statistics: true}]}", "top_lists"),
+     "ignore_querylog: true}]}", "top lists"),
+    ("pihole.toml", "[dns]\n[webserver.api]\nexcludeClients = ['^cam.*']", "ignored_clients"),
     ("hosts", "192.168.1.10 nas\n192.168.1.300 printer", "hosts:2"),
 ], ids=lambda value: value[-20:])  # fmt: skip
 def test_what_is_left_out_is_reported(tmp_path: Path, name: str, text: str, word: str) -> None:

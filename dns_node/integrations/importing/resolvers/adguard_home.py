@@ -315,9 +315,14 @@ class _Reader:
             group.settings["upstreams"] = upstreams
         if not client.get("use_global_blocked_services"):
             group.services = read_services(found, client.get("blocked_services"))
+        items = [*group.networks, *(each.name for each in group.devices)]
         if client.get("ignore_querylog"):
-            ignored = found.settings.setdefault("logging.ignored_clients", [])
-            ignored += [*group.networks, *(each.name for each in group.devices)]
+            found.settings.setdefault("logging.ignored_clients", []).extend(items)
+        if client.get("ignore_statistics"):
+            found.settings.setdefault("logging.uncounted_clients", []).extend(items)
+        elif client.get("ignore_querylog"):
+            what = "a client that is not logged counts in the totals, but not in the top lists."
+            found.leave(f"{self._path}: {name}", what)
 
 
 def _parse_server(text: str) -> str:

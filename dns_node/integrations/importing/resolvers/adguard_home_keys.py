@@ -74,7 +74,7 @@ KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
 
 CLIENT_KEYS: Final = compose_table(
     """name ids use_global_settings filtering_enabled safe_search safesearch_enabled upstreams
-    use_global_blocked_services blocked_services ignore_querylog""",
+    use_global_blocked_services blocked_services ignore_querylog ignore_statistics""",
     "uid tags upstreams_cache_enabled upstreams_cache_size",
-    (("parental_enabled safebrowsing_enabled", _NO_SERVICE), ("ignore_statistics", NO_PRIVACY)),
+    (("parental_enabled safebrowsing_enabled", _NO_SERVICE),),
 )

@@ -241,6 +241,15 @@ def _convert_logging(found: OtherResolver, path: str, keys: Mapping[str, Any]) -
         found.keep_log_for(path, days)
     if keys.get("dns.ignoreLocalhost"):
         found.settings["logging.ignored_clients"] = ["127.0.0.1", "::1"]
+        found.settings["logging.uncounted_clients"] = ["127.0.0.1", "::1"]
+    # Pi-hole hides these clients from its log and top lists, but counts them in its totals.
+    for pattern in _strings(keys.get("webserver", {}).get("api", {}).get("excludeClients", [])):
+        address = pattern.removeprefix("^").removesuffix("$").replace("\\.", ".")
+        if is_address(address):
+            found.settings.setdefault("logging.ignored_clients", []).append(address)
+        else:
+            what = f"the clients that match {pattern[:80]} appear in the log and the top lists."
+            found.leave(path, what, "Add them to logging.ignored_clients.")
 
 
 def _list_leases(files: Mapping[str, bytes]) -> Iterator[Device]:

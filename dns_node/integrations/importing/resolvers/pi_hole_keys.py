@@ -31,6 +31,9 @@ _IRRELEVANT: Final = """
 KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dns.port", OWN_ADDRESSES),
     ("misc.privacylevel", NO_PRIVACY),
+    ("API_EXCLUDE_CLIENTS", Reported(
+        "these clients appear in the top lists.",
+        "Add them to logging.ignored_clients or logging.uncounted_clients.", ("",))),
     ("dns.doh dns.dot dns.dohReverseProxy", ENCRYPTED_DNS),
     ("dns.upstreamCA", Reported("upstreams need a certificate that the system trusts.", "", ("",))),
     ("dns.listeningMode", Reported(
@@ -73,6 +76,7 @@ OLD_NAMES: Final = {
     "BLOCK_ICLOUD_PR": "dns.specialDomains.iCloudPrivateRelay",
     "RATE_LIMIT": "dns.rateLimit.count",
     "MAXDBDAYS": "database.maxDBdays",
+    "API_EXCLUDE_CLIENTS": "API_EXCLUDE_CLIENTS",  # Unlike its successor, it leaves the log alone.
     "PRIVACYLEVEL": "misc.privacylevel",
 }
 """The key of version 6 for each setting of version 5 that has an effect on answers or logs."""
