@@ -176,6 +176,7 @@ PLANS = {
         before={"$ curl -s http://192.0.2.1:9153": TOKEN},
         left_out={
             '{"node": "0", "subject"': SHOWN,
+            "rest_command:": "test_home_assistant.py has it",
             "rule_files:": FOR_ANOTHER_PROGRAM,
         },
     ),
