@@ -9,6 +9,8 @@ from dns_node.wire.rrset import Node, WireName
 
 AUTO = 1
 """Zone flag: the zone was created because a name was added, and disappears with its last record."""
+SUSPENDED = 2
+"""Zone flag: the zone is kept, but not served. The store derives it from a note (`suspension`)."""
 
 
 class Tally(msgspec.Struct, frozen=True, array_like=True):
@@ -67,6 +69,11 @@ class ZoneHeader(msgspec.Struct, frozen=True):
     digest: bytes
     origin: str
     overlays: tuple[Overlay, ...] = msgspec.field(default=(), name="layers")
+
+    @property
+    def is_suspended(self) -> bool:
+        """Whether DNS clients are answered as if the zone did not exist."""
+        return bool(self.flags & SUSPENDED)
 
     def overlay(self, name: str) -> Overlay | None:
         """Return the overlay called *name*, or None if the zone has no such overlay."""
