@@ -7,6 +7,7 @@ changes out of the history, so each node deletes the oldest of them in the backg
 import msgspec
 
 from dns_node.store.history import HistoryRow, parse_history, parse_outline
+from dns_node.store.suspension import suspensions_in
 
 SHARE = 4
 """Key-only changes may use 1/`SHARE` of the history limits."""
@@ -41,7 +42,9 @@ def space_of(value: bytes) -> int:
 
 def is_key_change(row: HistoryRow) -> bool:
     """Return whether a revision changed only the key-value store."""
-    return bool(row.keys) and not (row.zones or row.settings or row.others)
+    return bool(row.keys) and not (
+        row.zones or row.settings or row.others or any(suspensions_in(row))
+    )
 
 
 def holds_key_change(value: bytes) -> bool:

@@ -17,7 +17,14 @@ from msgspec.structs import replace
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.dnssec import nsec3
 from dns_node.dns.zone import node_row
-from dns_node.dns.zone.snapshot import Overlay, SourceHeader, SourceKey, Tally, ZoneHeader
+from dns_node.dns.zone.snapshot import (
+    SUSPENDED,
+    Overlay,
+    SourceHeader,
+    SourceKey,
+    Tally,
+    ZoneHeader,
+)
 from dns_node.store import layout, rows
 from dns_node.store.audit import Audit, zone_ids
 from dns_node.store.buffered_snapshot import BufferedSnapshot
@@ -35,6 +42,7 @@ from dns_node.store.history import HistoryRow, compose_history
 from dns_node.store.key_history import KeyHistory, compose_key_history, is_key_change
 from dns_node.store.lifted_blocks import drop_lifted_blocks
 from dns_node.store.setting_entries import ENTRY_PREFIX, LIST_NAME, with_entry
+from dns_node.store.suspension import SUSPENSION_SINCE, parse_suspension_key, suspension_key
 from dns_node.store.tallies import TallyBuilder
 from dns_node.store.write_buffer import Summary, TableRows, WriteBuffer
 from dns_node.store.zone_totals import KEY as TOTALS
@@ -366,7 +374,11 @@ class WriteTransaction(BufferedSnapshot):
 
     def put_zone(self, apex: WireName, header: ZoneHeader | None) -> None:
         """Write *header* as the header of the zone at *apex*, so that its rows are served. If
-        *header* is None, remove the zone."""
+        *header* is None, remove the zone. The flag `SUSPENDED` is taken from the zone's note."""
+        if header is not None and self.meta().schema >= SUSPENSION_SINCE:
+            has_note = self.value(suspension_key(apex)) is not None
+            if has_note != header.is_suspended:
+                header = replace(header, flags=header.flags ^ SUSPENDED)
         value = None if header is None else layout.compose_zone(header)
         old = self._set("zones", layout.compose_zone_key(apex), value)
         if old != value:
@@ -383,6 +395,8 @@ class WriteTransaction(BufferedSnapshot):
         """Set *key* in the key-value store or the notes; a *value* of None deletes it."""
         octets = None if value is None else value.encode()
         self._set(self._table_of(key), rows.compose_key(key), octets)
+        if (apex := parse_suspension_key(key)) and (header := self.zone(apex)):
+            self.put_zone(apex, header)
 
     def put_setting(self, name: str, value: str | None) -> None:
         """Set a cluster setting, or restore its default (None)."""

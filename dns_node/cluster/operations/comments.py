@@ -26,8 +26,11 @@ from dns_node.cluster.operations.needs import AuthorizationContext, Need, find_h
 from dns_node.cluster.operations.note_keys import (
     ACKNOWLEDGED_SINCE,
     acknowledgement_key,
+    is_state_key,
+    is_ttls_key,
     parse_key,
     record_key,
+    search_ttls_notes,
     zone_key,
 )
 from dns_node.cluster.operations.note_values import (
@@ -47,6 +50,7 @@ from dns_node.cluster.operations.well_formed import is_name
 from dns_node.diagnostics.stored_messages import Note, Reason
 from dns_node.store.history import HistoryRow, KeyDiff, ZoneDiff
 from dns_node.store.rows import KEY_OCTETS_MAX, StoreSnapshot
+from dns_node.store.suspension import SUSPENSION_SINCE, suspension_key
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
@@ -158,6 +162,7 @@ def remove_orphans(draft: Draft, diffs: Iterable[ZoneDiff]) -> None:
         if not diff.zone_id_after and draft.meta.schema >= DISABLED_SINCE:
             _remove_with_zone(draft, diff.apex)
             _remove_acknowledgements(draft, diff.apex)
+            _remove_state(draft, diff.apex)
             continue
         is_replaced = diff.zone_id_before not in (0, diff.zone_id_after)
         losses = [each for each in diff.diff if each.after is None]
@@ -212,6 +217,15 @@ def _remove_acknowledgements(draft: Draft, apex: WireName) -> None:
             set_key(draft, key, None)
 
 
+def _remove_state(draft: Draft, apex: WireName) -> None:
+    """Keep a later zone at *apex* from inheriting a suspension or saved TTLs."""
+    if draft.meta.schema >= SUSPENSION_SINCE:
+        saved = dict(islice(search_ttls_notes(draft.snapshot, apex), AT_ONCE_MAX))
+        for key in (suspension_key(apex), *saved):
+            if draft.value(key) is not None:
+                set_key(draft, key, None)
+
+
 def _find_orphans(draft: Draft, diff: ZoneDiff) -> Iterator[str]:
     if diff.zone_id_before == diff.zone_id_after:
         keys = (record_key(diff.apex, e.owner, e.rrtype) for e in diff.diff if e.after is None)
@@ -235,9 +249,15 @@ def zone_of(diff: KeyDiff) -> WireName | None:
     return None if content_of(diff.before) == content_of(diff.after) else subject[0]
 
 
+def shown_zone_of(diff: KeyDiff) -> WireName | None:
+    """Return the zone whose history shows *diff*, or None."""
+    subject = parse_key(diff.key) if is_state_key(diff.key) else None
+    return subject[0] if subject else zone_of(diff)
+
+
 def zones_of(row: HistoryRow) -> list[WireName]:
-    """Return the zones whose records, comments or disabled records a revision changed."""
-    commented = filter(None, map(zone_of, row.keys))
+    """Return the zones whose records, comments, disabled records or state a revision changed."""
+    commented = filter(None, map(shown_zone_of, row.keys))
     return list(dict.fromkeys([*(zone.apex for zone in row.zones), *commented]))
 
 
@@ -245,12 +265,18 @@ def restore_comments(
     snapshot: StoreSnapshot, apex: WireName, rows: Iterable[HistoryRow]
 ) -> Iterator[PutKey | DeleteKey]:
     """Yield the operations that restore the comments and disabled records of the zone at *apex* to
-    their state before the history *rows* (ordered oldest first)."""
+    their state before the history *rows* (ordered oldest first). Saved TTLs go back with the
+    records; a suspension comes back only with a deleted zone."""
     before: dict[str, str | None] = {}
-    for diff in (diff for row in rows for diff in row.keys if zone_of(diff) == apex):
+    for diff in (diff for row in rows for diff in row.keys if shown_zone_of(diff) == apex):
         before.setdefault(diff.key, diff.before)
     has_field = snapshot.meta().schema >= FIELD_SINCE
     for key, written in before.items():
+        if is_state_key(key):
+            is_restored = is_ttls_key(key) or snapshot.zone(apex) is None
+            if is_restored and written != snapshot.value(key):
+                yield DeleteKey(key) if written is None else PutKey(key, written)
+            continue
         then = upgrade_note(key, written) if has_field else written
         if content_of(then) != content_of(now := snapshot.value(key)):
             value = with_content_of(now, then)

@@ -30,7 +30,7 @@ from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
 from dns_node.dns.zone.owner import has_own_serials, is_secondary, owner_of
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.snapshot import AUTO, ZoneHeader, ZoneSnapshot
+from dns_node.dns.zone.snapshot import AUTO, SUSPENDED, ZoneHeader, ZoneSnapshot
 from dns_node.dns.zone.zone_digest import parse_digests
 from dns_node.store.history import HistoryRow, KeyDiff, RRsetDiff, ZoneDiff, rrset_diffs
 from dns_node.store.item_edits import IDS_SINCE, id_rows
@@ -131,7 +131,8 @@ def _finalize_zone(
     """Check one zone, decide its serial and add its effects.  Return the difference, None when
     there is none."""
     changed, diff = _difference(zone)
-    if zone.is_there and zone.flags & AUTO and not zone.overlays and _is_bare(draft, zone):
+    may_vanish = zone.flags & AUTO and not zone.flags & SUSPENDED
+    if zone.is_there and may_vanish and not zone.overlays and _is_bare(draft, zone):
         if _should_auto_delete(draft, command, zone, diff):
             if not zone.is_new:
                 draft.note(Note.ZONE_VANISHED.line(name_text(zone.apex)))

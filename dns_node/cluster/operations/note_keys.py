@@ -7,12 +7,14 @@ same transaction as the records, and an account that may change a record may cha
 """
 
 import re
+from collections.abc import Iterator
 from functools import lru_cache
 from typing import Final
 
 from dns_node.cluster.operations.needs import SIGNING, Need, plain
 from dns_node.config.views_section import VIEW_NAME
-from dns_node.store.rows import KEY_OCTETS_MAX, NOTE_PREFIX
+from dns_node.store.rows import KEY_OCTETS_MAX, NOTE_PREFIX, StoreSnapshot
+from dns_node.store.suspension import parse_suspension_key
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type, type_text
 from dns_node.wire.rrset import WireName
@@ -34,6 +36,8 @@ DELEGATIONS: Final = f"{SIGNING}delegation "
 ACKNOWLEDGED: Final = "acknowledged:"
 """Begins the last field in the key of a note that acknowledges a finding of a zone's check."""
 ACKNOWLEDGED_SINCE: Final = 9
+
+_TTLS: Final = "ttls:"
 
 Subject = tuple[WireName, WireName | None, int | None]
 """The subject of a note: (apex, None, None) for a zone, or (apex, owner, type) for an RRset."""
@@ -68,6 +72,29 @@ def acknowledgement_key(apex: WireName, finding_id: str = "") -> str:
     """Return the key of the note that acknowledges a finding in the zone at *apex*; without
     *finding_id*, the prefix of all these keys."""
     return f"{zone_key(apex)} {ACKNOWLEDGED}{finding_id}"
+
+
+def ttls_key(apex: WireName, view_name: str = "") -> str:
+    """Return the prefix of the notes about the lowered TTLs of a zone, or of a view's records."""
+    return f"{zone_key(apex, view_name)} {_TTLS}"
+
+
+def is_ttls_key(key: str) -> bool:
+    """Return whether *key* begins with a `ttls_key`."""
+    fields = key.split(" ")
+    return key.startswith(PREFIX) and len(fields) == 3 and fields[2].startswith(_TTLS)
+
+
+def search_ttls_notes(snapshot: StoreSnapshot, apex: WireName) -> Iterator[tuple[str, str]]:
+    """Yield key and value of the notes about the lowered TTLs of a zone and its views."""
+    if snapshot.value(ttls_key(apex)) is not None:
+        yield from snapshot.values(ttls_key(apex))
+        yield from (row for row in snapshot.values(f"{zone_key(apex)}.") if is_ttls_key(row[0]))
+
+
+def is_state_key(key: str) -> bool:
+    """Return whether the note at *key* is about a zone's suspension or its lowered TTLs."""
+    return is_ttls_key(key) or parse_suspension_key(key) is not None
 
 
 def superseded_note(revision: int) -> str:
@@ -111,7 +138,7 @@ def parse_key(key: str) -> Subject | None:
     """Return the (apex, owner, type) that the note at *key* is about; owner and type are None for a
     whole zone. Return None if *key* is not a note key."""
     fields = key.split(" ")
-    if len(fields) == 3 and fields[2].startswith(ACKNOWLEDGED):
+    if len(fields) == 3 and (fields[2].startswith(ACKNOWLEDGED) or is_state_key(key)):
         del fields[2]
     if not key.startswith(PREFIX) or len(fields) not in (2, 4):
         return None
@@ -134,4 +161,6 @@ def need_of(key: str) -> Need:
     if subject is None:
         return Need("keys", name=key, is_key=True)
     apex, owner, rrtype = subject
+    if is_state_key(key):
+        return Need("apex", plain(apex))
     return Need("update", plain(apex), None if owner is None else plain(owner), rrtype)
