@@ -9,7 +9,7 @@ from typing import Final
 
 from dns_node.dns.zone.find import find_cut
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
-from dns_node.wire.names import ancestors, parent
+from dns_node.wire.names import ROOT, ancestors, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DS
 
@@ -18,12 +18,21 @@ Routes = Container[WireName]
 NO_ROUTES: Final[Routes] = frozenset()
 
 
+def served_zone(snapshot: ZoneSnapshot, apex: WireName) -> ZoneHeader | None:
+    """Return the header of the zone at *apex*; None if it does not exist or is suspended."""
+    header = snapshot.zone(apex)
+    return None if header is None or header.is_suspended else header
+
+
 def closest_zone(
     snapshot: ZoneSnapshot, name: WireName, routes: Routes = NO_ROUTES
 ) -> tuple[WireName, ZoneHeader] | None:
     """Return the apex and header of our zone that answers for *name*. Return None if no zone
-    encloses *name*, or if a forwarded suffix in *routes* is a closer match."""
+    encloses *name*, or if a forwarded suffix in *routes* is a closer match. Suspended zones are
+    skipped."""
     zone = snapshot.enclosing_zone(name)
+    while zone is not None and zone[1].is_suspended:
+        zone = None if zone[0] == ROOT else snapshot.enclosing_zone(parent(zone[0]))
     if routes and zone is not None and closer_route(snapshot, zone, name, routes) is not None:
         return None
     return zone
@@ -42,7 +51,7 @@ def closest_zone_for(
     zone = closest_zone(snapshot, parent(name), routes)
     if zone is not None or leads_onward:
         return zone
-    return snapshot.enclosing_zone(name)
+    return closest_zone(snapshot, name)
 
 
 def closer_route(

@@ -3,7 +3,7 @@
 from typing import Final
 
 from dns_node.dns.answer.additional import TARGET_AT, put_additional, put_glue
-from dns_node.dns.answer.closest_zone import NO_ROUTES, Routes, closest_zone_for
+from dns_node.dns.answer.closest_zone import NO_ROUTES, Routes, closest_zone_for, served_zone
 from dns_node.dns.answer.denial import Prover, prover_of
 from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient, choose_at
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections
@@ -182,7 +182,7 @@ class _Step:
 
     def _deny_name(self, name: WireName, qtype: int, closest_encloser: WireName) -> None:
         self._put_soa()
-        if qtype == DS and self.snapshot.zone(name) is not None:
+        if qtype == DS and served_zone(self.snapshot, name) is not None:
             # The name exists: it is one of our zones to which this one does not delegate.
             return
         self.sections.rcode = NXDOMAIN

@@ -20,7 +20,7 @@ from dns_node.config.devices_section import Devices, Sender
 from dns_node.config.worker_settings import Identity, WorkerSettings
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.answer.access import ANYONE, NOBODY, Networks
-from dns_node.dns.answer.closest_zone import NO_ROUTES, Routes, closest_zone_for
+from dns_node.dns.answer.closest_zone import NO_ROUTES, Routes, closest_zone_for, served_zone
 from dns_node.dns.answer.cookies import NO_SECRETS, CookieSecrets, answer_cookie
 from dns_node.dns.answer.denial import HashCollisionError
 from dns_node.dns.answer.designation import OWNER, Designation, build_designation, designate
@@ -561,7 +561,7 @@ def _is_relayed(query: Query) -> bool:
 def _rcode_of_opcode(query: Query, snapshot: ZoneSnapshot | None) -> int:
     """Return the rcode that rejects a NOTIFY or UPDATE: NOTAUTH if we don't serve the zone (RFC
     2136 section 3.1.2), otherwise REFUSED."""
-    if snapshot is None or query.qclass != IN or snapshot.zone(query.qname) is None:
+    if snapshot is None or query.qclass != IN or served_zone(snapshot, query.qname) is None:
         return NOTAUTH
     # The zone is ours, but the client is not authorized.
     return REFUSED

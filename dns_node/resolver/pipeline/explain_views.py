@@ -9,7 +9,7 @@ import msgspec
 from dns_node.config.devices_section import Sender, parse_reference
 from dns_node.diagnostics.messages import Message
 from dns_node.dns.answer.access import ANYONE, NOBODY
-from dns_node.dns.answer.closest_zone import closer_route
+from dns_node.dns.answer.closest_zone import closer_route, closest_zone
 from dns_node.dns.answer.neighbours import NO_NEIGHBOURS
 from dns_node.dns.answer.respond import AnswerSettings, Client
 from dns_node.dns.answer.views import Views
@@ -145,8 +145,10 @@ def zone_lines(
     client, settings = asking.client, asking.settings
     views = settings.views
     seen = views.zones_for(snapshot, client.view_name)
-    zone = seen.enclosing_zone(name)
+    zone = closest_zone(seen, name)
     for apex in ancestors(name):
+        if (header := seen.zone(apex)) and header.is_suspended:
+            yield trace_line("zone {name:found} is suspended", apex)
         if apex in views.private and snapshot.zone(apex) is not None:
             owners = views.views_listing(apex)
             is_hidden = not views.is_visible(apex, client.view_name)
@@ -174,7 +176,7 @@ def record_lines(
     """Yield lines that say how the client's view or a pool affects the records of *name*."""
     view_name = asking.client.view_name
     seen = asking.settings.views.zones_for(snapshot, view_name)
-    zone = seen.enclosing_zone(name)
+    zone = closest_zone(seen, name)
     header = None if zone is None else snapshot.zone(zone[0])
     if zone is None or header is None or not header.overlays:
         return

@@ -36,8 +36,8 @@ class ZoneWatch:
         return names if len(self._rows) >= ZONES_MAX else names & self._overlays
 
     def have_changed(self) -> bool:
-        """Return whether one of the first `ZONES_MAX` zones was added or removed since the last
-        call. Cached replies may then be wrong."""
+        """Return whether one of the first `ZONES_MAX` zones was added, removed, suspended or
+        resumed since the last call. Cached replies may then be wrong."""
         reader = self._answering.reader
         if reader is None:
             return False
@@ -51,9 +51,16 @@ class ZoneWatch:
         finally:
             reader.reset()
         before, self._rows = self._rows, rows
-        changed = (parse_zone(row) for key, row in rows.items() if row != before.get(key))
-        self._overlays.update(overlay.name for zone in changed for overlay in zone.overlays)
-        return rows.keys() != before.keys() and not is_first
+        changed = {key: parse_zone(row) for key, row in rows.items() if row != before.get(key)}
+        self._overlays.update(
+            overlay.name for zone in changed.values() for overlay in zone.overlays
+        )
+        if rows.keys() != before.keys():
+            return not is_first
+        return any(
+            zone.is_suspended != parse_zone(before[key]).is_suspended
+            for key, zone in changed.items()
+        )
 
 
 class LocalZones:

@@ -54,6 +54,12 @@ pub struct ZoneHeader {
 }
 
 impl ZoneHeader {
+    /// Return whether a value of table `zones` has the flag `dns.zone.snapshot.SUSPENDED`.
+    pub fn is_suspended(value: &[u8]) -> bool {
+        const SUSPENDED: u8 = 2;
+        value.get(9).is_some_and(|low_flags| low_flags & SUSPENDED != 0)
+    }
+
     /// Return the header in a value of table `zones`.
     pub fn parse(value: &[u8]) -> Result<ZoneHeader, Damage> {
         if value.len() < ZONE_OCTETS {

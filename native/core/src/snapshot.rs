@@ -116,13 +116,14 @@ impl<'a> Snapshot<'a> {
         table.end(self.pages)
     }
 
-    /// Say whether the name at *depth* of *owner* is the apex of a zone.
+    /// Say whether the name at *depth* of *owner* is the apex of a zone that is not suspended.
     pub fn is_apex(&self, owner: &mut Owner, depth: usize) -> Result<bool, Damage> {
-        Ok(self.zones.get(self.pages, owner.zone_key(depth))?.is_some())
+        let row = self.zones.get(self.pages, owner.zone_key(depth))?;
+        Ok(row.is_some_and(|value| !ZoneHeader::is_suspended(value)))
     }
 
     /// Return the zone with the longest apex that is at or above the name at *depth* of *owner*,
-    /// whoever may see it, and its layers.
+    /// whoever may see it, and its layers. Suspended zones are skipped.
     ///
     /// The keys of all names above a name are prefixes of its own.  So the last apex that is not
     /// behind the name is the one sought, or has what both have in common below it.
@@ -143,7 +144,7 @@ impl<'a> Snapshot<'a> {
                 return Err(Damage("the key of a zone"));
             }
             let common = owner.common_depth(&key[1..]).min(depth);
-            if owner.zone_key(common) == key {
+            if owner.zone_key(common) == key && !ZoneHeader::is_suspended(value) {
                 let zone = Zone { depth: common, header: ZoneHeader::parse(value)? };
                 let layers = Layers::of(value)?;
                 self.remember(Known { key, zone, layers }, seat)?;
