@@ -6,6 +6,7 @@ from typing import Final
 import msgspec
 
 from dns_node.diagnostics.errors import StoreError
+from dns_node.dns.answer.closest_zone import served_zone
 from dns_node.dns.zone.overlay import OverlayReader, seen_node
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.native_module import find_module
@@ -63,7 +64,7 @@ class TransferResponse:
         message = request.message
         assert message.question is not None
         self._snapshot, self._request, self._apex = snapshot, request, message.question.qname
-        header = snapshot.zone(self._apex)
+        header = served_zone(snapshot, self._apex)
         if header is None:
             raise StoreError("the zone was removed meanwhile.")
         self._zone_id, self.serial = header.zone_id, header.serial

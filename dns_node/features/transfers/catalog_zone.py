@@ -28,6 +28,7 @@ from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
+from dns_node.store.suspension import suspensions_in
 from dns_node.transfers.catalog import VERSION, VERSION_2, ZONES, member_owner
 from dns_node.wire.names import is_subdomain, parse_name
 from dns_node.wire.rrset import RRset, WireName
@@ -101,9 +102,9 @@ class CatalogUpdater:
         listed: dict[str, list[tuple[WireName, WireName]]] = {}
         with self._api.store.snapshot() as snapshot:
             views = views_in_force(snapshot, self._api.settings)
-            for apex, _ in snapshot.zones():
+            for apex, zone in snapshot.zones():
                 await slices.rest()
-                if apex != catalog and apex not in hidden:
+                if apex != catalog and apex not in hidden and not zone.is_suspended:
                     members.append(apex)
             header = snapshot.zone(catalog)
             if header is not None:
@@ -167,12 +168,14 @@ async def _read_listed(
 
 
 def has_same_zones(snapshot: LmdbReader, before: int, now: int) -> bool:
-    """Return whether no zone was created or deleted between two revisions. False if that takes
-    reading more than `REVISIONS_MAX` revisions."""
+    """Return whether no zone was created, deleted, suspended or resumed between two revisions.
+    False if that takes reading more than `REVISIONS_MAX` revisions."""
     if snapshot.last_change() <= before:
         return True
     if now - before > REVISIONS_MAX:
         return False
-    rows = (snapshot.history(revision) for revision in range(before + 1, now + 1))
-    zones = (zone for row in rows if row is not None for zone in row.zones)
-    return all(GONE not in (zone.serial_before, zone.serial_after) for zone in zones)
+    return not any(
+        any(suspensions_in(row))
+        or any(GONE in (zone.serial_before, zone.serial_after) for zone in row.zones)
+        for row in filter(None, map(snapshot.history, range(before + 1, now + 1)))
+    )

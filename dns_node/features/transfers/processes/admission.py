@@ -14,6 +14,7 @@ from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.secrets import TSIG_SECRETS
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.shared_settings import read_shared
+from dns_node.dns.answer.closest_zone import served_zone
 from dns_node.dns.answer.views import Views
 from dns_node.features.kerberos.grants import find_updater
 from dns_node.features.transfers.processes.clients import (
@@ -81,7 +82,7 @@ def admit(
     if not views.is_visible(apex, own_view := views.name_of(address, key_name)):
         return NotAdmitted(NO_ZONE, PRIVATE, own_view)
     # Only the overlays of a private zone affect the choice of the view.
-    if (header := (watched if apex in views.private else snapshot).zone(apex)) is None:
+    if (header := served_zone(watched if apex in views.private else snapshot, apex)) is None:
         return NotAdmitted(NO_ZONE)
     view_name = choose_updated_view(views, apex, header, address, key_name) if views else ""
     if not may_update_zone(actor, apex, now_ms):

@@ -8,6 +8,7 @@ from dns_node.store.history import parse_history, parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import compose_u64
 from dns_node.store.setting_entries import ACCESS_PREFIX, access_apex
+from dns_node.store.suspension import parse_suspensions
 from dns_node.wire.rrset import WireName
 
 REVISIONS_MAX: Final = 1000
@@ -27,8 +28,9 @@ def find_changed(snapshot: LmdbSnapshot, since: int, revision: int) -> set[WireN
 
 
 def _changed_in(row: bytes) -> Iterator[WireName]:
-    """Yield the zones whose records or access lists the encoded history *row* changes."""
+    """Yield the zones whose records, suspension or access lists the history *row* changes."""
     yield from (zone.apex for zone in parse_outline(row).zones)
+    yield from parse_suspensions(row)
     for setting in parse_history(row).settings if ACCESS_PREFIX.encode() in row else ():
         if setting.key.startswith(ACCESS_PREFIX):
             yield access_apex(setting.key)

@@ -233,6 +233,8 @@ class Notifier:
     ) -> list[Secondary]:
         """Return the secondaries to notify about the zone.  A server with keys for several views
         appears once per view."""
+        if header.is_suspended:
+            return []
         zone, views = name_text(apex).removesuffix(".").lower(), self._views
         found: dict[tuple[str, int, str], Secondary] = {}
         access = read_access(snapshot, apex)

@@ -11,7 +11,7 @@ from functools import partial
 from dns_node.cluster.operations.needs import plain
 from dns_node.diagnostics.errors import StoreError, WireError
 from dns_node.dns.answer import query
-from dns_node.dns.answer.closest_zone import NO_ROUTES, closest_zone_for
+from dns_node.dns.answer.closest_zone import NO_ROUTES, closest_zone_for, served_zone
 from dns_node.dns.answer.edns import reply_size_octets_max
 from dns_node.dns.answer.signatures import BadSignature, ReplySigner, check_signature
 from dns_node.dns.answer.views import Views
@@ -177,7 +177,7 @@ class Responder:
                 actor = with_zone_rules(snapshot, actor, message.question.qname)
             else:
                 actor, name = Actor(INTERFACE, key.principal, (), address), None
-            header = snapshot.zone(message.question.qname)
+            header = served_zone(snapshot, message.question.qname)
         return Asked(request, message, actor, signature, views, name, header)
 
     def _sign_for_worker(self, request: RelayedRequest, reply: bytes, now_s: int) -> bytes:
