@@ -24,6 +24,7 @@ class ZoneSummary:
     serial: int
     records: int
     owner: Owner
+    is_suspended: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +50,9 @@ class MemberSummary:
 def list_zones(snapshot: StoreSnapshot) -> Iterator[ZoneSummary]:
     """Yield all zones in canonical order."""
     for apex, header in snapshot.zones():
-        yield ZoneSummary(apex, header.serial, header.records, owner_of(header))
+        yield ZoneSummary(
+            apex, header.serial, header.records, owner_of(header), header.is_suspended
+        )
 
 
 def find_holder(

@@ -60,6 +60,10 @@ LEFT_OUT = {
         "POST /v1/certificate/account-key", "GET /v1/copied-zones", "POST /v1/imports",
         "POST /v1/copied-zones/{zone}/retransfer", "POST /v1/zones/{zone}/check", "GET /v1/events",
     ),
+    "The oracle knows neither state; tests/features/records/test_zone_states.py covers them.": (
+        "PUT /v1/zones/{zone}/suspension", "DELETE /v1/zones/{zone}/suspension",
+        "PUT /v1/zones/{zone}/lowered-ttls", "DELETE /v1/zones/{zone}/lowered-ttls",
+    ),
     "Acknowledged findings affect only checks and their alarms.": (
         "GET /v1/zones/{zone}/check/acknowledged", "PUT /v1/zones/{zone}/check/acknowledged/{id}",
         "DELETE /v1/zones/{zone}/check/acknowledged/{id}",

@@ -14,7 +14,7 @@ from dns_node.cluster.operations.conditions import (
 )
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import Need
-from dns_node.cluster.operations.note_keys import delegation_key, parse_delegation_key
+from dns_node.cluster.operations.note_keys import delegation_key, parse_delegation_key, ttls_key
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.wording import rrset_name
 from dns_node.cluster.operations.zone_files import Import
@@ -143,6 +143,8 @@ def plan_delegation(
     needed = {*servers.rdatas, *_own_servers(snapshot, cut)}
     copied = {*needed, *cut.note.servers} if cut.is_managed and child.header else set()
     move = plan_move(snapshot, cut, child, copied)
+    if move.moved:
+        _check_movable(snapshot, cut)
     glue = _require_glue(cut, child, move, needed)
     due = compute_due_ds(snapshot, cut, keys)
     note = DelegationNote(servers.rdatas, tuple(sorted(due.own)))
@@ -178,6 +180,17 @@ def _check_delegable(
     if CNAME in cut.node:
         what = f"{name_text(cut.apex)} has a CNAME record, which the apex of a zone can't have."
         raise InputError([Problem("", what, "Replace it by an ALIAS record first.")])
+
+
+def _check_movable(snapshot: LmdbSnapshot, cut: Cut) -> None:
+    """Raise InputError if records that leave the parent zone would escape from its state."""
+    name = name_text(cut.above)
+    if cut.header.is_suspended:
+        what = f"records would move out of the suspended zone {name}"
+        raise InputError([Problem("", what, "Resume that zone first.")])
+    if snapshot.value(ttls_key(cut.above)) is not None:
+        what = f"records that move out of {name} would keep their lowered TTLs."
+        raise InputError([Problem("", what, "Restore the TTLs of that zone first.")])
 
 
 def open_child(

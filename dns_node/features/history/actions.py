@@ -10,7 +10,7 @@ from typing import Annotated, Final
 import msgspec
 from msgspec.structs import replace
 
-from dns_node.cluster.operations.comments import zone_of, zones_of
+from dns_node.cluster.operations.comments import shown_zone_of, zones_of
 from dns_node.cluster.operations.needs import SIGNING
 from dns_node.cluster.operations.note_keys import PREFIX, parse_delegation_key
 from dns_node.cluster.operations.settings import ANCHOR, FLUSH, ORDERS, UPDATE_LISTS
@@ -137,7 +137,7 @@ def revision_of(row: HistoryRow, lines_max: int | None = None) -> Revision:
 
 
 def _affected(row: HistoryRow) -> Iterator[str]:
-    if any(zone_of(key) is None for key in row.keys):
+    if any(shown_zone_of(key) is None for key in row.keys):
         yield "keys"
     for zone in row.zones:
         for overlay in zone.overlays:
@@ -171,7 +171,7 @@ def _has_more(row: HistoryRow, part: HistoryRow) -> bool:
     def count(of: HistoryRow) -> tuple[int, ...]:
         records = sum(not entry.is_signer_generated for zone in of.zones for entry in zone.diff)
         in_overlays = sum(len(overlay.edited) for zone in of.zones for overlay in zone.overlays)
-        notes = sum(not key.key.startswith(PREFIX) or bool(zone_of(key)) for key in of.keys)
+        notes = sum(not key.key.startswith(PREFIX) or bool(shown_zone_of(key)) for key in of.keys)
         return len(of.zones), records, in_overlays, notes, bool(of.settings)
 
     def settings(of: HistoryRow) -> set[str]:
@@ -212,7 +212,7 @@ def _in_words(row: HistoryRow) -> Iterator[str]:
             yield first
             yield from lines
     for key in row.keys:
-        if zone_of(key) is None and key.key.startswith((PREFIX, SIGNING)):
+        if shown_zone_of(key) is None and key.key.startswith((PREFIX, SIGNING)):
             yield _note_in_words(key)
         else:
             yield from _lines(replace(nothing, keys=(key,)))

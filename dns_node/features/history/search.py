@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from dns_node.cluster.operations.comments import zone_of
+from dns_node.cluster.operations.comments import shown_zone_of, zone_of
 from dns_node.cluster.operations.note_keys import parse_key
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.features.history.entries import EntryHistory
@@ -134,7 +134,7 @@ def _is_candidate(
 def _about_zone(row: HistoryRow, apex: WireName) -> HistoryRow | None:
     """Return the part of *row* that concerns the zone at *apex*, including the zone's metadata in
     the key-value store, such as comments. Return None if there is no such part."""
-    notes = tuple(key for key in row.keys if zone_of(key) == apex)
+    notes = tuple(key for key in row.keys if shown_zone_of(key) == apex)
     part = row.about(apex)
     if part is None and not notes:
         return None

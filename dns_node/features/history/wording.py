@@ -4,9 +4,9 @@ import re
 import time
 from collections.abc import Iterator, Sequence
 
-from dns_node.cluster.operations.comments import zone_of
+from dns_node.cluster.operations.comments import shown_zone_of, zone_of
 from dns_node.cluster.operations.derived_marks import shown_comment
-from dns_node.cluster.operations.note_keys import PREFIX, split_variant
+from dns_node.cluster.operations.note_keys import PREFIX, split_variant, ttls_key
 from dns_node.cluster.operations.note_values import RecordNote, parse_note
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.route_names import DOMAIN_SETS
@@ -28,8 +28,10 @@ from dns_node.store.history import (
     parse_event,
 )
 from dns_node.store.rewind import LEARNT_KEYS
+from dns_node.store.suspension import suspension_key
 from dns_node.wire.account_names import display_name
 from dns_node.wire.names import name_text
+from dns_node.wire.rrset import WireName
 from dns_node.wire.spelling import differing_records
 
 DIFF_LINES_MAX = 20
@@ -59,6 +61,9 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
     for key in row.keys:
         if zone_of(key) is not None:
             yield from _comment_lines(key)
+            continue
+        if apex := shown_zone_of(key):
+            yield from _state_lines(apex, key)
             continue
         before, after = _shorten(key.before or "absent"), _shorten(key.after or "absent")
         yield f"    key {_shorten(key.key)}: {before} -> {after}"
@@ -100,6 +105,14 @@ def _describe_event(line: str) -> str:
     if isinstance(event, FileEvent) and is_upload(File(event.source.path), event.source.origin):
         return f"contents of {name_text(event.source.origin)}: {event.mode}"
     return line
+
+
+def _state_lines(apex: WireName, diff: KeyDiff) -> Iterator[str]:
+    name, is_set = name_text(apex), diff.after is not None
+    if diff.key == suspension_key(apex):
+        yield f"    {'Suspended' if is_set else 'Ended the suspension of'} the zone {name}"
+    elif diff.key == ttls_key(apex):
+        yield f"    {'Saved the' if is_set else 'Cleared the saved'} TTLs of {name}"
 
 
 def _comment_lines(diff: KeyDiff) -> Iterator[str]:

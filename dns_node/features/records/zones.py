@@ -12,6 +12,7 @@ from dns_node.dns.zone.owner import File, Owner, Panel, compose_owner, is_upload
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.records.lowered_ttls import read_lowering
 from dns_node.features.records.zone_times import ZoneTimes
 from dns_node.service.access.zone_access import NO_ACCESS, ZoneAccess, existing_keys, read_access
 from dns_node.service.actions.action import Access, action
@@ -168,6 +169,7 @@ class ZoneListing:
             views=[overlay.name for overlay in view_overlays(header)] or UNSET,
             private_to=private.get(apex, UNSET), pools=pools.edited.names if pools else UNSET,
             signed=is_signed(snapshot.node(header.zone_id, apex)) or UNSET,
+            suspended=header.is_suspended or UNSET,
         )  # fmt: skip
         if (shown := display_name(apex)) != zone.name:
             zone.display_name = shown
@@ -184,6 +186,7 @@ class ZoneListing:
             zone = find_zone(call, snapshot)
             await self._zone_times.follow(snapshot)
             found = self.describe_zone(call, snapshot, *zone, _find_private(call, snapshot))
+            found.old_ttls_expire_at_ms = read_lowering(snapshot, zone[0]).expire_at_ms or UNSET
             access = read_access(snapshot, zone[0])
             if access != NO_ACCESS and call.read_filter().may_read_all:
                 found.grants = _describe_grants(snapshot, access)

@@ -145,7 +145,7 @@ class DailyChecks:
             for apex, watched in list(self._watched.items()):
                 header = snapshot.zone(apex)
                 watched.acknowledged = set(read_acknowledged(snapshot, apex))
-                if header is None or not ignored.isdisjoint(ancestors(apex)):
+                if header is None or header.is_suspended or not ignored.isdisjoint(ancestors(apex)):
                     del self._watched[apex]
                 elif watched.is_due(header.serial, now_s):
                     self._due.append(apex)
@@ -214,7 +214,11 @@ class DailyChecks:
 
 
 def _list_zones(snapshot: LmdbReader) -> list[WireName]:
-    return [apex for apex, header in snapshot.zones() if has_host_names(header)]
+    return [
+        apex
+        for apex, header in snapshot.zones()
+        if has_host_names(header) and not header.is_suspended
+    ]
 
 
 def _describe(apex: WireName, mistakes: list[Finding]) -> AlarmText:

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from dns_node.config.patterns import matches
+from dns_node.dns.answer.closest_zone import served_zone
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.integrations.backends.ledger import Ledger
@@ -13,6 +14,7 @@ from dns_node.integrations.backends.zone_copy import ZoneCopy, copy_zone, versio
 from dns_node.store.history import parse_outline
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import compose_u64
+from dns_node.store.suspension import parse_suspensions
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -58,6 +60,7 @@ class StoreSource:
                     name: version_of(header)
                     for apex, header in visibility.zones_for(self._reader, PUBLIC).zones()
                     if is_selected(name := name_text(apex), self._patterns)
+                    and not header.is_suspended
                 })  # fmt: skip
                 self._visibility = visibility
             else:
@@ -70,7 +73,7 @@ class StoreSource:
     def _want(self, ledger: Ledger, apex: WireName) -> None:
         name = name_text(apex)
         if is_selected(name, self._patterns) and self._visibility.is_visible(apex):
-            header = self._reader.zone(apex)
+            header = served_zone(self._reader, apex)
             ledger.want(name, None if header is None else version_of(header))
 
     def _find_changed(self, revision: int) -> set[WireName] | None:
@@ -83,9 +86,11 @@ class StoreSource:
         if self._reader.history(self.revision + 1) is None:
             return None
         rows = self._reader.rows_of("history", compose_u64(self.revision + 1))
-        return {
-            zone.apex for _, value in islice(rows, missed) for zone in parse_outline(value).zones
-        }
+        changed: set[WireName] = set()
+        for _, value in islice(rows, missed):
+            changed.update(zone.apex for zone in parse_outline(value).zones)
+            changed.update(parse_suspensions(value))
+        return changed
 
     def read(self, names: Sequence[str]) -> list[ZoneCopy]:
         """Return the contents of the zones in *names* that still exist. Stops early after
@@ -97,7 +102,7 @@ class StoreSource:
             public = self._views.read(self._reader).zones_for(self._reader, PUBLIC)
             for name in names:
                 apex = parse_name(name)
-                header = public.zone(apex)
+                header = served_zone(public, apex)
                 if header is None:
                     continue
                 found.append((apex, header, list(public.walk(header.zone_id))))

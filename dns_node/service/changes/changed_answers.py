@@ -4,6 +4,7 @@ from dns_node.dns.zone.differences import HIDDEN, hidden_types
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.store.history import HistoryRow, OverlayDiff, RRsetDiff, ZoneDiff
 from dns_node.store.rows import StoreSnapshot
+from dns_node.store.suspension import suspensions_in
 from dns_node.wire.rrtypes import ANY
 
 
@@ -13,7 +14,7 @@ def has_changed_answers(snapshot: StoreSnapshot, row: HistoryRow) -> bool:
 
     Comments, disabled records, settings, serials and signatures don't count.
     """
-    return any(_changes_zone(snapshot, zone) for zone in row.zones)
+    return any(suspensions_in(row)) or any(_changes_zone(snapshot, zone) for zone in row.zones)
 
 
 def _changes_zone(snapshot: StoreSnapshot, zone: ZoneDiff) -> bool:
