@@ -8,7 +8,10 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.messages import warning_line
 from dns_node.dns.zone.entered_names import read_zone_name
 from dns_node.dns.zone.owner import Owner, Secondary, compose_owner, is_upload
+from dns_node.dns.zone.record_line import parse_ttl
+from dns_node.features.records import zone_states
 from dns_node.features.records.change_verbs import change_records
+from dns_node.features.records.lowered_ttls import expiry_text
 from dns_node.features.records.zones import ZoneListing, ZoneQuery
 from dns_node.features.views.actions import ClearQuery, delete_differences
 from dns_node.features.zone_files.actions import ZoneUploads
@@ -64,6 +67,14 @@ def _read_new_name(text: str) -> str:
     return text
 
 
+def _read_ttl(text: str) -> int:
+    try:
+        return parse_ttl(text)
+    except ParseError as error:
+        raise bad_line(f"{error}.") from None
+
+
+Ttl = Annotated[int, Kind("TTL", _read_ttl)]
 Server = Annotated[WireName, Kind("NAME", _read_server, owner_names)]
 NewName = Annotated[str, Kind("ZONE", _read_new_name)]
 Template = Annotated[
@@ -72,7 +83,7 @@ Template = Annotated[
 
 ZONE: Final = Verb(
     "ZONE",
-    "list, create or delete zones",
+    "list, create, suspend or delete zones, or lower their TTLs",
     "A new zone gets SOA and NS records, and the records of a template from the setting "
     "zone_templates. Repeat ns= for each name server. A network such as 192.0.2.0/24 stands for "
     "its reverse zone. To create a zone from a file, use LOAD. Secondary (slave) zones are "
@@ -148,6 +159,51 @@ def remove_zone(zone: Zone | None = None, *, view: View = "") -> Invocation:
     return Invocation(change_records, body=Change(DropZone(zone), name_text(zone)))
 
 
+@form(
+    ZONE,
+    "suspend ZONE",
+    "stop serving a zone, but keep its records and keys",
+    example="ZONE suspend example.com",
+    writes=NAMES,
+)
+def suspend_zone(zone: Zone) -> Invocation:
+    return Invocation(zone_states.suspend_zone, {"zone": name_text(zone)}, subject=name_text(zone))
+
+
+@form(
+    ZONE,
+    "resume ZONE",
+    "serve a suspended zone again",
+    example="ZONE resume example.com",
+    writes=NAMES,
+)
+def resume_zone(zone: Zone) -> Invocation:
+    return Invocation(zone_states.resume_zone, {"zone": name_text(zone)}, subject=name_text(zone))
+
+
+@form(
+    ZONE,
+    "lower-ttls ZONE [TTL]",
+    "lower the TTLs before a move, by default to 300",
+    example="ZONE lower-ttls example.com 60",
+    writes=NAMES,
+)
+def lower_ttls(zone: Zone, ttl: Ttl = zone_states.LOW_TTL_S) -> Invocation:
+    name, body = name_text(zone), zone_states.LowTtl(ttl)
+    return Invocation(zone_states.lower_ttls, {"zone": name}, body=body, subject=name)
+
+
+@form(
+    ZONE,
+    "restore-ttls ZONE",
+    "put the old TTLs back",
+    example="ZONE restore-ttls example.com",
+    writes=NAMES,
+)
+def restore_ttls(zone: Zone) -> Invocation:
+    return Invocation(zone_states.restore_ttls, {"zone": name_text(zone)}, subject=name_text(zone))
+
+
 def _explain_host(error: Exception, call: Call[object, messages.NewZone]) -> VerbReply | None:
     """Add a caution to the refusal of a new zone whose name has records in the zone above."""
     if not isinstance(error, ActionError) or isinstance(error.answer, Unknown):
@@ -164,8 +220,11 @@ def _explain_host(error: Exception, call: Call[object, messages.NewZone]) -> Ver
 
 
 def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
+    expiry = expiry_text(zone.old_ttls_expire_at_ms) if zone.old_ttls_expire_at_ms else ""
     facts = {
         "zone": zone.name,
+        "suspended": "yes" if zone.suspended else "",
+        "TTLs": expiry and f"lowered; the old ones run out of caches by {expiry}",
         "serial": str(zone.serial),
         "records": f"{zone.records} (EXPORT {zone.name} prints them)",
         "source": zone.file or (_CLUSTER if zone.source == "http" else zone.source),
@@ -213,6 +272,8 @@ async def zones(call: Call) -> VerbReply:
             name, source = name_text(zone.apex), _owner_text(zone.owner, zone.apex)
             if zone.apex in private:
                 source += f" (private to {', '.join(private[zone.apex])})"
+            if zone.is_suspended:
+                source += " (suspended)"
             rows.append((name, str(zone.serial), str(zone.records), source))
             widths = list(map(max, widths, map(len, rows[-1])))
     lines = []
