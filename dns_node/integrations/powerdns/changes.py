@@ -19,7 +19,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.integrations.powerdns.comments import in_pairs, paired
-from dns_node.integrations.powerdns.rrsets import RRsetEdit
+from dns_node.integrations.powerdns.rrsets import RRsetEdit, spell_content
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.retries import change_with_retries
@@ -27,6 +27,7 @@ from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.request import Edits, Options
 from dns_node.service.changes.resources import Resource
 from dns_node.store.reader import LmdbReader
+from dns_node.store.suspension import SUSPENSION_NOTE, suspension_key
 from dns_node.wire.names import ParseError, name_text
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import RRset, WireName
@@ -66,6 +67,29 @@ def operations_for(
     for subject, note in notes.items():
         yield None
         yield from write_note(snapshot, record_key(apex, *subject, view_name), note, subject)
+
+
+def with_suspension(
+    snapshot: LmdbReader, apex: WireName, edits: Sequence[RRsetEdit]
+) -> tuple[list[RRsetEdit], list[Operation]]:
+    """Return *edits* with the zone's SOA enabled, and the operation that suspends the zone if the
+    SOA was disabled, or resumes it if not."""
+    header, key = snapshot.zone(apex), suspension_key(apex)
+    planned, operations = list(edits), list[Operation]()
+    for index, edit in enumerate(edits):
+        if (edit.owner, edit.rrtype, edit.change, len(edit.order)) != (apex, SOA, "REPLACE", 1):
+            continue
+        if edit.disabled:
+            written = (spell_content(SOA, edit.disabled[0]),)
+            planned[index] = replace(edit, rdatas=edit.order, written_rdatas=written, disabled=())
+        if bool(edit.disabled) == bool(header and header.is_suspended):
+            continue
+        operations.append(PutKey(key, SUSPENSION_NOTE) if edit.disabled else DeleteKey(key))
+        soa = ((header and snapshot.node(header.zone_id, apex)) or {}).get(SOA)
+        if soa and (soa.ttl_s, soa.rdatas) == (edit.ttl_s, edit.order):
+            # A zone whose records can't be edited can still be suspended.
+            planned[index] = replace(planned[index], rdatas=None)
+    return planned, operations
 
 
 def _shown_order(

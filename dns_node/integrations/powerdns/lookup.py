@@ -31,8 +31,9 @@ from dns_node.service.changes.request import Actor
 from dns_node.service.changes.zone_signing import is_ours
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ParseError, name_text, parse_name
+from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.rrtypes import AAAA, ALIAS, A
+from dns_node.wire.rrtypes import AAAA, ALIAS, SOA, A
 
 Found = tuple[WireName, int, RRset | None, RecordNote]
 """An owner, a type, the RRset and its note, which holds comments and disabled records. The RRset is
@@ -200,7 +201,12 @@ def search_rrsets(
     def rrsets_at(owner: WireName, node: Node) -> Iterator[Found]:
         for rrtype, rrset in sorted(edited_records(node, is_signed_here=signed).items()):
             note = notes.pop((owner, rrtype), _NO_NOTE)
-            if may_see(owner, rrtype):
+            if not may_see(owner, rrtype):
+                continue
+            if rrtype == SOA and header.is_suspended and not view_name:
+                disabled = (rdata_text(SOA, rrset.written_rdatas[0]),)
+                yield owner, SOA, None, RecordNote(note.comments, disabled, ttl_s=rrset.ttl_s)
+            else:
                 yield owner, rrtype, rrset, note
 
     if only is not None:

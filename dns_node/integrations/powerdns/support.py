@@ -157,7 +157,9 @@ TABLE: Final[Mapping[str, tuple[Row, ...]]] = {
         Row("content", APPLIED,
             "Any zone file syntax with absolute names is accepted. `auto` hints are refused. "
             "Hexadecimal digits keep their case."),
-        Row("disabled", APPLIED, 'The values 0, 1, "true" and "false" are accepted too.'),
+        Row("disabled", APPLIED, 'The values 0, 1, "true" and "false" are accepted too. '
+            "A disabled SOA [suspends the zone](records.md#suspend-a-zone), whose `serial` "
+            "does not become 0."),
         Row("modified_at", READ_ONLY, "It is not returned."),
     ),
     "Comment": (Row("content, account, modified_at", STORED, "An invalid time is replaced."),),

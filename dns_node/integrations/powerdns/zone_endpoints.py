@@ -11,7 +11,6 @@ from typing import IO, Any, Final
 import msgspec
 from msgspec.structs import replace
 
-from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey
 from dns_node.cluster.operations.needs import plain
@@ -41,6 +40,7 @@ from dns_node.integrations.powerdns.changes import (
     make_planned,
     note_after,
     operations_for,
+    with_suspension,
     write_note,
 )
 from dns_node.integrations.powerdns.default_servers import search_shown_rrsets, with_default_servers
@@ -251,6 +251,9 @@ async def change_records(call: Call) -> HttpReply:
         header = variant.header
         require_records(variant)
         planned, operations = with_default_servers(call, snapshot, variant, edits)
+        if not view_name:
+            planned, suspension = with_suspension(snapshot, apex, planned)
+            operations += suspension
         for operation in operations_for(snapshot, apex, planned, view_name):
             await slices.rest()
             if operation is not None:
@@ -344,6 +347,7 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
         _check_new(call, snapshot, apex)
         orders = read_signing_orders(call, snapshot, apex, body.members)
     edits = await read_rrsets(body.rrsets, apex, call.api.store.now_ms() // 1000, is_new=True)
+    edits, notes = with_suspension(call.api.store.shared_snapshot(), apex, edits)
     if servers := body.find_servers(edits):
         chosen = dataclasses.replace(settings.auto_zones, name_servers=servers)
     else:
@@ -355,7 +359,7 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
         grants = master_key_edits(call, snapshot, apex, body.members.get(MASTER_KEY_IDS, []))
         may_omit = not servers and call.may(need_of(zone_key(apex)))
         attributes = replace(note_of(body.members), may_omit_servers=may_omit)
-        notes: list[Operation] = list(write(snapshot, zone_key(apex), attributes))
+        notes += write(snapshot, zone_key(apex), attributes)
         slices = Slices()
         for edit in edits:
             await slices.rest()
