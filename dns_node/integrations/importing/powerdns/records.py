@@ -16,6 +16,7 @@ from dns_node.integrations.importing.disabled_records import describe_left_out
 from dns_node.integrations.importing.powerdns.client import ListedRRset, PowerDns, ZoneDetails
 from dns_node.integrations.importing.powerdns.metadata import ZoneReader
 from dns_node.integrations.powerdns.comments import paired
+from dns_node.store.suspension import SUSPENSION_NOTE, suspension_key
 from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rdata import parse_type, spell_master_rdata
 from dns_node.wire.rrset import WireName
@@ -35,11 +36,17 @@ def read_records(api: PowerDns, zone: ZoneReader, *, is_base: bool) -> ZoneConte
     disabled records are kept only if it *is_base*. Raises InputError."""
     name, path = zone.listed.name, f"/zones/{quote(zone.listed.id)}"
     text = api.get(f"{path}/export", "text/plain").decode(errors="surrogateescape")
-    contents = read_master_file(name, text, origin=zone.apex, keeps_lua=True)
     details = api.read(path, ZoneDetails, missing=ZoneDetails())
+    soa = _find_disabled_soa(name, details.rrsets) if is_base else None
+    if soa:  # The export lacks disabled records.
+        text = f"{soa.name} {soa.ttl} IN SOA {soa.records[0].content}\n{text}"
+    contents = read_master_file(name, text, origin=zone.apex, keeps_lua=True)
     _raise_serial(contents, details.edited_serial or zone.listed.edited_serial)
     notes = list(_differences(zone, details.rrsets))
-    notes += _add_disabled(contents, details.rrsets, is_base)
+    if soa:
+        contents.notes[suspension_key(zone.apex)] = SUSPENSION_NOTE
+        notes.append("its SOA record is disabled, so it is suspended here until ZONE resume.")
+    notes += _add_disabled(contents, (each for each in details.rrsets if each is not soa), is_base)
     notes += _add_comments(contents, details.rrsets, is_base)
     if contents.lua_records and not zone.runs_lua:
         notes.append(
@@ -48,6 +55,14 @@ def read_records(api: PowerDns, zone: ZoneReader, *, is_base: bool) -> ZoneConte
         contents.lua_records = ()
     contents.warnings += (Problem(name, note) for note in notes)
     return contents
+
+
+def _find_disabled_soa(name: str, rrsets: Iterable[ListedRRset]) -> ListedRRset | None:
+    for rrset in rrsets:
+        is_soa = (rrset.name.lower(), rrset.type) == (name.lower(), "SOA")
+        if is_soa and rrset.records and all(each.disabled for each in rrset.records):
+            return rrset
+    return None
 
 
 def _raise_serial(contents: ZoneContents, serial: int) -> None:

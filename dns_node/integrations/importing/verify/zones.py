@@ -25,6 +25,7 @@ from dns_node.integrations.importing.verify.findings import Findings
 from dns_node.integrations.importing.verify.local_clients import LocalAddresses
 from dns_node.integrations.importing.verify.stored_records import compare_pools, compare_view
 from dns_node.integrations.importing.zone_plan import ReadZone, plan_zone, read_zone, splits_of
+from dns_node.store.suspension import suspension_key
 from dns_node.wire.messages import Question
 from dns_node.wire.names import NAME_OCTETS_MAX, name_text
 from dns_node.wire.rrtypes import AAAA, ALIAS, DNSKEY, SOA, A
@@ -141,7 +142,8 @@ class Verification:
             elif old:
                 lines = compare(self._there, self._here, questions, client, pools)
                 found.differences += (line + suffix for line in lines)
-        if not is_served:
+        is_suspended = any(suspension_key(apex) in each.notes for each, _ in read.files.values())
+        if not is_served and not is_suspended:
             found.gaps.append("the answers, since both servers refuse this machine")
         for part in kinds.absent:
             self._compare_stored(read, self._kinds.group_of(part), found)
