@@ -128,6 +128,18 @@ def test_markup_in_records_is_text(person: Person) -> None:
         assert person.page.title() == "dns-node" and not person.page.locator("img").count()
 
 
+def test_a_zone_is_suspended_and_its_ttls_are_lowered(person: Person) -> None:
+    person.open("zones", "a.test.", "settings")
+    person.click("Lower TTLs")
+    person.click("Restore TTLs")
+    person.click("Suspend zone")
+    person.answer()
+    person.page.locator("header .badge", has_text="suspended").wait_for()
+    person.cluster.wait_rcode(1, "www.a.test", "REFUSED")
+    person.click("Resume zone")
+    person.cluster.wait_rcode(1, "www.a.test", "NOERROR")
+
+
 def test_a_deleted_zone_and_its_earlier_records_come_back(person: Person) -> None:
     person.cluster.done(0, "REPLACE", "www.a.test", "300", "A", "192.0.2.50")
     person.open("zones", "a.test.", "settings")

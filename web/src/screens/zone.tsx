@@ -11,6 +11,7 @@ import { isConfirmed } from "../parts/question";
 import { RecordTable } from "../table/record_table";
 import { SignButton, ZoneSigning } from "../parts/signing";
 import { ZoneCheck } from "../parts/zone_check";
+import { StateBadges, ZoneStates } from "../parts/zone_states";
 import { describe } from "../preview";
 import { nameOf } from "../reading";
 import { link, open, route } from "../route";
@@ -34,6 +35,7 @@ export function ZoneScreen({ name }: { name: string }) {
             <span class="dim">
               {found.signed ? t.zone.withSignatures(found.records) : t.count(found.records, "record")} · {t.zones.serial} {found.serial}
             </span>
+            <StateBadges zone={found} />
             {found.signed && <span class="badge signed">{t.zones.signed}</span>}
             {tab === "records" && !view && !found.signed && may("apex", found.name) && <SignButton key={found.name} zone={found.name} />}
             {found.private_to && <span class="badge">{t.views.privateTo(found.private_to.join(", "))}</span>}
@@ -51,7 +53,7 @@ export function ZoneScreen({ name }: { name: string }) {
           {tab === "history" && <History zone={found.name} at={filter} />}
           {tab === "dnssec" && <ZoneSigning zone={found.name} />}
           {tab === "check" && <ZoneCheck key={found.name} zone={found.name} />}
-          {tab === "settings" && <ZoneSettings zone={found.name} />}
+          {tab === "settings" && <ZoneSettings found={found} onChange={zone.reload} />}
         </section>
       )}
     </Contents>
@@ -83,7 +85,8 @@ function History({ zone, at }: { zone: string; at: string }) {
   );
 }
 
-function ZoneSettings({ zone }: { zone: string }) {
+function ZoneSettings({ found, onChange }: { found: Zone; onChange: () => void }) {
+  const zone = found.name;
   const { problems, run } = useAction();
   const path = `/v1/zones/${encodeURIComponent(zone)}`;
   const drop = () =>
@@ -104,6 +107,7 @@ function ZoneSettings({ zone }: { zone: string }) {
         <button onClick={() => run(() => download(`${path}/file`, `${zone}zone`))}>{t.zones.export}</button>
       </div>
       <ZoneDelegation zone={zone} />
+      <ZoneStates zone={found} onChange={onChange} />
       {may("drop", zone) && (
         <div class="card action">
           <p>{t.zones.dropHelp}</p>

@@ -7,6 +7,7 @@ import { List, usePages } from "../parts/list";
 import { Contents, useLoad } from "../parts/loading";
 import { NewZone } from "../parts/new_zone";
 import { time } from "../parts/revision";
+import { StateBadges } from "../parts/zone_states";
 import { nameOf } from "../reading";
 import { link } from "../route";
 import { t } from "../texts";
@@ -90,6 +91,7 @@ function Row({ zone }: { zone: Zone }) {
     <a class="row zone-row" href={link("zones", zone.name)}>
       <span class="data">
         <span title={zone.display_name && zone.name}>{nameOf(zone)}</span>
+        <StateBadges zone={zone} />
         {zone.signed && <span class="badge signed">{t.zones.signed}</span>}
         {zone.private_to && <span class="badge" title={t.views.privateTo(zone.private_to.join(", "))}>{t.views.private}</span>}
       </span>
