@@ -48,7 +48,7 @@ class NativeCore:
             found = [secrets.making, *secrets.others] if secrets else []
             self._core.configure(msgspec.json.encode(config), found)
             self._core.configure_expired(list(settings.expired))
-            self._core.configure_routes(list(settings.routes))
+            self._core.configure_routes(list(settings.routes), settings.domain_sets)
         return self._core.respond(octets, client.address, client.port, client.transport.name, now_s)
 
     def facts(self):

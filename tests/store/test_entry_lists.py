@@ -1,12 +1,15 @@
 """A list setting is split into rows without loss, and a change writes only its own rows."""
 
 import json
+from contextlib import closing
 
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.store.audit import audit
 from dns_node.store.entry_changes import KeyDiff, excerpt, row_diffs
 from dns_node.store.entry_lists import EntryList, is_well_formed, split_list
+from dns_node.store.writer import StoreWriter
 
 WORDS = st.sampled_from(["a", "b", "c", "d e", "é#\n", "\ud800", "x" * 400])
 INNER = st.lists(WORDS, max_size=4) | WORDS
@@ -53,3 +56,18 @@ def test_one_name_in_a_view_is_one_row_wherever_it_is(index):
     change = excerpt("views", [KeyDiff("views", before, after)])
     assert json.loads(change.before) == [{"name": "kids", "blocked_names": []}]
     assert json.loads(change.after) == [{"name": "kids", "blocked_names": ["new"]}]
+
+
+def test_the_routes_of_schema_14_become_rows(tmp_path):
+    routes = compact([{"suffix": each, "servers": ["192.0.2.1"]} for each in ("lan", "corp")])
+    values = {"recursion.routes": routes, "views": compact([{"name": "kids"}])}
+    with closing(StoreWriter(tmp_path)) as writer:
+        with writer.begin() as transaction:
+            transaction.put_schema(14)
+            transaction.put_settings(values)
+            assert (b"srecursion.routes", routes.encode()) in transaction.rows_of("kv")
+        with writer.begin() as transaction:
+            transaction.put_schema(15)
+        with writer.reader() as reader:
+            assert dict(reader.settings()) == values and audit(reader) == []
+            assert len([key for key, _ in reader.rows_of("kv") if b"routes#" in key]) == 2

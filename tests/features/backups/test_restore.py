@@ -20,6 +20,7 @@ from dns_node.config.cached_settings import read_cached_settings
 from dns_node.config.cluster_settings import QUIET
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.features.backups import restore as restoring
+from dns_node.store.domain_sets import compose_row, find_set, row_name_of
 from dns_node.store.reader import LmdbReader
 from dns_node.store.reseed import GAP_MAX, GAP_MIN, Seed, known_serials, reseed
 from dns_node.store.rows import Member
@@ -114,6 +115,17 @@ def test_a_zone_keeps_its_access_list(tmp_path, keys):
     restore(str(backup_of(tmp_path / "old", tmp_path / "b")), place(tmp_path / "new"), None, keys)
     with reading(tmp_path / "new") as snapshot:
         assert list(snapshot.access_lists()) == [(access.name, access.value)]
+    assert is_sound(tmp_path / "new")
+
+
+@pytest.mark.parametrize("keys", [KEYS, None])
+def test_domain_sets_are_restored(tmp_path, keys):
+    row = PutSetting(row_name_of("example.net"), compose_row({"example.net": "@far"}))
+    with store_in(tmp_path / "old") as store:
+        store.apply(command(row))
+    restore(str(backup_of(tmp_path / "old", tmp_path / "b")), place(tmp_path / "new"), None, keys)
+    with reading(tmp_path / "new") as snapshot:
+        assert find_set(snapshot.setting, "example.net") == "@far"
     assert is_sound(tmp_path / "new")
 
 
