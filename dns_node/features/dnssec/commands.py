@@ -1,5 +1,6 @@
 """Carries out DNSSEC commands from users: signing a zone, rolling its keys, and unsigning it."""
 
+import logging
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
@@ -59,6 +60,8 @@ KEY_ORDERS: Final = ("add-key", "remove-key")
 DS_TTL_S: Final = 86_400
 """The TTL assumed for the parent's DS record when a forced rollover step skips the DS query."""
 
+_log = logging.getLogger("dns_node.changes")
+
 
 async def change_signing(
     api: NodeApi,
@@ -80,11 +83,13 @@ async def change_signing(
         return refusal
     now, keys = store.signing_time(), store.keys()
     plan: Plan
+    is_abrupt = False
     if order == "off" and (options.is_forced or _is_without_our_signatures(api, apex)):
         plan = partial(plan_unsigning, apex=apex, keys=keys)
     elif order == "off":
         found = await find_parent_ds(api, apex)
         plan = partial(_plan_off, api=api, apex=apex, now=now, found=found)
+        is_abrupt = _ends_at_once(api, apex, found)
     elif order in ("nsec", "nsec3", "opt-out"):
         plan = partial(plan_denial, apex=apex, how=order, keys=keys, now=now)
     elif order in ("zonemd", "no-zonemd"):
@@ -115,6 +120,8 @@ async def change_signing(
         answer = await change_zone(store, actor, apex, plan, options, note_progress)
     except InputError as error:
         return Refused(Code.CONFLICT, error.problems)
+    if is_abrupt:
+        answer = warn_of_cached_ds(answer, actor, apex, options, has_keys=True)
     if foreign and isinstance(answer, Done):
         with store.snapshot() as snapshot:
             removed = warn_of_removed(snapshot, apex, foreign)
@@ -132,6 +139,37 @@ def _is_repair(api: NodeApi, apex: WireName, wish: KeyOptions, options: Options)
         return False
     zone_keys = find_keys(api.store.shared_snapshot(), apex, api.store.keys())
     return zone_keys is not None and zone_keys.delegation != ENDING
+
+
+def _ends_at_once(api: NodeApi, apex: WireName, found: ParentDs) -> bool:
+    """Return whether ``off`` removes signatures without waiting for the parent zone and caches."""
+    snapshot = api.store.shared_snapshot()
+    zone_keys = find_keys(snapshot, apex, api.store.keys())
+    if zone_keys is None or zone_keys.delegation == ENDING:
+        return False
+    return not with_due_ds(snapshot, api, apex, found).records
+
+
+def warn_of_cached_ds(
+    answer: Answer, actor: Actor, apex: WireName, options: Options, *, has_keys: bool
+) -> Answer:
+    """Add a warning to the *answer* to a change that has unsigned a zone at once. The cluster can't
+    know when the parent last had a DS record. *has_keys* says whether the keys are still stored."""
+    if not isinstance(answer, Done):
+        return answer
+    name = name_text(apex)
+    advice = "In that case, sign the zone again until then, which uses the same keys"
+    warning = Message.warning(
+        "ds_may_be_cached",
+        "if the DS record of {zone:name} was removed only recently, resolvers that have cached it "
+        "reject the unsigned zone until its TTL has run out, usually after a day.",
+        Hint(f"{advice}: DNSSEC {name} on", page=f"{advice}.") if has_keys else "",
+        zone=name,
+    )
+    if not options.is_dry_run and actor.interface != "console":
+        # Replies of the PowerDNS API have no place for a warning.
+        _log.warning("revision %d by %s: %s", answer.revision, actor, warning.text)
+    return answer.with_notes(warning)
 
 
 def _plan_off(

@@ -18,7 +18,12 @@ from dns_node.dns.dnssec.signing import KSK, SigningKey
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.dnssec.awaited_zones import is_awaited
-from dns_node.features.dnssec.commands import change_zone, find_parent_ds, with_due_ds
+from dns_node.features.dnssec.commands import (
+    change_zone,
+    find_parent_ds,
+    warn_of_cached_ds,
+    with_due_ds,
+)
 from dns_node.features.dnssec.key_options import KeyOptions
 from dns_node.features.dnssec.signing_plans import (
     check_algorithms,
@@ -32,7 +37,7 @@ from dns_node.features.dnssec.signing_plans import (
 )
 from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.request import Actor, Edits, Options
-from dns_node.service.changes.zone_signing import is_ours, open_keys, put_keys
+from dns_node.service.changes.zone_signing import find_keys, is_ours, open_keys, put_keys
 from dns_node.service.node import NodeApi
 from dns_node.service.signing.custom_keys import entry_keys, state_of, with_keys
 from dns_node.service.signing.delegation import with_delegation
@@ -103,9 +108,12 @@ async def edit_key(
             return await change_zone(store, actor, apex, partial(plan, None), options)
         except _ParentNeededError:  # The zone must not stay locked while other servers are asked.
             found = ParentDs() if options.is_forced else await find_parent_ds(api, apex)
-        return await change_zone(store, actor, apex, partial(plan, found), options)
+        answer = await change_zone(store, actor, apex, partial(plan, found), options)
     except InputError as error:
         return Refused(Code.CONFLICT, error.problems)
+    if options.is_forced or find_keys(store.shared_snapshot(), apex, store.keys()):
+        return answer
+    return warn_of_cached_ds(answer, actor, apex, options, has_keys=False)
 
 
 def _refusal(apex: WireName, what: str, hint: str | Hint = "") -> InputError:

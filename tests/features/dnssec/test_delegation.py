@@ -158,6 +158,19 @@ def test_off_is_at_once_without_a_ds_and_refused_if_that_is_not_known(node):
     assert not node.state(ZONE).ds
 
 
+def test_off_warns_of_a_ds_that_was_just_removed_and_on_brings_back_its_key(secure):
+    def warnings(order):
+        return [line for line in secure.do(f"DNSSEC {ZONE} {order}") if "warning:" in line]
+
+    ds = secure.state(ZONE).ds
+    assert not warnings("off dry-run")
+    del secure.parents[ZONE]
+    (warning,) = warnings("off dry-run")
+    assert warnings("off") == [warning] and f"DNSSEC {ZONE}. on" in warning
+    secure.do(f"DNSSEC {ZONE} on")
+    assert secure.state(ZONE).ds == ds
+
+
 def test_at_schema_1_keys_and_zone_stay_as_the_previous_release_knows_them(tmp_path, monkeypatch):
     node = SignedNode(tmp_path, monkeypatch, schema=1)
     node.do(

@@ -70,6 +70,20 @@ def panel(tmp_path, monkeypatch, request):
     node.close()
 
 
+@pytest.mark.parametrize("way", ["field", "deletion", "deactivation"])
+def test_unsigning_at_once_logs_a_warning_about_cached_ds_records(panel, caplog, way):
+    key = panel.add("csk")
+    caplog.clear()
+    if way == "field":
+        panel.ask("PUT", ZONE, {"dnssec": False})
+    elif way == "deletion":
+        panel.delete(key)
+    else:
+        panel.put(key, active=False)
+    (warning,) = [each for each in caplog.records if each.levelname == "WARNING"]
+    assert NAME in warning.getMessage() and not panel.node.rdatas(NAME, "DNSKEY")
+
+
 def test_a_zsk_is_published_ahead_and_then_replaces_the_old_one(panel):
     ksk, old = panel.add("ksk"), panel.add("zsk")
     panel.register(ksk)
