@@ -108,7 +108,7 @@ export const t = {
     on: "Sign this zone", resign: "Sign afresh", roll: "Replace the key", step: "Take the next step", off: "Remove the signatures",
     resigned: "All signatures of this zone have been replaced.",
     offSure: (zone: string) => `Remove the signatures of ${zone}?`,
-    offMeans: "If the parent zone has a DS record for it, the zone asks for its removal, and stays signed until no cache has it.",
+    offMeans: "If the parent zone has a DS record for it, the zone asks for its removal, and stays signed until no cache has it. Otherwise, the signatures are removed at once. If you have just removed the DS record, first wait for its TTL, usually a day.",
   },
   past: {
     at: "Compare with an earlier time", show: "Compare", compare: "Compare with now", back: "All changes", download: "Download this version", bringBack: "Restore these records",
