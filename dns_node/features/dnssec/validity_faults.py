@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Container, Mapping
 from dataclasses import dataclass
+from enum import Enum
 from typing import Final
 
 from dns_node.cluster.operations.needs import secret_name
@@ -29,14 +30,37 @@ WARNING_S: Final = 3 * 86_400
 _VALIDATED: Final = Algorithms.chosen(accepts_sha1=False)
 _DS_HEAD_OCTETS: Final = 4
 _CONSEQUENCE: Final = "so validating resolvers reject its answers."
+SIGN_AGAIN: Final = "Sign the zone again, and load it."
+
+
+class Cause(Enum):
+    """The ways in which records of a signed zone can be wrong, with their descriptions."""
+
+    UNSIGNED = "no key of the zone has signed {owner} {type}"
+    WRONG_SIGNATURE = "the signature of {owner} {type} does not match the records"
+    WRONG_TTL = "{owner} {type} was signed with a different TTL"
+    MISSING_ALGORITHM = "{owner} {type} lacks a valid signature for one of the zone's algorithms"
+    NO_KSK = "{owner} {type} has no valid signature by a key-signing key"
+    TOO_MANY = "{owner} {type} has too many signatures, or keys with the same tag, to be verified"
+    MISSING = "the {type} record for {owner} is missing"
+    NO_CHAIN = "{owner} has neither an NSEC record nor a usable NSEC3PARAM record"
+    MALFORMED = "the {type} record at {owner} is malformed, or is not the only one"
+    WRONG_TYPES = "the {type} record for {owner} lists the wrong types"
+    WRONG_NEXT = "the {type} record at {owner} does not point to the next name"
+    LEFT_OVER = "the {type} record for {owner} stands for a name without authoritative data"
+    NAMES_GONE = "several {type} records stand for names without authoritative data"
 
 
 @dataclass(frozen=True, slots=True)
-class BadSignature:
-    """No published key has signed the RRset of *rrtype* at *owner*."""
+class BadRecords:
+    """The records of *rrtype* at or for *owner* don't validate, because of *cause*."""
 
     owner: WireName
     rrtype: int
+    cause: Cause = Cause.UNSIGNED
+
+    def __str__(self) -> str:
+        return self.cause.value.format(owner=name_text(self.owner), type=type_text(self.rrtype))
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +68,12 @@ class OtherKeys:
     """The zone publishes a key of this cluster, but not the stored set, so it is not renewed."""
 
 
-Fault = BadSignature | OtherKeys
+Fault = BadRecords | OtherKeys
+
+
+def has_signatures(apex_node: Node) -> bool:
+    """Return whether a zone is meant to be signed, even if its SOA has lost its signature."""
+    return is_signed(apex_node) or (DNSKEY in apex_node and bool(apex_node[DNSKEY].signatures))
 
 
 def period_of(node: Node, now_s: int) -> Period | None:
@@ -76,7 +105,7 @@ def check_signers(owner: WireName, node: Node, published: frozenset[bytes]) -> F
     """Return a fault if an RRset of *node* has signatures, but none by the *published* keys."""
     for rrset in node.values():
         if rrset.signatures and published.isdisjoint(map(signer_of, rrset.signatures)):
-            return BadSignature(owner, rrset.rrtype)
+            return BadRecords(owner, rrset.rrtype)
     return None
 
 
@@ -96,7 +125,7 @@ def check_apex(
     published = list(map(ZoneKey, node[DNSKEY].rdatas))
     for rrset in (node[DNSKEY], node[SOA]):
         if not any(verifies(key, apex, rrset) for key in published):
-            return BadSignature(apex, rrset.rrtype)
+            return BadRecords(apex, rrset.rrtype)
     return None
 
 
@@ -141,8 +170,9 @@ def describe_wrong_ds(apex: WireName, apex_node: Node) -> str:
     return AlarmText(f"WRONG DS RECORD: {what} {console}", f"{what} {page}")
 
 
-def describe_fault(apex: WireName, fault: Fault, *, is_ours: bool) -> str:
-    """Return the alarm text for *fault*. *is_ours* says whether this cluster signs the zone."""
+def describe_fault(apex: WireName, fault: Fault, *, is_ours: bool, is_transferred: bool) -> str:
+    """Return the alarm text for *fault*. *is_ours* says whether this cluster signs the zone, and
+    *is_transferred* whether it is a secondary zone."""
     name = name_text(apex)
     if isinstance(fault, OtherKeys):
         what = (
@@ -153,12 +183,10 @@ def describe_fault(apex: WireName, fault: Fault, *, is_ours: bool) -> str:
             f"WRONG KEYS: {what} To sign it with the stored keys, write: DNSSEC {name} resign",
             f"{what} To use the stored keys, sign the zone afresh.",
         )
-    what = (
-        f"no key of {name} has signed {name_text(fault.owner)} {type_text(fault.rrtype)}, "
-        f"{_CONSEQUENCE}"
-    )
+    what = f"validating resolvers may reject answers from {name} because {fault}."
     if not is_ours:
-        return AlarmText.labelled("BAD SIGNATURES", f"{what} Sign the zone again, and load it.")
+        hint = "Sign the zone again on its primary server." if is_transferred else SIGN_AGAIN
+        return AlarmText.labelled("BAD SIGNATURES", f"{what} {hint}")
     return AlarmText(
         f"BAD SIGNATURES: {what} To repair that, write: DNSSEC {name} resign",
         f"{what} Sign the zone afresh.",

@@ -1,13 +1,15 @@
 """The running check that signed zones validate. Every node checks what it publishes itself.
 
 Each version of a zone is read once, a few rows at a time. The result includes the period in which
-the zone's signatures are valid, so an idle node only compares two dates with its clock.
+the zone's signatures are valid, so an idle node only compares two dates with its clock. Zones
+that were signed elsewhere are verified in full, within a budget of processor time.
 """
 
-from collections.abc import Container, Mapping
+from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass, field
 from functools import reduce
 from itertools import islice
+from time import thread_time
 from typing import Final
 
 from dns_node.cluster.event import Event
@@ -15,10 +17,10 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.dns.dnssec.validity import Period
-from dns_node.dns.zone.signed import is_signed
+from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.dnssec.validity_faults import (
-    BadSignature,
+    BadRecords,
     Fault,
     breaks_hosted_ds,
     check_apex,
@@ -26,12 +28,15 @@ from dns_node.features.dnssec.validity_faults import (
     describe_fault,
     describe_period,
     describe_wrong_ds,
+    has_signatures,
     is_alarming,
     is_valid_at,
     key_names,
     overlap,
     period_of,
 )
+from dns_node.features.dnssec.work_budget import STEP_S, WorkBudget
+from dns_node.features.dnssec.zone_verification import ZoneVerification, deadline
 from dns_node.service.alarms import AlarmKind, Alarms, Place, Subject, Urgency
 from dns_node.service.changes.zone_signing import is_ours
 from dns_node.service.known_views import find_visibility
@@ -66,21 +71,34 @@ _Version = tuple[bytes, str | None, tuple[str, ...]]
 @dataclass(slots=True)
 class _Checked:
     """The findings for one *version* of a signed zone. While it is being read, *unread* has the
-    ids of the rows that are left (the zone's and its overlays'), and *after* the last name read."""
+    ids of the rows that are left (the zone's and its overlays'), and *after* the last name read.
+    A zone that was signed elsewhere is read by its *verification* instead."""
 
     version: _Version
     unread: list[int] = field(default_factory=list)
     after: WireName | None = None
+    verification: ZoneVerification | None = None
     is_ours: bool = False
+    is_secondary: bool = False
     period: Period | None = None
     fault: Fault | None = None
 
+    def needs_alarm(self, now_s: int) -> bool:
+        """Return whether the zone does not validate at *now_s*, or soon will not."""
+        return bool(self.fault or (self.period and is_alarming(self.period, now_s)))
+
 
 class ValidityWatch:
-    """Finds the zones that don't validate or whose signatures expire soon, and raises alarms."""
+    """Finds the zones that don't validate or whose signatures expire soon, and raises alarms.
+    *processor_s* returns the processor time used so far."""
 
-    def __init__(self, alarms: Alarms):
-        self._alarms = alarms
+    def __init__(self, alarms: Alarms, processor_s: Callable[[], float] = thread_time):
+        self._alarms, self._processor_s = alarms, processor_s
+        self._budget = WorkBudget()
+        self._verifying: dict[WireName, _Checked] = {}
+        """The queue of the zones that were signed elsewhere; `_reading` has the others."""
+        self._urgent: dict[WireName, _Checked] = {}
+        """Like `_verifying`, for zones that are new, were replaced, or may have been repaired."""
         self._checked: dict[WireName, _Checked] = {}
         self._reading: dict[WireName, _Checked] = {}
         self._wrong_ds: dict[WireName, str] = {}
@@ -102,12 +120,13 @@ class ValidityWatch:
     @property
     def is_reading(self) -> bool:
         """Whether some zones have yet to be read."""
-        return self._zone_key is not None or bool(self._reading)
+        return self._zone_key is not None or bool(self._reading or self._verifying or self._urgent)
 
     @property
     def is_behind(self) -> bool:
-        """Whether the next step should follow at once: after a start, or if many zones wait."""
-        return self._is_starting or len(self._reading) > BACKLOG_MAX
+        """Whether the next step should follow at once: after a start, if many zones wait, or if
+        there is time left to verify a zone."""
+        return self._is_starting or len(self._reading) > BACKLOG_MAX or bool(self._next_queue())
 
     @property
     def has_work(self) -> bool:
@@ -123,7 +142,7 @@ class ValidityWatch:
     ) -> None:
         """Take the next step of the check. *now_s* is Unix time, *keys* are the cluster keys, and
         *private* the private zones."""
-        is_watched = self._is_signed if self._checked or self._reading else None
+        is_watched = self._is_signed if self._checked or self.is_reading else None
         state = snapshot.last_change(is_watched), tuple(keys), private
         if self._zone_key is None and state != self._state:
             self._state, self._zone_key = state, b""
@@ -133,6 +152,12 @@ class ValidityWatch:
         rows_left = ROWS_PER_LOOK
         while self._reading and rows_left > 0:
             rows_left -= self._read_names(snapshot, now_s, keys, rows_left)
+        self._budget.refill(now_s)
+        has_time = deadline(self._processor_s, self._processor_s() + STEP_S)
+        while queue := self._next_queue():
+            self._verify_names(snapshot, queue, now_s, keys, has_time)
+            if not has_time():
+                break
         if self._is_starting and self._zone_key is None:
             self._is_starting = not self._reading.keys() <= self._checked.keys()
         if self._are_alarms_outdated(now_s):
@@ -147,11 +172,14 @@ class ValidityWatch:
         if checked is None or header is None or checked.version[0] != header.digest:
             return ""
         is_outdated = checked.period is not None and not is_valid_at(checked.period, now_s)
-        is_invalid = is_outdated or isinstance(checked.fault, BadSignature)
+        is_invalid = is_outdated or isinstance(checked.fault, BadRecords)
         return self._describe(apex, now_s) if is_invalid else ""
 
     def _is_signed(self, apex: WireName) -> bool:
-        return apex in self._checked or apex in self._reading
+        return apex in self._checked or self._is_queued(apex)
+
+    def _is_queued(self, apex: WireName) -> bool:
+        return apex in self._reading or apex in self._verifying or apex in self._urgent
 
     def _are_alarms_outdated(self, now_s: int) -> bool:
         if self._is_changed and not self.is_reading:
@@ -175,7 +203,7 @@ class ValidityWatch:
                 self._is_changed = True
             elif self._wrong_ds.pop(apex, None):
                 self._is_changed = True
-            if is_signed(node):
+            if has_signatures(node):
                 self._queue(snapshot, apex, header, keys)
             elif self._checked.pop(apex, None):
                 self._is_changed = True
@@ -192,8 +220,65 @@ class ValidityWatch:
         """Have the zone read, unless its current version is known or it is being read."""
         version = header.digest, snapshot.secret(secret_name(apex)), tuple(keys)
         known = self._checked.get(apex)
-        if apex not in self._reading and (known is None or known.version != version):
+        if self._is_queued(apex) or (known is not None and known.version == version):
+            return
+        if is_ours(snapshot, apex, header, keys):
             self._reading[apex] = _Checked(version, _row_ids(header))
+        else:
+            verification = (known and known.verification) or ZoneVerification(apex)
+            self._urgent[apex] = _Checked(version, verification=verification)
+
+    def _next_queue(self) -> dict[WireName, _Checked]:
+        """Return the queue whose first zone may be verified now; an empty one if there is none."""
+        if self._verifying and self._budget.allows(is_urgent=False):
+            return self._verifying
+        return self._urgent if self._budget.allows(is_urgent=True) else {}
+
+    def _verify_names(
+        self,
+        snapshot: LmdbReader,
+        queue: dict[WireName, _Checked],
+        now_s: int,
+        keys: Mapping[str, bytes],
+        has_time: Callable[[], bool],
+    ) -> None:
+        """Verify names of the first zone in *queue* while *has_time()*. The pass goes on if the
+        zone is replaced, because it might otherwise never reach the end."""
+        apex, began_s = next(iter(queue)), self._processor_s()
+        checked, header = queue.pop(apex), snapshot.zone(apex)
+        apex_node = {} if header is None else snapshot.node(header.zone_id, apex) or {}
+        if header is None or not has_signatures(apex_node):
+            return
+        if is_ours(snapshot, apex, header, keys):
+            self._queue(snapshot, apex, header, keys)
+            return
+        verification, known = checked.verification, self._checked.get(apex)
+        assert verification is not None
+        verification.follow(snapshot, header.digest)
+        if verification.advance(snapshot, header.zone_id, now_s, has_time):
+            digest = b"" if verification.has_changed else header.digest
+            checked.version = digest, *checked.version[1:]
+            checked.fault, checked.is_secondary = verification.fault, is_secondary(header)
+            checked.period = verification.period or period_of(apex_node, now_s)
+            self._finish(snapshot, apex, header, checked, keys)
+        elif verification.knows_edits and known and not known.needs_alarm(now_s):
+            self._verifying[apex] = checked
+        else:
+            self._urgent[apex] = checked
+        if known is not None:  # The first pass over a zone is free.
+            self._budget.spend(self._processor_s() - began_s, is_urgent=queue is self._urgent)
+
+    def _finish(
+        self,
+        snapshot: LmdbReader,
+        apex: WireName,
+        header: ZoneHeader,
+        checked: _Checked,
+        keys: Mapping[str, bytes],
+    ) -> None:
+        checked.fault = check_apex(snapshot, apex, header, keys) or checked.fault
+        self._checked[apex], self._is_changed = checked, True
+        self._queue(snapshot, apex, header, keys)  # It may have changed while it was read.
 
     def _read_names(
         self, snapshot: LmdbReader, now_s: int, keys: Mapping[str, bytes], rows_max: int
@@ -203,7 +288,7 @@ class ValidityWatch:
         apex = next(iter(self._reading))
         checked, header = self._reading.pop(apex), snapshot.zone(apex)
         apex_node = None if header is None else snapshot.node(header.zone_id, apex)
-        if header is None or apex_node is None or not is_signed(apex_node):
+        if header is None or apex_node is None or not has_signatures(apex_node):
             return 1
         if checked.unread[0] not in _row_ids(header):
             self._queue(snapshot, apex, header, keys)  # The zone was replaced.
@@ -221,11 +306,9 @@ class ValidityWatch:
             self._reading[apex] = checked
             return len(rows) + 1
         checked.is_ours = is_ours(snapshot, apex, header, keys)
-        checked.fault = check_apex(snapshot, apex, header, keys) or checked.fault
-        self._checked[apex], self._is_changed = checked, True
+        self._finish(snapshot, apex, header, checked, keys)
         if checked.is_ours and checked.period and is_alarming(checked.period, now_s):
             self.found_outdated.emit(apex)
-        self._queue(snapshot, apex, header, keys)  # It may have changed while it was read.
         return len(rows) + APEX_ROWS
 
     def _update_alarms(self, now_s: int) -> None:
@@ -234,7 +317,7 @@ class ValidityWatch:
         dated = {
             apex: each.period
             for apex, each in self._checked.items()
-            if each.period and (each.fault or is_alarming(each.period, now_s))
+            if each.period and each.needs_alarm(now_s)
         }
         by_urgency = sorted(dated, key=lambda apex: (dated[apex].expiration_s, apex))
         apexes = list(dict.fromkeys((*self._wrong_ds, *by_urgency)))
@@ -249,7 +332,9 @@ class ValidityWatch:
     def _describe(self, apex: WireName, now_s: int) -> str:
         checked = self._checked.get(apex)
         if checked is not None and checked.fault:
-            return describe_fault(apex, checked.fault, is_ours=checked.is_ours)
+            return describe_fault(
+                apex, checked.fault, is_ours=checked.is_ours, is_transferred=checked.is_secondary
+            )
         if apex in self._wrong_ds:
             return self._wrong_ds[apex]
         assert checked is not None and checked.period is not None

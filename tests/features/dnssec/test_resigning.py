@@ -52,14 +52,19 @@ def shown_faults(node, zone=ZONE):
     return [line for line in node.do(f"DNSSEC {zone}") if line not in before]
 
 
-def write(node, nodes):
-    """Put signed *nodes* into the zone as they are, with a new SOA record."""
+def sign_soa(node, soa):
+    """Return the successor of *soa*, signed with the zone's keys."""
     with node.store.snapshot() as snapshot:
         zone_id, keys = snapshot.zone(APEX).zone_id, open_keys(snapshot, APEX, node.store.keys())
         apex = {**snapshot.node(zone_id, APEX)}
-        apex[SOA] = next_soa(apex[SOA])
+        apex[SOA] = next_soa(soa)
         signed = sign_nodes(snapshot, APEX, zone_id, keys, {APEX: apex}, node.store.signing_time())
-    soa = next(rrset for rrset in dict(signed.nodes)[APEX] if rrset.rrtype == SOA)
+    return next(rrset for rrset in dict(signed.nodes)[APEX] if rrset.rrtype == SOA)
+
+
+def write(node, nodes):
+    """Put signed *nodes* into the zone as they are, with a new SOA record."""
+    soa = sign_soa(node, node.nodes(ZONE)[APEX][SOA])
     put = PutSigned.of(APEX, {**nodes, APEX: {**nodes[APEX], SOA: soa}})
     assert asyncio.run(node.apply(put)).changed
 
@@ -122,11 +127,9 @@ def test_an_unsigned_zone_gets_its_former_keys(node):
 
 def test_the_keys_of_another_signer_are_replaced_only_by_force(node):
     foreign = node.nodes(ZONE)
+    foreign[APEX][SOA] = sign_soa(node, with_serial(foreign[APEX][SOA], 2_200_000_000))
     node.do(f"DNSSEC {ZONE} off force", f"DNSSEC {ZONE} on ED25519")
     keys = node.rdatas(ZONE, "DNSKEY")
-    foreign[APEX][SOA] = with_serial(foreign[APEX][SOA], 2_200_000_000).with_signatures(
-        foreign[APEX][SOA].signatures
-    )
     node.load(ZONE, foreign)
     assert alarms(node) == [] and node.say(f"DNSSEC {ZONE} resign").exit_status == 1
     node.do(f"DNSSEC {ZONE} resign force")
