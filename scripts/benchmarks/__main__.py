@@ -29,6 +29,7 @@ BENCHMARKS = {
     "statistics": "instructions per answer, with and without top lists",
     "transfers": "transfers of a large zone, beside Knot DNS",
     "updates": "dynamic updates and piped lines, beside BIND and Knot DNS",
+    "verify": "verifying a large zone that was signed elsewhere, beside dnssec-verify",
     "year": "memory and disk in a simulated year at home",
     "zones": "loading one large zone file and many small ones",
 }
