@@ -125,6 +125,19 @@ def test_constant_changes_neither_hide_a_fault_nor_end_its_alarm(node, change, i
     assert seen[-1] and seen == sorted(seen)
 
 
+@pytest.mark.parametrize("denial", ["nsec", "nsec3"])
+def test_names_that_come_and_go_during_a_pass_raise_no_alarm(node, denial):
+    node.load(ZONE, version(denial))
+    for extra in ("a b c x y z", ""):
+        node.run(steps_max=NAMES // 2)
+        node.edit(version(denial, extra))
+        while node.watch.is_reading:
+            node.now_s += UPDATE_S
+            node.run(steps_max=10)
+            assert not node.alarms.texts()
+        node.edit(version(denial, extra))
+
+
 def test_urgent_work_goes_on_with_a_small_share_when_the_reserve_is_used_up():
     budget, spent_s = WorkBudget(), 0.0
     for now_s in range(1000):
