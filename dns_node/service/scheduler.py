@@ -174,6 +174,7 @@ class TaskRunner:
         self._is_running = self._is_stopped = self._has_stepped_down = False
         self._delay_s = self._retry_at_s = 0.0
         self._started_s = -inf
+        self._next_run: Any = None
         self._was_skipped = False
         """Whether a run was due during the last one, which may then have missed a change."""
 
@@ -230,8 +231,9 @@ class TaskRunner:
 
     async def _run_and_continue(self) -> None:
         try:
-            if await self.run_once():
-                self._clock.callLater(0, self.start)
+            # Each interval would otherwise add one more run to every iteration of the reactor.
+            if await self.run_once() and not (self._next_run and self._next_run.active()):
+                self._next_run = self._clock.callLater(0, self.start)
         finally:
             self._is_running = False
 

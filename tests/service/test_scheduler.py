@@ -2,7 +2,9 @@
 
 from twisted.internet.task import Clock
 
-from dns_node.service.scheduler import AWAKE_S, SPARE_S, Scheduler
+from dns_node.service.alarms import Alarms
+from dns_node.service.features import Feature, declarations
+from dns_node.service.scheduler import AWAKE_S, SPARE_S, Scheduler, Task, TaskRunner, task
 
 
 def rested():
@@ -52,3 +54,16 @@ def test_nothing_is_called_once_it_is_stopped():
     scheduler.ticker.stop()
     scheduler.ticker.wake()
     assert clock.getDelayedCalls() == []
+
+
+def test_a_task_that_is_busy_for_many_intervals_has_only_one_run_waiting():
+    class Busy:
+        @task("working", interval_s=1.0)
+        def work(self):
+            return True
+
+    ((declared, _, _),) = declarations([Feature("", (Busy,))], Task)
+    runner = TaskRunner(declared, Busy().work, clock := Clock(), Alarms(), lambda: True)
+    for _ in range(3):
+        runner.start()
+    assert len(clock.getDelayedCalls()) == 1
