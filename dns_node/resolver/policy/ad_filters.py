@@ -19,14 +19,18 @@ from dns_node.resolver.policy.filters import (
     parse_network,
 )
 from dns_node.resolver.policy.list_rules import BLOCK, EXEMPT, LeftOut, key_of_address, keys_for
-from dns_node.resolver.policy.pattern_syntax import PatternError
 from dns_node.resolver.policy.pi_hole_lines import is_pi_hole_line, read_pi_hole_line
 from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules, Trigger, rule_text
-from dns_node.resolver.policy.wide_rules import TOO_WIDE, is_key_too_wide, is_top_level_domain
+from dns_node.resolver.policy.wide_rules import TOO_WIDE, check_name_width, is_top_level_domain
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 PATTERN_MIN: Final = 3
+_FOR_PAGES: Final = "the rule filters the contents of web pages"
+_FOR_URLS: Final = "the rule matches parts of web addresses, not domain names"
+_BROWSER_MODIFIER: Final = "the rule has a modifier that can't be enforced through DNS"
+FOR_BROWSERS: Final = (_FOR_PAGES, _FOR_URLS, _BROWSER_MODIFIER)
+"""The reasons for leaving out a rule that other DNS servers can't enforce either."""
 
 _COSMETIC_RULE: Final = re.compile(r"#@?[$%?]{0,2}#|\$@?\$")
 _EXPRESSION: Final = re.compile(r"/(.+?)/(?:\$([a-zA-Z~].*))?")
@@ -65,7 +69,7 @@ def read_filter(line: str) -> FilterLine:
     """Parse *line*, a rule of an ad blocker or of Pi-hole. Raises LeftOut if it is invalid, or only
     a browser could enforce it."""
     if _COSMETIC_RULE.search(line):
-        raise LeftOut("the rule filters the contents of web pages")
+        raise LeftOut(_FOR_PAGES)
     if is_pi_hole_line(line):
         return read_pi_hole_line(line)
     rule = line.removeprefix("@@")
@@ -83,11 +87,21 @@ def read_filter(line: str) -> FilterLine:
     ):
         raise LeftOut("a rule for an IP address can't have these modifiers")
     words = [f"${name}={sorted(value.split('|'))}" for name, value in sorted(modifiers.items())]
-    return FilterLine(keys, found, "@@" * (rule != line) + pattern + "".join(words), is_badfilter)
+    identity = "@@" * (rule != line) + pattern + "".join(words)
+    is_short = not expression and keys[0][0] == Trigger.PATTERN and _is_short(pattern)
+    return FilterLine(keys, found, identity, is_badfilter, is_short)
+
+
+def _is_short(pattern: str) -> bool:
+    start = _START.match(pattern)
+    body = _END.sub("", pattern[start.end() if start else 0 :])
+    return len(body.replace("*", "")) < PATTERN_MIN
 
 
 def check_width(found: FilterLine) -> None:
     """Raise LeftOut if only the operator may have the rule *found*, because it matches too much."""
+    if found.is_short:
+        raise LeftOut(TOO_WIDE)
     rule = found.filter
     networks = [parse_network(each) for each in rule.clients.included]
     is_for_few = bool(networks) and all(
@@ -96,7 +110,7 @@ def check_width(found: FilterLine) -> None:
     is_optional = bool(rule.types.included) and _OPTIONAL_TYPES.issuperset(rule.types.included)
     if (is_for_few or is_optional or rule.views.included) and not rule.action.rrsets:
         return
-    _check_keys(found.keys[-1:], is_inverted=rule.is_inverted)
+    check_name_width(found.keys[-1], is_inverted=rule.is_inverted)
 
 
 def without_wide(
@@ -109,20 +123,11 @@ def without_wide(
             if key[0] == Trigger.FILTER:
                 check_width(read_filter(key[1:].decode()))
             else:
-                _check_keys((key,))
+                check_name_width(key)
         except LeftOut as error:
             left_out.add(rule_text(apex, key), str(error))
         else:
             yield key, action
-
-
-def _check_keys(keys: Iterable[RuleKey], *, is_inverted: bool = False) -> None:
-    try:
-        for key in keys:
-            if is_key_too_wide(key, is_inverted=is_inverted):
-                raise LeftOut(TOO_WIDE)
-    except PatternError as error:
-        raise LeftOut(f"the regular expression can't be used: {error}") from None
 
 
 def _read_modifiers(options: str) -> dict[str, str]:
@@ -131,7 +136,7 @@ def _read_modifiers(options: str) -> dict[str, str]:
         name, _, value = option.strip().partition("=")
         name = name.lower()
         if name not in _SETTINGS and (name not in _FLAGS or value):
-            raise LeftOut(f"the modifier {name[:40]} can't be enforced through DNS")
+            raise LeftOut(_BROWSER_MODIFIER)
         if name in _SETTINGS and name != "dnsrewrite" and not value:
             raise LeftOut(f"the modifier {name} has no value")
         if name:
@@ -213,7 +218,7 @@ def _read_rewrite(value: str) -> tuple[Action, str]:
 
 def _keys_of_slashed(text: str) -> tuple[RuleKey, ...]:
     if re.fullmatch(r"[\w.-]*/[\w./-]*", text):
-        raise LeftOut("the rule matches parts of web addresses, not domain names")
+        raise LeftOut(_FOR_URLS)
     return keys_of_expression(text)
 
 
@@ -229,10 +234,12 @@ def _keys_of_pattern(text: str) -> tuple[RuleKey, ...]:
     end = _END.search(body)
     if end:
         body = body[: end.start()]
-    if not body.strip("*") and (body or not end):
+    if body == "*.*" or (not body.strip("*") and (body or not end)):
         return keys_for(parse_name("."), has_name=False, has_below=True)
+    if begin and end and body == ".":
+        return keys_of_expression("^$")  # A policy zone has no owner name for the root.
     if not _BODY.fullmatch(body) or (end and body[-1] == "."):
-        raise LeftOut("the rule matches parts of web addresses, not domain names")
+        raise LeftOut(_FOR_URLS)
     name = body.removeprefix("*.").removeprefix(".")
     is_whole = bool(end) or is_top_level_domain(name.rpartition(".")[2])
     if is_whole and "*" not in name and (begin or body != name or _NAME.fullmatch(body)):
@@ -244,8 +251,6 @@ def _keys_of_pattern(text: str) -> tuple[RuleKey, ...]:
         if not keys:
             raise LeftOut("the name is too long")
         return keys
-    if len(body.replace("*", "")) < PATTERN_MIN:
-        raise LeftOut(TOO_WIDE)
     if not body.isascii():
         raise LeftOut("a pattern must be written in ASCII")
     first = "" if body[0] == "*" or not begin else r"(^|\.)" if begin == "||" else "^"

@@ -116,12 +116,14 @@ class Filter(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 class FilterLine(NamedTuple):
     """A parsed line: the *keys* of the names that it matches, and its *filter*. With *is_badfilter*
-    it only cancels the lines that have the same *identity*."""
+    it only cancels the lines that have the same *identity*. With *is_short*, its pattern has so few
+    characters that it matches many unrelated names."""
 
     keys: tuple[RuleKey, ...]
     filter: Filter
     identity: str
     is_badfilter: bool = False
+    is_short: bool = False
 
 
 @lru_cache(maxsize=4096)

@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
-_NAME: Final = r"(?:[A-Za-z0-9_-]{1,63}+\.)+(?!(?i:rpz-))[A-Za-z][A-Za-z0-9-]{1,62}+"
+_NAME: Final = r"(?!-\.)(?:[A-Za-z0-9_-]{1,63}+\.)+(?!(?i:rpz-))[A-Za-z][A-Za-z0-9-]{1,62}+"
 _COMMENT: Final = re.compile("#.*")
 
 

@@ -5,8 +5,7 @@ import re
 from typing import Final, NamedTuple
 
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey, Trigger, address_key
-from dns_node.resolver.policy.wide_rules import TOO_WIDE, is_too_wide
-from dns_node.wire.names import NAME_OCTETS_MAX, ParseError, parse_name
+from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, ParseError, is_wildcard, parse_name
 from dns_node.wire.rrset import WireName
 
 TTL_S: Final = 300
@@ -31,22 +30,24 @@ class Found(NamedTuple):
 
 def keys_of(text: str, *, has_name: bool = True, has_below: bool = False) -> tuple[RuleKey, ...]:
     """Return the rule keys for the domain name *text*: the name itself if *has_name*, and its
-    subdomains if *has_below*. Raises LeftOut if the name is invalid or would block too much."""
+    subdomains if *has_below*. Raises LeftOut if the name is invalid."""
     try:
         name = parse_name(text)
     except ParseError as error:
         raise LeftOut(str(error)) from None
-    if is_too_wide(name):
-        raise LeftOut(TOO_WIDE)
-    return keys_for(name, has_name=has_name, has_below=has_below)
+    if name == ROOT and not has_below:
+        raise LeftOut("the line has no name")
+    has_below = has_below and not is_wildcard(name)
+    if keys := keys_for(name, has_name=has_name and name != ROOT, has_below=has_below):
+        return keys
+    raise LeftOut("the name is too long")
 
 
 def keys_for(
     name: WireName, *, has_name: bool = True, has_below: bool = False
 ) -> tuple[RuleKey, ...]:
     """Return the rule keys for *name*, in wire format: the name itself if *has_name*, and its
-    subdomains if *has_below*. Unlike `keys_of`, this does not reject invalid or overly broad
-    names."""
+    subdomains if *has_below*."""
     trigger = bytes((Trigger.QNAME,))
     below = _WILDCARD + name
     has_below = has_below and len(below) <= NAME_OCTETS_MAX
@@ -55,17 +56,15 @@ def keys_for(
 
 def key_of_address(text: str) -> RuleKey | None:
     """Return the rule key that matches answers with an address in *text*, an IP address or network,
-    or None if *text* is neither. Raises LeftOut if it is not global, or too large."""
+    or None if *text* is neither. Raises LeftOut for a prefix length of 0."""
     if not _ADDRESS.fullmatch(text):
         return None
     try:
         network = ipaddress.ip_network(text.strip("[]"), strict=False)
     except ValueError:
         return None
-    if not network.is_global:
-        raise LeftOut("not a public IP address")
-    if network.prefixlen < network.max_prefixlen // 4:
-        raise LeftOut(TOO_WIDE)
+    if not network.prefixlen:
+        raise LeftOut("a policy zone can't have a rule for all addresses")
     return address_key(Trigger.IP, network.prefixlen, network.network_address.packed)
 
 

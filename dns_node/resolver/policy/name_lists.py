@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 
 from dns_node.resolver.policy.ad_filters import check_width, is_filter, read_filter
 from dns_node.resolver.policy.filters import FilterLine, Rank
+from dns_node.resolver.policy.ineffective_rules import NEVER_MATCHES, can_match
 from dns_node.resolver.policy.line_forms import ADBLOCK, DOMAINS, ZONE, Form, find_runs
 from dns_node.resolver.policy.list_rules import BLOCK, EXEMPT, TTL_S, Found, LeftOut, keys_for
 from dns_node.resolver.policy.pi_hole_lines import is_pi_hole_line
@@ -28,7 +29,12 @@ from dns_node.resolver.policy.rpz_rules import (
     filter_rule,
 )
 from dns_node.resolver.policy.server_lines import read_plain_line, read_server_line
-from dns_node.resolver.policy.wide_rules import TOO_WIDE, find_too_wide
+from dns_node.resolver.policy.wide_rules import (
+    TOO_WIDE,
+    check_address_width,
+    check_name_width,
+    find_too_wide,
+)
 from dns_node.resolver.policy.zone_lines import ZoneLines
 from dns_node.wire.names import NAME_OCTETS_MAX, name_text, plain_names
 from dns_node.wire.rrset import RRset, WireName
@@ -41,7 +47,8 @@ EXAMPLE_MAX: Final = 80
 _BELOW: Final = re.compile(r"syntax:.*(wildcard|including)", re.IGNORECASE)
 """Matches the header comment with which a plain list declares that its entries include
 subdomains."""
-_COMMENT: Final = re.compile(r"(?:^|\s)#.*|\s[;!].*")
+_COMMENT: Final = re.compile(r"""([=|~](['"])(?:\\.|[^\\'"])*+\2)|(?:^|\s)#.*|\s[;!].*""")
+"""Matches a comment, or in group 1 a quoted name of a client, which may look like one."""
 _HOSTS_COMMENT: Final = re.compile(r"^([0-9.:]+\s[^#]*)#.*")
 _HEADER: Final = re.compile(r"\[[\w .;-]+\]")
 _PRIVOXY_ACTIONS: Final = re.compile(r"\{\s*[+-][a-z].*")
@@ -50,11 +57,11 @@ _QNAME: Final = bytes((Trigger.QNAME,))
 
 
 def compose_list(
-    apex: WireName, text: str | Iterable[str], left_out: SkippedRules
+    apex: WireName, text: str | Iterable[str], left_out: SkippedRules, *, may_be_wide: bool = False
 ) -> Iterator[str]:
     """Parse the list *text*, given whole or in pieces of whole lines, and yield its rules as zone
     file text for the policy zone *apex*, many lines per chunk. A record may occur repeatedly."""
-    rules = ListRules([text] if isinstance(text, str) else text, left_out)
+    rules = ListRules([text] if isinstance(text, str) else text, left_out, may_be_wide=may_be_wide)
     yield from compose_rules(apex, rules.others.items())
     rest = f".{name_text(apex).removeprefix('.')} {TTL_S} CNAME .\n"
     characters_max = NAME_OCTETS_MAX - 1 - len(apex)
@@ -77,14 +84,20 @@ class _Kind(NamedTuple):
 
 class ListRules:
     """The rules of the list in *pieces* of whole lines. Lines that can't be enforced are recorded
-    in *left_out*. All rules of an allow list are exceptions.
+    in *left_out*. All rules of an allow list are exceptions. Very broad rules are left out unless
+    *may_be_wide* is set, as it is for the operator's own rules.
 
     Nearly all rules of a large list apply `action` to a name. These names are kept as compact text
     until `take_names` or `take_keys` hands them out. All other rules are in `others`.
     """
 
     def __init__(
-        self, pieces: Iterable[str], left_out: SkippedRules, *, is_allow_list: bool = False
+        self,
+        pieces: Iterable[str],
+        left_out: SkippedRules,
+        *,
+        is_allow_list: bool = False,
+        may_be_wide: bool = False,
     ):
         self.action = EXEMPT if is_allow_list else BLOCK
         self.others: dict[RuleKey, Action] = {}
@@ -94,7 +107,7 @@ class ListRules:
         self._filters: list[FilterLine] = []
         self._cancelled: set[str] = set()
         self._excepted: set[str] = set()
-        parser = _LineParser()
+        parser = _LineParser(may_be_wide)
         for text in pieces:
             for form, run in find_runs(text):
                 if form is not None and not parser.is_special(form):
@@ -137,11 +150,15 @@ class ListRules:
     def _read_lines(self, parser: "_LineParser", run: str, left_out: SkippedRules) -> None:
         for line in run.splitlines():
             try:
-                for found in parser.read(line):
+                rules = parser.read(line)
+                effective = [each for each in rules if _is_effective(each)]
+                for found in effective:
                     if isinstance(found, Found):
                         self._put(found)
                     else:
                         self._note_filter(found)
+                if len(effective) < len(rules):
+                    raise LeftOut(NEVER_MATCHES)
             except LeftOut as error:
                 left_out.add(line.strip()[:EXAMPLE_MAX], str(error))
 
@@ -170,7 +187,6 @@ class ListRules:
         if found.is_badfilter:
             self._cancelled.add(found.identity)
             return
-        check_width(found)
         if self._is_allow_list and found.filter.rewrite is not None:
             raise LeftOut("an allow list can't rewrite answers")
         self._filters.append(found)
@@ -195,12 +211,18 @@ class ListRules:
                 self._put(Found(each.keys, rule.action))
 
 
+def _is_effective(rule: Found | FilterLine) -> bool:
+    return (isinstance(rule, FilterLine) and rule.filter.is_inverted) or can_match(rule.keys[0])
+
+
 def _without_subdomains(
     names: list[str], parents: set[str], ends: set[tuple[str, ...]]
 ) -> list[str]:
     """Return the *names* that are not below one of *parents*. An exception also overrides the rules
     for more specific names, which in a policy zone would win. *ends* holds the last two labels of
     each parent, for a cheap first test."""
+    if "" in parents:  # The exception is for all names.
+        return []
     return [
         name
         for name in names
@@ -218,7 +240,8 @@ class _LineParser:
     """Parses lines in any supported format, and keeps the state by which earlier lines affect later
     ones. *has_below*: a header has declared that plain names include their subdomains."""
 
-    def __init__(self) -> None:
+    def __init__(self, may_be_wide: bool):
+        self._may_be_wide = may_be_wide
         self._zone = ZoneLines()
         self.has_below = False
         self._is_blocking = True
@@ -235,7 +258,7 @@ class _LineParser:
         names = form.names(run.lower())
         if form is ZONE:
             self._zone.note_owner(names[-1])
-        if wide := find_too_wide(names):
+        if not self._may_be_wide and (wide := find_too_wide(names)):
             for name, line in zip(names, run.splitlines(), strict=True):
                 if name in wide:
                     left_out.add(line[:EXAMPLE_MAX], TOO_WIDE)
@@ -260,8 +283,26 @@ class _LineParser:
         if not self._is_blocking:
             raise LeftOut("the line is in a section that does not block")
         if (rules := self._zone.read(raw)) is not None:
+            self._check_width(rules, may_be_private=True)
             return rules
-        plain = _COMMENT.sub("", _HOSTS_COMMENT.sub(r"\1", line)).strip()
+        plain = _COMMENT.sub(r"\1", _HOSTS_COMMENT.sub(r"\1", line)).strip()
+        rules = self._read_rules(plain)
+        self._check_width(rules, may_be_private=False)
+        return rules
+
+    def _check_width(self, rules: Sequence[Found | FilterLine], *, may_be_private: bool) -> None:
+        """Raise LeftOut if one of *rules* is too broad for this list."""
+        if self._may_be_wide:
+            return
+        for rule in rules:
+            is_standard = isinstance(rule, Found)
+            check_address_width(rule.keys[0], may_be_private=may_be_private and is_standard)
+            if isinstance(rule, Found):
+                check_name_width(rule.keys[0])
+            elif not rule.is_badfilter:
+                check_width(rule)
+
+    def _read_rules(self, plain: str) -> Sequence[Found | FilterLine]:
         if not plain:
             return []
         if (found := read_server_line(plain)) is not None:

@@ -10,6 +10,8 @@ with only explicit sets of octets, groups, repetitions and anchors, for names in
 import string
 from collections.abc import Sequence
 from functools import lru_cache
+from itertools import pairwise
+from math import inf
 from typing import Final, NamedTuple
 
 import re2
@@ -23,6 +25,7 @@ _MEMORY_OCTETS_MIN: Final = 8 << 20
 _MEMORY_OCTETS_PER_STATE: Final = 500
 _DIGITS: Final = frozenset("0123456789")
 _WORD: Final = _DIGITS | frozenset("abcdefghijklmnopqrstuvwxyz_")
+_HOST_NAME: Final = _WORD | frozenset(".-")
 _LETTERS: Final = string.ascii_lowercase
 _VISIBLE: Final = _LETTERS + string.digits + string.punctuation
 _POSIX_CLASSES: Final = {
@@ -40,10 +43,12 @@ class PatternError(ValueError):
 
 
 class Expression(NamedTuple):
-    """A translated expression, or a part of one. *size* estimates the number of its NFA states."""
+    """A translated expression, or a part of one. *size* estimates the number of its NFA states.
+    *length_min* is the fewest characters of a host name that it takes to match, or infinite."""
 
     text: str
     size: int = 1
+    length_min: float = 0
 
 
 def translate(pattern: str) -> Expression:
@@ -121,11 +126,15 @@ class _Parser:
         return True
 
     def _alternation(self) -> Expression:
-        parts = []
+        branches: list[list[Expression]] = [[]]
         while self.at < len(self._text) and self._text[self.at] != ")":
-            parts.append(Expression("|", 0) if self._accept("|") else self._repeated(self._atom()))
-        text = "".join(part.text for part in parts)
-        return Expression(f"(?:{text})", 1 + sum(part.size for part in parts))
+            if self._accept("|"):
+                branches.append([])
+            else:
+                branches[-1].append(self._repeated(self._atom()))
+        text = "|".join("".join(part.text for part in parts) for parts in branches)
+        size = 1 + sum(part.size for parts in branches for part in parts)
+        return Expression(f"(?:{text})", size, min(map(_length_min, branches)))
 
     def _atom(self) -> Expression:
         match character := self._next():
@@ -200,7 +209,8 @@ class _Parser:
             sign = self._next()
             minimum, maximum = _REPEATS[sign] if sign != "{" else self._counts()
             self._accept("?")  # Greedy or not, it matches the same names.
-            part = _repeat(part, minimum, maximum)
+            length_min = part.length_min * minimum if minimum else 0
+            part = _repeat(part, minimum, maximum)._replace(length_min=length_min)
         return part
 
     def _counts(self) -> tuple[int, int | None]:
@@ -222,13 +232,29 @@ class _Parser:
         return int(minimum or 0), int(maximum) if maximum else None
 
 
+def _length_min(parts: Sequence[Expression]) -> float:
+    """Return the `length_min` of consecutive *parts*. They match no host name if they need an
+    empty label, or characters beyond an anchor."""
+    dot = _one_of(frozenset(".")).text
+    if {("^", dot), (dot, dot), (dot, "$")} & set(pairwise(part.text for part in parts)):
+        return inf
+    length, has_ended = 0.0, False
+    for part in parts:
+        if (part.text == "^" and length) or (has_ended and part.length_min):
+            return inf
+        has_ended = has_ended or part.text == "$"
+        length += part.length_min
+    return length
+
+
 @lru_cache
 def _one_of(members: frozenset[str], is_negated: bool = False) -> Expression:
     """Return the expression for a character class. Only Latin-1 characters can match an octet."""
+    length_min = 1 if is_negated or members & _HOST_NAME else inf
     octets = "".join(rf"\x{ord(each):02x}" for each in sorted(members) if each <= "\xff")
     if not octets:
         octets, is_negated = r"\x00-\xff", not is_negated
-    return Expression(f"[{'^' * is_negated}{octets}]")
+    return Expression(f"[{'^' * is_negated}{octets}]", length_min=length_min)
 
 
 def _repeat(part: Expression, minimum: int, maximum: int | None) -> Expression:

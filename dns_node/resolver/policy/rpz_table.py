@@ -30,9 +30,10 @@ from dns_node.wire.rrset import RRset, WireName
 
 MAGIC: Final = b"dns-node policy zone 1\n\0"
 ACTIONS_KEPT_MAX: Final = 4096
-EDITION: Final = 2
+EDITION: Final = 3
 """Version of the way in which block lists are converted to rules. In edition 0, plain lists also
-blocked subdomains, so each name had two rules. Edition 1 had no filters."""
+blocked subdomains, so each name had two rules. Edition 1 had no filters. Edition 2 kept rules that
+never match, and misread the wildcards of SmartDNS."""
 FILTERS: Final = bytes((Trigger.FILTER,))
 INVERTED: Final = FILTERS + b"!"
 """Precedes the expression in the key of the filters for all names that it does not match."""

@@ -4,7 +4,9 @@ dnsmasq, Unbound, BIND, SmartDNS and proxies such as Clash."""
 import re
 from typing import Final
 
+from dns_node.resolver.policy.filter_options import keys_of_expression
 from dns_node.resolver.policy.list_rules import (
+    BLOCK,
     EXEMPT,
     OTHER_ADDRESS,
     UNKNOWN,
@@ -14,6 +16,7 @@ from dns_node.resolver.policy.list_rules import (
     key_of_address,
     keys_of,
 )
+from dns_node.resolver.policy.rpz_rules import RuleKey
 
 _STANDARD_HOSTS: Final = frozenset(
     {"localhost", "localhost.localdomain", "local", "broadcasthost", "0.0.0.0", "ip6-localhost",
@@ -35,11 +38,12 @@ _RESOLVING: Final = frozenset(
 )
 _BIND: Final = re.compile(r'zone\s+"([^"]+)"\s*(?:in\s*)?\{.*\btype\s+(?:master|primary)\s*;.*\};?')
 _SMARTDNS: Final = re.compile(r"address\s+/([^/]+)/(\S+)")
+_NAME_END: Final = re.compile(r"\*([\w-][\w.-]*)", re.ASCII)
 _PROXY: Final = re.compile(
     r"(?:-\s+)?['\"]?(?:domain|host)(-suffix)?\s*,\s*([\w.-]+)\s*(?:,\s*([\w-]+)[\w,-]*)?['\"]?"
 )
 _YAML_ITEM: Final = re.compile(r"-\s+(['\"]?)(\+?\.)?([\w-]+\.[\w.-]+)\1")
-_PREFIXED: Final = re.compile(r"(domain:|full:|\+\.|=)([\w-]+\.[\w.-]+)(?::@\w+)?")
+_PREFIXED: Final = re.compile(r"(domain:|full:|[+-]\.|=)([\w-]+\.[\w.-]+)(?::@\w+)?")
 
 
 def read_server_line(line: str) -> list[Found] | None:
@@ -53,9 +57,7 @@ def read_server_line(line: str) -> list[Found] | None:
     if match := _BIND.fullmatch(line):
         return [Found(keys_of(match[1], has_below=True))]
     if match := _SMARTDNS.fullmatch(line):
-        if match[2] == "-":
-            return [Found(keys_of(match[1], has_below=True), EXEMPT)]
-        return _dnsmasq("address", match[1], match[2])
+        return _smartdns(match[1], match[2])
     return _read_proxy_line(line)
 
 
@@ -78,10 +80,31 @@ def _dnsmasq(option: str, names: str | None, value: str) -> list[Found]:
         raise LeftOut("the line forwards a domain instead of blocking it")
     if option == "address" and value not in ("", "#") and not is_sink_address(value):
         raise LeftOut(OTHER_ADDRESS)
-    keys = [key for name in names.split("/") for key in keys_of(name.strip("."), has_below=True)]
-    if option != "address" and value == "#":  # "#" exempts the name from a broader rule.
-        return [Found(tuple(keys), EXEMPT)]
-    return [Found(tuple(keys))]
+    is_exception = option != "address" and value == "#"  # It lifts a broader rule.
+    action = EXEMPT if is_exception else BLOCK
+    return [Found(_keys_of_domain(name), action) for name in names.split("/")]
+
+
+def _smartdns(domain: str, value: str) -> list[Found]:
+    if value not in ("#", "-") and not all(map(is_sink_address, value.split(","))):
+        raise LeftOut(OTHER_ADDRESS)
+    if domain.startswith("-."):
+        keys = keys_of(domain.removeprefix("-."))
+    else:
+        keys = _keys_of_domain(domain.removeprefix("+.").removeprefix("*-."))
+    return [Found(keys, EXEMPT if value == "-" else BLOCK)]
+
+
+def _keys_of_domain(text: str) -> tuple[RuleKey, ...]:
+    """Return the keys for a domain of dnsmasq or SmartDNS. A leading ``*`` stands for any text,
+    even for a part of a label."""
+    if not text:
+        raise LeftOut("a list can't have a rule for all names without a dot")
+    if text in ("#", "."):
+        return keys_of("*")
+    if end := _NAME_END.fullmatch(text.rstrip(".")):
+        return keys_of_expression(end[1].replace(".", r"\.") + "$")
+    return keys_of(text.strip("."), has_below=True)
 
 
 def _unbound(option: str, value: str) -> list[Found]:

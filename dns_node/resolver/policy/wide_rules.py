@@ -5,6 +5,7 @@ One such line in a third-party list, whether accidental or malicious, would bloc
 the DNS for all clients.
 """
 
+import ipaddress
 import re
 from collections.abc import Sequence
 from functools import cache
@@ -12,14 +13,13 @@ from typing import Final, NamedTuple
 
 from publicsuffixlist import PSLFILE, PublicSuffixList, encode_idn
 
-from dns_node.resolver.policy.pattern_syntax import PatternSet, translate
+from dns_node.resolver.policy.list_rules import LeftOut
+from dns_node.resolver.policy.pattern_syntax import PatternError, PatternSet, translate
 from dns_node.resolver.policy.rpz_rules import RuleKey, Trigger
 from dns_node.wire.names import ROOT, labels, parse_name
 from dns_node.wire.rrset import WireName
 
-TOO_WIDE: Final = (
-    "the rule matches everything, or a public suffix; only a rule of your own may do that"
-)
+TOO_WIDE: Final = "the rule is very broad; if the list is your own, upload it with wide_rules"
 _NAME_TRIGGERS: Final = (Trigger.QNAME, Trigger.NSDNAME)
 _WILDCARD: Final = b"\1*"
 _PROTECTED_TLDS: Final = frozenset(
@@ -94,7 +94,7 @@ def find_too_wide(names: Sequence[str]) -> set[str]:
     return {name for name in suspects if is_too_wide(parse_name(name))}
 
 
-def is_pattern_too_wide(pattern: str, *, is_inverted: bool = False) -> bool:
+def _is_pattern_too_wide(pattern: str, *, is_inverted: bool = False) -> bool:
     """Return whether the regular expression *pattern* is so broad that it matches made-up names
     which no list would block. With *is_inverted*, the rule is for the names that it does not match.
     Raises PatternError."""
@@ -110,11 +110,28 @@ def is_top_level_domain(label: str) -> bool:
     )
 
 
-def is_key_too_wide(key: RuleKey, *, is_inverted: bool = False) -> bool:
-    """Return whether *key* is a name or a pattern that is too broad. Raises PatternError."""
+def check_name_width(key: RuleKey, *, is_inverted: bool = False) -> None:
+    """Raise LeftOut if *key* is a name or a pattern that is too broad."""
+    if key[0] in _NAME_TRIGGERS and is_too_wide(key[1:]):
+        raise LeftOut(TOO_WIDE)
     if key[0] == Trigger.PATTERN:
-        return is_pattern_too_wide(key[1:].decode(), is_inverted=is_inverted)
-    return key[0] in _NAME_TRIGGERS and is_too_wide(key[1:])
+        try:
+            if _is_pattern_too_wide(key[1:].decode(), is_inverted=is_inverted):
+                raise LeftOut(TOO_WIDE)
+        except PatternError as error:
+            raise LeftOut(f"the regular expression can't be used: {error}") from None
+
+
+def check_address_width(key: RuleKey, *, may_be_private: bool) -> None:
+    """Raise LeftOut if *key* is for clients, or for a network that is too large or private."""
+    if key[0] == Trigger.CLIENT_IP:
+        raise LeftOut(TOO_WIDE)
+    if key[0] in (Trigger.IP, Trigger.NSIP):
+        network = ipaddress.ip_network((key[2:], key[1]))
+        if not (may_be_private or network.is_global):
+            raise LeftOut("not a public IP address")
+        if network.prefixlen < network.max_prefixlen // 4:
+            raise LeftOut(TOO_WIDE)
 
 
 @cache

@@ -14,8 +14,6 @@ from dns_node.resolver.policy.list_rules import BLOCK, TTL_S, Found, LeftOut
 from dns_node.resolver.policy.pattern_syntax import PatternError
 from dns_node.resolver.policy.rpz_rules import (
     RuleError,
-    RuleKey,
-    Trigger,
     is_filter_rule,
     is_pattern_rule,
     read_action,
@@ -23,7 +21,6 @@ from dns_node.resolver.policy.rpz_rules import (
     read_pattern,
     read_trigger,
 )
-from dns_node.resolver.policy.wide_rules import TOO_WIDE, is_pattern_too_wide, is_too_wide
 from dns_node.wire.names import ROOT, ParseError, is_subdomain, parse_name
 from dns_node.wire.rdata import parse_rdata, parse_type
 from dns_node.wire.rrset import RRset
@@ -64,7 +61,7 @@ class ZoneLines:
         if self._depth and not _RECORD.match(line):
             self._depth = max(0, self._depth + line.count("(") - line.count(")"))
             return []
-        if line[:1] == "$":
+        if line[:1] == "$" and "=" not in line:  # An ad blocker's rule may have only modifiers.
             return self._directive(*line.split())
         match = _RECORD.fullmatch(line)
         if match is None:
@@ -102,26 +99,13 @@ class ZoneLines:
         rrset = RRset(rrtype, TTL_S, (parse_rdata(rrtype, data, self.origin),))
         if is_pattern_rule(name):
             key, action = read_pattern({rrtype: rrset})
-            if is_pattern_too_wide(key[1:].decode()):
-                raise LeftOut(TOO_WIDE)
             return [Found((key,), action)]
         if is_filter_rule(name):
             return [read_filter(read_filter_line({rrtype: rrset}))]
         if rrtype == TXT:
             return []
         key = read_trigger(name)
-        _check_trigger(key)
         if rrtype != CNAME and rrset.rdatas[0] in _SINK_ADDRESSES:
             return [Found((key,), BLOCK)]
         found = read_action(name, {rrtype: rrset}, self._apex)
         return [] if found is None else [Found((key,), found)]
-
-
-def _check_trigger(key: RuleKey) -> None:
-    match key[0]:
-        case Trigger.CLIENT_IP:
-            raise LeftOut("only a rule of your own may match clients")
-        case Trigger.QNAME | Trigger.NSDNAME if is_too_wide(key[1:]):
-            raise LeftOut(TOO_WIDE)
-        case Trigger.IP | Trigger.NSIP if key[1] < len(key[2:]) * 2:
-            raise LeftOut(TOO_WIDE)

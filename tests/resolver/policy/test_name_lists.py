@@ -92,6 +92,14 @@ ONLY, BELOW, ALL = NAMES[:1], NAMES[1:2], NAMES[:2]
         ("^ads;reply=nodata", ONLY),
         ('zone "ads.example" { type master; notify no; file "null.zone"; };', ALL),
         ("address /ads.example/#", ALL),
+        ("address /-.ads.example/#", ONLY),
+        ("address /*.ads.example/#", BELOW),
+        ("address /+.ads.example/0.0.0.0,::", ALL),
+        ("address /*w.ads.example/#", BELOW),
+        ("address /ads.example/#\naddress /-.ads.example/-", BELOW),
+        ("address=/*ads.example/", (*ALL, "loads.example")),
+        ("-.ads.example", ONLY),
+        (r"/^(https?:\/\/)?ads\.|\/banner/", ONLY),
         ("DOMAIN-SUFFIX,ads.example,REJECT", ALL),
         ("  - DOMAIN,ads.example", ONLY),
         ("  - '+.ads.example'", ALL),
@@ -137,6 +145,18 @@ def test_a_line_blocks_what_its_format_says(line, blocked, ending):
         "This is ads.example",
         "24.0.2.0.192.rpz-client-ip CNAME rpz-drop.",
         "x" * 10_000,
+        "address /ads*.example/#",
+        "address /domain-set:ads.example/#",
+        "address=/-.ads.example/#",
+        "address=/192.0.2.1/#",
+        "0.0.0.0 www.*.example",
+        "ads*.example CNAME .",
+        'local-zone: "https://ads.example" refuse',
+        'zone "ads.example:80" { type master; };',
+        r"/^https?:\/\/ads\./",
+        r"/ads\.example^/",
+        r"/ads$example/",
+        r"^ads\.example\.$",
     ],
 )
 def test_a_line_that_means_something_else_is_left_out_and_counted(line):
@@ -153,6 +173,11 @@ def test_a_line_that_means_something_else_is_left_out_and_counted(line):
 def test_other_lines_say_nothing(line):
     assert blocked_by(line, *NAMES) == []
     assert left_out_of(line) == 0
+
+
+def test_a_name_that_can_not_match_stops_no_other_on_its_line():
+    for line in "0.0.0.0 a*.example ads.example", "address=/a*.example/ads.example/":
+        assert blocked_by(line, "ads.example") and left_out_of(line) == 1
 
 
 def test_exceptions_count_wherever_they_stand():
@@ -219,7 +244,7 @@ def test_a_list_can_block_a_top_level_domain_that_few_need():
 
 def test_a_policy_zone_keeps_all_rules_of_a_list():
     text = (
-        '||ads.example^\n@@||good.example^\n||track*.\n@@||track1.\n/^a"\\d+\\\\/\n8.8.8.8\n'
+        '||ads.example^\n@@||good.example^\n||track*.\n@@||track1.\n/^a"?\\d+\\\\?/\n8.8.8.8\n'
         "a.example CNAME *.\nb.example CNAME c.example.\nb.example A 192.0.2.1\n"
         "d.example A 192.0.2.1\nd.example AAAA 2001:db8::1\nd.example A 192.0.2.2\n"
     )
