@@ -56,11 +56,13 @@ _log = logging.getLogger("dns_node.policy")
 
 class ListOptions(ChangeOptions, kw_only=True):
     """The common options for a change, and the *view* or *device* to which the block list applies
-    (default: all clients). With *alone*, it is not for the whole view that lists the device."""
+    (default: all clients). With *alone*, it is not for the whole view that lists the device.
+    With *wide_rules*, it may have very broad rules, such as those for `*` or `com`."""
 
     view: str | None = None
     device: str | None = None
     alone: bool = False
+    wide_rules: bool = False
 
 
 def _to_put_list(call: Call) -> list[Need]:
@@ -113,7 +115,9 @@ class BlockLists:
         directory = Path(call.api.launch.node.data_dir)
         with temporary_file(directory) as zone_file:
             zone_file.write(start.encode())
-            await deferToThread(_write_rules, call.body, zone_file, directory, apex, left_out)
+            await deferToThread(
+                _write_rules, call.body, zone_file, directory, apex, left_out, call.query
+            )
             made = await self._load(call, apex, zone_file, conditions)
         if left_out.count:
             note = f"{counted(left_out.count, 'name')} left out, such as {left_out.example}"
@@ -257,7 +261,12 @@ def _condition(zone: ZoneHeader | None, apex: WireName, *, is_listed: bool) -> P
 
 
 def _write_rules(
-    file: BinaryIO, zone_file: BinaryIO, directory: Path, apex: WireName, left_out: SkippedRules
+    file: BinaryIO,
+    zone_file: BinaryIO,
+    directory: Path,
+    apex: WireName,
+    left_out: SkippedRules,
+    options: ListOptions,
 ) -> None:
     """Append the rules of the block list in *file* to the *zone_file* of the policy zone *apex*.
     Lines that can't be followed are recorded in *left_out*. Raises ActionError if the file is too
@@ -265,9 +274,9 @@ def _write_rules(
     start = zone_file.tell()
     try:
         with unpacked(file, directory, OCTETS_MAX) as plain_file:
-            zone_file.writelines(
-                map(str.encode, compose_list(apex, read_pieces(plain_file), left_out))
-            )
+            pieces = read_pieces(plain_file)
+            rules = compose_list(apex, pieces, left_out, may_be_wide=options.wide_rules)
+            zone_file.writelines(map(str.encode, rules))
     except BlockListError:
         raise ActionError.of(Code.INVALID, "This is a web page, not a list.") from None
     except ValueError as error:

@@ -193,11 +193,13 @@ class Feed(ABC):
 
     def _write_list(
         self, source: BinaryIO, target: BinaryIO, subject: str, left_out: SkippedRules, *,
-        is_allow_list: bool = False,
+        is_allow_list: bool = False, may_be_wide: bool = False,
     ) -> int:  # fmt: skip
         """Write the table for the list in *source* to *target*; return the number of rules. Skipped
         lines are logged, with *subject* as the list's name. Raises BlockListError and OSError."""
-        rules = ListRules(read_pieces(source), left_out, is_allow_list=is_allow_list)
+        rules = ListRules(
+            read_pieces(source), left_out, is_allow_list=is_allow_list, may_be_wide=may_be_wide
+        )
         with temporary_file(self.directory) as scratch:
             writer = TableWriter(self.apex, left_out, scratch, may_repeat=True)
             writer.add(rules.others.items())

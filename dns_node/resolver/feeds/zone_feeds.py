@@ -62,11 +62,12 @@ OpenSnapshot = Callable[[], AbstractContextManager[LmdbReader]]
 
 class FileFeed(Feed):
     """A policy zone in a file. The file is read as a zone file if it has an SOA record, and
-    otherwise as a list of names to block."""
+    otherwise as a list of names to block, whose very broad rules need *has_wide*."""
 
-    def __init__(self, directory: Path, name: str, path: str):
+    def __init__(self, directory: Path, name: str, path: str, *, has_wide: bool = False):
         super().__init__(directory, name)
         self.path = path
+        self._has_wide = has_wide
         self._seen: tuple[int, int, int] | None = None
 
     def turn(self) -> float:
@@ -89,7 +90,8 @@ class FileFeed(Feed):
                     unpacked(packed, self.directory) as file,
                     new_table(self.directory, self.apex) as target,
                 ):
-                    self._write_list(file, target, f"the list {self.path}", SkippedRules())
+                    subject, left_out = f"the list {self.path}", SkippedRules()
+                    self._write_list(file, target, subject, left_out, may_be_wide=self._has_wide)
             self._clear_problem()
         except OSError as error:
             self._note_error(error)
@@ -303,15 +305,16 @@ def make_zone_feeds(start: dict[str, Any], entries: list[dict[str, Any]]) -> lis
 def _make_feed(
     directory: Path, entry: dict[str, Any], open_snapshot: OpenSnapshot, sources: Sources
 ) -> Feed:
+    has_wide = entry.get("wide_rules", False)
     if entry.get("file"):
-        return FileFeed(directory, entry["name"], entry["file"])
+        return FileFeed(directory, entry["name"], entry["file"], has_wide=has_wide)
     if not entry["primaries"]:
-        has_wide, listed_in = entry.get("wide_rules", False), entry.get("listed_in", _POLICY)
+        listed_in = entry.get("listed_in", _POLICY)
         return StoreFeed(
             directory, entry["name"], open_snapshot, has_wide=has_wide, listed_in=listed_in
         )
     primaries = tuple(Primary(host, port, None, sources) for host, port in entry["primaries"])
     return TransferFeed(
         directory, entry["name"], primaries, entry.get("tsig_key"), entry["refresh_max_s"],
-        has_wide=entry.get("wide_rules", False),
+        has_wide=has_wide,
     )  # fmt: skip

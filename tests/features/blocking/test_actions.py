@@ -59,6 +59,16 @@ class BlockListTest(FileCase):
 
         return Deferred.fromCoroutine(story())
 
+    def test_wide_rules_are_kept_on_request(self) -> Deferred[None]:
+        """An upload may be a third party's list."""
+
+        async def story() -> None:
+            for options, records in ("", 3), ("?wide_rules=true", 6):
+                assert (await self.put("ads.example\n||*^\naddress=/de/", options))[0] == 200
+                assert self.state()[0] == records
+
+        return Deferred.fromCoroutine(story())
+
     def test_a_list_for_a_device_joins_its_own_rules_once(self) -> Deferred[None]:
         """The other clients don't get the list."""
 

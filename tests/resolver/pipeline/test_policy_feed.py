@@ -356,6 +356,14 @@ def test_a_file_may_be_a_list(tmp_path):
     assert problem_of(feed) and len(table_in(feed.directory)) == 1
 
 
+def test_a_list_in_a_file_keeps_its_wide_rules_on_request(tmp_path):
+    (path := tmp_path / "own.txt").write_text("ads.example\nco.uk\n")
+    for has_wide in False, True:
+        feed = FileFeed(tmp_path / "policy", "rpz.example.", str(path), has_wide=has_wide)
+        feed.turn()
+        assert len(table_in(feed.directory)) == 1 + has_wide
+
+
 def test_a_list_that_collapses_is_taken_only_if_it_is_added_again(tmp_path, web):
     url = f"http://127.0.0.1:{web.server_port}/hosts.txt"
     feed = ListFeed(tmp_path, list_name(url), url, 3600, 50)
