@@ -113,8 +113,9 @@ class PolicyZoneSection:
     )
     wide_rules: bool = setting(
         boolean(),
-        "Whether a zone from primary servers may have rules for everything (`*`), for a top-level "
-        "domain (`com`) or for another public suffix (`co.uk`). Otherwise they are left out.",
+        "Whether a zone from primary servers, or a block list in `file`, may have rules for "
+        "everything (`*`), for a top-level domain (`com`) or for another public suffix (`co.uk`). "
+        "Otherwise they are left out.",
         False,
         is_live=True,
     )
