@@ -87,6 +87,8 @@ class ImportRun:
     signed: int = 0
     """The number of zones whose keys were taken over."""
     key_warnings: list[Problem] = field(default_factory=list)
+    _repeated: set[str] = field(default_factory=set)
+    """The warnings about the source's files, as the node repeats them when it loads the zones."""
 
     def rehearsal(self) -> "ImportRun":
         """Return a new dry run of the same import."""
@@ -170,9 +172,10 @@ class ImportRun:
             if isinstance(result, InputError):
                 self.problems += result.problems
             else:
-                self.notes += (
-                    str(note) for each, _ in result.files.values() for note in each.warnings
-                )
+                for contents, _ in result.files.values():
+                    self.notes += map(str, contents.warnings)
+                    name = name_text(contents.origin)
+                    self._repeated.update(f"{name}: {each.what}" for each in contents.warnings)
                 read, takeover, warnings = plan_takeover(
                     result, self.source.files, int(time.time())
                 )
@@ -423,7 +426,7 @@ class ImportRun:
         self.changed |= {name.lower() for name in loaded.changed}
         self.extent += loaded.extent
         self.problems += loaded.problems
-        self.notes += loaded.notes
+        self.notes += (note for note in loaded.notes if note not in self._repeated)
         for zone in zones:
             if name_text(zone.origin) in self.taken:
                 self._take_keys(zone.origin)

@@ -8,6 +8,7 @@ import fcntl
 import io
 import json
 import os
+import re
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -378,7 +379,8 @@ def parse_problem(item: dict[str, str], names: dict[str, str]) -> Problem:
 
 def _named(text: str, names: dict[str, str]) -> str:
     for path, name in names.items():
-        text = text.replace(path, name)
+        if path in text:  # The line numbers of a temporary file mean nothing to the user.
+            text = name.join(re.split(rf"{re.escape(path)}(?::[0-9]+)?", text))
     return text
 
 
