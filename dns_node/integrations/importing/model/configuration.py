@@ -10,6 +10,7 @@ from typing import Any, Final, Protocol
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.contents import ZoneContents
 from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses, Clients
+from dns_node.integrations.importing.model.differences import Difference, Gap
 from dns_node.integrations.importing.model.geo_records import DynamicAnswers
 from dns_node.integrations.importing.model.key_store import KeyStore
 from dns_node.transfers.tsig_key import TsigKeyText
@@ -202,7 +203,7 @@ def read_server(host: str, port: str = "", key: str = "") -> OtherServer | None:
     return OtherServer(address, int(port) if port.isdigit() else 53, key)
 
 
-class ZoneProblem(Problem, frozen=True, kw_only=True):
+class ZoneProblem(Difference, frozen=True, kw_only=True):
     """A problem with the zone at *apex*; *text* is the message without the zone's name, for
     grouping."""
 
@@ -212,22 +213,33 @@ class ZoneProblem(Problem, frozen=True, kw_only=True):
 
 class ProblemReporter(Protocol):
     """Callback that records *what* could not be imported and *where* it is configured, with the
-    zone's *apex* if only one zone is affected."""
+    zone's *apex* if only one zone is affected, and the *gap* that this leaves."""
 
-    def __call__(self, where: str, what: str, apex: WireName | None = None) -> None: ...
+    def __call__(
+        self, where: str, what: str, apex: WireName | None = None, *, gap: Gap | None = None
+    ) -> None: ...
 
 
-def zone_problem(where: str, apex: WireName, text: str, hint: str = "") -> ZoneProblem:
+def zone_problem(
+    where: str, apex: WireName, text: str, hint: str = "", *, gap: Gap | None = None
+) -> ZoneProblem:
     """Return a `ZoneProblem` for the zone at *apex*, whose message is *text* prefixed with the
     zone's name. *where* is the location in the configuration."""
-    return ZoneProblem(where, f"zone {name_text(apex)}: {text}", hint, apex=apex, text=text)
+    return ZoneProblem(
+        where, f"zone {name_text(apex)}: {text}", hint, apex=apex, text=text, gap=gap
+    )
 
 
 def report_into(left: list[Problem]) -> ProblemReporter:
     """Return a callback that records what can't be imported by appending to *left*."""
 
-    def leave(where: str, what: str, apex: WireName | None = None) -> None:
-        left.append(Problem(where, what) if apex is None else zone_problem(where, apex, what))
+    def leave(
+        where: str, what: str, apex: WireName | None = None, *, gap: Gap | None = None
+    ) -> None:
+        if apex is None:
+            left.append(Difference(where, what, gap=gap))
+        else:
+            left.append(zone_problem(where, apex, what, gap=gap))
 
     return leave
 

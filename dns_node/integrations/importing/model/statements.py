@@ -7,7 +7,7 @@ missing from the table is reported as unknown, so none is dropped silently.
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from dns_node.diagnostics.errors import Problem
+from dns_node.integrations.importing.model.differences import Difference, Gap
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,25 +25,26 @@ class Reported:
     """The statement is not imported, which has the given *consequence*.
 
     It is not reported if its value is in *equivalent* (in lower case), because dns-node already
-    behaves that way.
+    behaves that way. *gap* is the protection that is lost with it.
     """
 
     consequence: str
     hint: str = ""
     equivalent: tuple[str, ...] = ()
+    gap: Gap | None = None
 
 
 StatementTable = Mapping[str, Imported | Irrelevant | Reported]
 """The class of each statement of one section, by its name in lower case."""
 
 
-def check_statement(table: StatementTable, where: str, name: str, value: str) -> Problem | None:
+def check_statement(table: StatementTable, where: str, name: str, value: str) -> Difference | None:
     """Return the report for the statement *name* at *where*, or None if it needs none. The report
     omits the *value*, which may be a secret."""
     match table.get(name.lower()):
         case None:
             what = f"{name} is unknown to the import, and has no effect here."
-            return Problem(where, what, "Check what it does on the old server.")
-        case Reported(consequence, hint, equivalent) if value.lower() not in equivalent:
-            return Problem(where, f"{name} is not imported: {consequence}", hint)
+            return Difference(where, what, "Check what it does on the old server.")
+        case Reported(consequence, hint, equivalent, gap) if value.lower() not in equivalent:
+            return Difference(where, f"{name} is not imported: {consequence}", hint, gap=gap)
     return None

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.model.statements import Reported
 from dns_node.integrations.importing.resolvers.other_resolver import (
     NO_DHCP,
@@ -34,6 +35,14 @@ _IRRELEVANT: Final = """
     tftp-no-fail tftp-port-range tftp-root tftp-secure tftp-single-port tftp-unique-root"""
 """This includes the details of DHCP and TFTP: the options that turn these on are reported."""
 
+GAPS: Final = {
+    "address": Gap.BLOCKS_LESS,
+    "bogus-nxdomain": Gap.BLOCKS_LESS,
+    "listen-address": Gap.ADMITS_MORE,
+    "local": Gap.BLOCKS_LESS,
+}
+"""The gap that each option leaves if its value can't be read."""
+
 OPTIONS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dhcp-hostsdir dhcp-hostsfile dhcp-relay read-ethers", NO_DHCP),
     ("enable-ra enable-tftp pxe-prompt pxe-service",
@@ -41,21 +50,24 @@ OPTIONS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("port", OWN_ADDRESSES),
     ("except-interface", Reported(
         "clients are admitted by their address, not by interface.", "Check access.recursion.",
-        ("nonexisting",))),
+        ("nonexisting",), gap=Gap.ADMITS_MORE)),
     ("dns-forward-max max-tcp-connections", OWN_LIMITS),
     ("add-cpe-id add-mac add-subnet umbrella", Reported("upstreams are not told who asks.")),
     ("alias", Reported("addresses in answers are not rewritten.")),
     ("auth-peer auth-sec-servers auth-server auth-soa auth-ttl auth-zone", Reported(
         "the zone is not published.", "Transfer it with dns-node import @SERVER ZONE.")),
-    ("conf-script", Reported("the script is not run, so the options that it prints are missing.")),
-    ("connmark-allowlist connmark-allowlist-enable conntrack ipset nftset",
+    ("conf-script", Reported("the script is not run, so the options that it prints are missing.",
+        gap=Gap.BLOCKS_LESS)),
+    ("connmark-allowlist connmark-allowlist-enable",
+     Reported("marked clients may ask for any name.", gap=Gap.BLOCKS_LESS)),
+    ("conntrack ipset nftset",
      Reported("dns-node neither reads nor changes the firewall.")),
     ("dnssec-check-unsigned", Reported("unsigned answers are always checked.", "", ("",))),
     ("domain-needed", Reported("names without a dot are resolved like any other.")),
     ("dynamic-host interface-name localmx selfmx synth-domain",
      Reported("these records don't exist here.", "Add them with ctl ADD:.")),
-    ("filter-A filterwin2k", Reported("only AAAA records can be filtered.")),
-    ("ignore-address", Reported("answers with this address are passed on.")),
+    ("filter-A filterwin2k", Reported("only AAAA records can be filtered.", gap=Gap.BLOCKS_LESS)),
+    ("ignore-address", Reported("answers with this address are passed on.", gap=Gap.BLOCKS_LESS)),
     ("localise-queries", Reported("a name with several addresses is answered with all of them.")),
     ("log-queries", Reported("queries are not logged.", "See logging.keep_queries.")),
     ("max-ttl neg-ttl no-negcache", Reported("the usual TTLs apply.", "See recursion.cache.")),

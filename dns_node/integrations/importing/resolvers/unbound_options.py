@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.model.statements import Reported
 from dns_node.integrations.importing.resolvers.other_resolver import (
     OWN_ADDRESSES,
@@ -26,6 +27,14 @@ NUMBERS: Final = {
     "cache-max-negative-ttl": "recursion.cache.negative_ttl_max_s",
 }
 """The options that correspond to one setting each."""
+
+GAPS: Final = {
+    "access-control": Gap.ADMITS_MORE,
+    "local-zone": Gap.BLOCKS_LESS,
+    "private-address": Gap.BLOCKS_LESS,
+    "response-ip": Gap.BLOCKS_LESS,
+}
+"""The gap that each option leaves if its value can't be read."""
 
 _IMPORTED: Final = """
     access-control dns64-prefix domain-insecure local-data local-data-ptr local-zone module-config
@@ -74,7 +83,7 @@ SERVER: Final = compose_table(" ".join((_IMPORTED, *SWITCHES, *NUMBERS)), _IRREL
     ("access-control-tag access-control-tag-action access-control-tag-data access-control-view "
      "interface-tag interface-tag-action interface-tag-data interface-view local-zone-override "
      "local-zone-tag response-ip-tag",
-     Reported("all clients get the same answers.", "See docs/views.md.")),
+     Reported("all clients get the same answers.", "See docs/views.md.", gap=Gap.BLOCKS_LESS)),
     ("interface-action", Reported(
         "clients are admitted only by access-control.", "Check access.recursion.")),
     ("tls-service-key ssl-service-key", Reported(
@@ -104,7 +113,8 @@ SERVER: Final = compose_table(" ".join((_IMPORTED, *SWITCHES, *NUMBERS)), _IRREL
     ("ipsecmod-enabled", Reported("no IPsec hook is called.", "", _NO)),
     ("proxy-protocol-port", Reported("no proxy is trusted.", "See docs/certificates.md.")),
     ("response-ip-data", Reported(
-        "answers are not filtered by these addresses.", "See docs/blocking.md.")),
+        "answers are not filtered by these addresses.", "See docs/blocking.md.",
+        gap=Gap.BLOCKS_LESS)),
     ("client-subnet-always-forward client-subnet-zone edns-client-string max-client-subnet-ipv4 "
      "max-client-subnet-ipv6 max-ecs-tree-size-ipv4 max-ecs-tree-size-ipv6 min-client-subnet-ipv4 "
      "min-client-subnet-ipv6 send-client-subnet", Reported("servers are not told who asks.")),
@@ -124,8 +134,9 @@ CLAUSES: Final = compose_table("server forward-zone stub-zone", "remote-control"
     ("auth-zone", Reported(
         "the zone is not served here.", "Load its file, or see docs/transfers.md.")),
     ("rpz", Reported(
-        "its names are not blocked.", "Add its URL or file to the block lists: docs/blocking.md.")),
-    ("view", Reported("its names are missing.", "See docs/views.md.")),
+        "its names are not blocked.", "Add its URL or file to the block lists: docs/blocking.md.",
+        gap=Gap.BLOCKS_LESS)),
+    ("view", Reported("its names are missing.", "See docs/views.md.", gap=Gap.BLOCKS_LESS)),
     ("python dynlib", Reported("modules are not run.")),
     ("dnscrypt", Reported("clients can't use DNSCrypt.")),
     ("cachedb", Reported("the cache is not shared.", "See docs/resolving.md.")),
