@@ -17,6 +17,7 @@ from dns_node.integrations.importing.bind.match_lists import (
 from dns_node.integrations.importing.bind.named_places import Placement, place_clients
 from dns_node.integrations.importing.bind.named_syntax import Statement
 from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Addresses, Clients
+from dns_node.integrations.importing.model.differences import Gap
 
 Reach = Mapping[str, Addresses]
 """The addresses from which requests get a view in BIND, by TSIG key. The entry '' is for unsigned
@@ -163,5 +164,9 @@ def _elements_of(view: Statement, lists: MatchLists) -> Elements:
     else:
         return elements
     effect = "nobody gets this view" if is_lost else "match-clients alone decides"
-    lists.leave(one.where, f'view "{view.value}": {one.name} has no counterpart, so {effect}.')
+    lists.leave(
+        one.where,
+        f'view "{view.value}": {one.name} has no counterpart, so {effect}.',
+        gap=None if is_lost else Gap.ADMITS_MORE,
+    )
     return () if is_lost else elements

@@ -39,6 +39,7 @@ from dns_node.integrations.importing.model.configuration import (
     view_name,
     zone_problem,
 )
+from dns_node.integrations.importing.model.differences import Difference, Gap
 from dns_node.transfers.tsig_key import TsigKeyText
 
 _ALL: Final = Clients(EVERYBODY)
@@ -167,7 +168,7 @@ class _NamedConf:
         for one in chosen.items:
             if one.name == "match-clients" and not lists.allowed(one.items).is_public:
                 what = "only some clients get answers there; with --view, all clients do here."
-                self.leave(one.where, f'view "{wanted}": {what}')
+                self.leave(one.where, f'view "{wanted}": {what}', gap=Gap.ADMITS_MORE)
         return chosen
 
     def read_views(self, lists: MatchLists) -> tuple[NamedView, list[NamedView]]:
@@ -229,7 +230,8 @@ class _NamedConf:
         access = Access({one.name: one for one in options}, reach, lists)
         if self.views and not name and (policy := access.options.get("response-policy")):
             what = "response-policy is not imported: nothing is blocked outside of views."
-            self.left.append(Problem(policy.where, what, "See the setting recursion.policy.zones."))
+            hint = "See the setting recursion.policy.zones."
+            self.left.append(Difference(policy.where, what, hint, gap=Gap.BLOCKS_LESS))
         return NamedView(name, view.where if view else "", clients, access, zones, found)
 
 
@@ -272,14 +274,13 @@ class _Reader:
         """Return the zones, keys and settings in the statements."""
         zones = tuple(chain.from_iterable(map(self._zone, self._all("zone"))))
         keys = tuple(map(_read_key, self._all("key")))
-        settings = NamedSettings(self.options, self.lists, self.servers.expand, self._report)
+        settings = NamedSettings(
+            self.options, self.lists, self.servers.expand, report_into(self.left)
+        )
         return OtherConfiguration(zones, keys, settings.read(self._all("zone")))
 
     def _all(self, *names: str) -> Iterator[Statement]:
         return (one for one in self.statements if one.name in names)
-
-    def _report(self, where: str, what: str, hint: str = "") -> None:
-        self.left.append(Problem(where, what, hint))
 
     # ---- zones
 

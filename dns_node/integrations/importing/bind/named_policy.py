@@ -8,6 +8,7 @@ from dns_node.integrations.importing.bind.match_lists import MatchLists
 from dns_node.integrations.importing.bind.named_syntax import Statement
 from dns_node.integrations.importing.model.clients import EVERYBODY
 from dns_node.integrations.importing.model.configuration import ProblemReporter
+from dns_node.integrations.importing.model.differences import Gap
 
 _ACTIONS: Final = {
     "": "given", "given": "given", "disabled": "watch", "no-op": "passthru", "passthru": "passthru",
@@ -53,6 +54,6 @@ def _policy_zones(option: Statement, leave: ProblemReporter) -> Iterator[dict[st
             yield {"name": zone.value, "action": _ACTIONS[stated]}
         else:
             what = f"policy {stated} has no counterpart, so the zone blocks nothing."
-            leave(zone.where, f"response-policy {zone.value}: {what}")
+            leave(zone.where, f"response-policy {zone.value}: {what}", gap=Gap.BLOCKS_LESS)
     if has_options:
         leave(option.where, "response-policy: only the zones and their policies are imported.")

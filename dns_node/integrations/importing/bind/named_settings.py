@@ -7,7 +7,8 @@ from typing import Any, Final
 from dns_node.integrations.importing.bind.match_lists import LOOPBACK, MatchLists
 from dns_node.integrations.importing.bind.named_syntax import Statement
 from dns_node.integrations.importing.model.clients import Addresses
-from dns_node.integrations.importing.model.configuration import OtherServer
+from dns_node.integrations.importing.model.configuration import OtherServer, ProblemReporter
+from dns_node.integrations.importing.model.differences import Gap
 
 _LISTEN_OPTIONS: Final = {"listen-on": "0.0.0.0/0", "listen-on-v6": "::/0"}
 _PORTS: Final = {
@@ -27,7 +28,7 @@ class NamedSettings:
     options: tuple[Statement, ...]
     lists: MatchLists
     servers: Callable[[Statement | None], Iterator[OtherServer]]
-    leave: Callable[[str, str], None]
+    leave: ProblemReporter
 
     def read(self, zones: Iterable[Statement]) -> dict[str, Any]:
         """Return the equivalent dns-node settings; forward and stub zones among *zones* become
@@ -112,7 +113,11 @@ class NamedSettings:
         what = f"{option.name}: the old server's addresses in {', '.join(unknown[:3])} are unknown."
         if any(host in own and not Addresses.of(host) <= LOOPBACK for host in hosts):
             return [host for host in hosts if host in own]  # This is the old server's machine.
-        self.leave(option.where, f"{what} The suggested settings listen on all addresses instead.")
+        self.leave(
+            option.where,
+            f"{what} The suggested settings listen on all addresses instead.",
+            gap=Gap.ADMITS_MORE,
+        )
         return None
 
     def _routes(self, zones: Iterable[Statement]) -> Iterator[dict[str, Any]]:

@@ -6,6 +6,7 @@ from typing import Final
 from dns_node.diagnostics.errors import Problem
 from dns_node.integrations.importing.bind.named_options import COUNTERPARTS, SOURCES
 from dns_node.integrations.importing.bind.named_syntax import NO, YES, Statement
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.model.statements import (
     Imported,
     Irrelevant,
@@ -24,10 +25,15 @@ def _irrelevant(names: str) -> StatementTable:
 
 
 def _reported(
-    names: str, consequence: str, setting: str = "", unless: tuple[str, ...] = ()
+    names: str,
+    consequence: str,
+    setting: str = "",
+    unless: tuple[str, ...] = (),
+    *,
+    gap: Gap | None = None,
 ) -> StatementTable:
     hint = f"See the setting {setting}." if setting else ""
-    return dict.fromkeys(names.split(), Reported(consequence, hint, unless))
+    return dict.fromkeys(names.split(), Reported(consequence, hint, unless, gap))
 
 
 _NOT_ENFORCED: Final = tuple(
@@ -149,7 +155,7 @@ _VIEW_OPTIONS: Final[StatementTable] = {
     ),
     **_reported(
         "deny-answer-addresses deny-answer-aliases", "these answers are not filtered.",
-        "recursion.policy.rebinding_protection",
+        "recursion.policy.rebinding_protection", gap=Gap.BLOCKS_LESS,
     ),
     **_reported(
         """disable-algorithms disable-ds-digests dnssec-accept-expired dnssec-must-be-secure
@@ -164,11 +170,13 @@ _VIEW_OPTIONS: Final[StatementTable] = {
         "ipv4only-enable resolver-use-dns64",
         "no IPv6 addresses are synthesized.", "recursion.policy.dns64", NO,
     ),
-    **_reported("dnsrps-enable", "the policy service blocks nothing.", "recursion.policy", NO),
+    **_reported("dnsrps-enable", "the policy service blocks nothing.", "recursion.policy", NO,
+        gap=Gap.BLOCKS_LESS),
     **_reported("dnssec-enable", "clients that ask for signatures get them.", unless=YES),
     **_reported("dnstap", "messages are not logged.", "logging.dnstap"),
     **_reported("dual-stack-servers", "these servers are not asked.", "recursion.upstreams"),
-    **_reported("filter-aaaa-on-v4 filter-aaaa-on-v6", "AAAA records are answered.", unless=NO),
+    **_reported("filter-aaaa-on-v4 filter-aaaa-on-v6", "AAAA records are answered.", unless=NO,
+        gap=Gap.BLOCKS_LESS),
     **_reported("max-cache-size", "the caches have their default size.", "recursion.cache"),
     **_reported(
         "message-compression no-case-compress",
@@ -243,7 +251,7 @@ _GLOBAL_ONLY: Final[StatementTable] = {
 _DEFINITIONS: Final[StatementTable] = {
     **_imported("acl key server zone"),
     **_reported("dlz dyndb", "the zones in this database are missing; import them by transfer."),
-    **_reported("plugin", "answers are not changed by the plugin."),
+    **_reported("plugin", "answers are not changed by the plugin.", gap=Gap.BLOCKS_LESS),
     **_reported(
         "managed-keys trust-anchors trusted-keys",
         "only the keys of the public root zone are trusted.", "recursion.trust_anchors",

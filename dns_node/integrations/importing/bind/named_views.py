@@ -20,6 +20,7 @@ from dns_node.integrations.importing.model.configuration import (
     ProblemReporter,
     Version,
 )
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.model.grant_networks import covered_addresses, restricted
 from dns_node.integrations.importing.model.versions import join_versions
 from dns_node.integrations.importing.model.view_keys import place_keys
@@ -95,7 +96,7 @@ def join_views(
     others = _resolving(base, views, settings, lists) if views else ()
     if base.access.unwanted():
         what = "blackhole: its addresses can query public zones until you set access.query."
-        lists.leave(base.access.options["blackhole"].where, what)
+        lists.leave(base.access.options["blackhole"].where, what, gap=Gap.ADMITS_MORE)
     dropped = base.access.blackholed()
     return OtherConfiguration(
         zones, tuple(keys.values()), settings, views=tuple(others), dropped=dropped
@@ -329,7 +330,7 @@ def _block_lists(view: NamedView, base: NamedView, leave: ProblemReporter) -> di
         action = options[options.index("policy") + 1 :][:1] if "policy" in options else []
         if action not in ([], ["given"], ["nxdomain"]):
             what = f"policy {action[0]} has no counterpart in a view, so the zone blocks nothing."
-            leave(zone.where, f"response-policy {zone.value}: {what}")
+            leave(zone.where, f"response-policy {zone.value}: {what}", gap=Gap.BLOCKS_LESS)
         else:
             names.append(zone.value.lower())
     return {"block_lists": names}

@@ -13,6 +13,7 @@ from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
 )
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.resolvers.client_layers import (
     ClientLayers,
     Destination,
@@ -156,7 +157,9 @@ class _Planner:
         for name in (FILTER_AAAA, FILTER_AAAA_NAMES):
             if not self._destination.has_layers and settings.pop(name, None):
                 what = "AAAA records are not filtered, because a node runs an older release."
-                self._found.leave(name, what, "Upgrade all nodes, and import again.")
+                self._found.leave(
+                    name, what, "Upgrade all nodes, and import again.", gap=Gap.BLOCKS_LESS
+                )
 
     def _routes(self) -> Iterator[dict[str, Any]]:
         found = self._found

@@ -10,7 +10,8 @@ from typing import Final
 from dns_node.config.devices_section import parse_mac
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadFiles
-from dns_node.integrations.importing.resolvers.dnsmasq_options import OPTIONS
+from dns_node.integrations.importing.model.differences import Gap
+from dns_node.integrations.importing.resolvers.dnsmasq_options import GAPS, OPTIONS
 from dns_node.integrations.importing.resolvers.hosts import Line, number_lines, read_hosts
 from dns_node.integrations.importing.resolvers.other_resolver import (
     FILTER_AAAA,
@@ -25,7 +26,7 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
     parse_network,
     reverse_suffixes,
 )
-from dns_node.resolver.policy.list_rules import keys_for
+from dns_node.resolver.policy.list_rules import is_sink_address, keys_for
 from dns_node.wire.names import ROOT, name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, A
@@ -77,7 +78,7 @@ class DnsmasqReader:
         # Host records come first, since they decide reverse lookups.
         for where, name, value in sorted(options, key=lambda each: each[1] != "host-record"):
             if found.check(OPTIONS, where, name, value):
-                with found.reading(where, name):
+                with found.reading(where, name, gap=GAPS.get(name)):
                     self._convert(where, name, value)
         if "no-hosts" not in self._last:
             self._read_hosts("/etc/hosts", "/etc/hosts")
@@ -138,11 +139,15 @@ class DnsmasqReader:
             if name.endswith(wanted) and not name.endswith(("~", "#", *unwanted))
         ]
 
-    def _files(self, where: str, pattern: str) -> list[tuple[str, str]]:
+    def _files(
+        self, where: str, pattern: str, gap: Gap | None = Gap.BLOCKS_LESS
+    ) -> list[tuple[str, str]]:
         try:
             return list(self._read_files(pattern))
         except InputError:
-            self._found.leave(where, f"{pattern} can't be read, so its contents are missing.")
+            self._found.leave(
+                where, f"{pattern} can't be read, so its contents are missing.", gap=gap
+            )
             return []
 
     def _convert(self, where: str, name: str, value: str) -> None:
@@ -166,7 +171,7 @@ class DnsmasqReader:
                 found.listen_addresses += map(parse_network, _fields(value))
             case "interface" if value != "lo":
                 what = "interface is not imported: clients are admitted by their address."
-                found.leave(where, what, "Check access.recursion.")
+                found.leave(where, what, "Check access.recursion.", gap=Gap.ADMITS_MORE)
             case "dhcp-range" | "dhcp-host":
                 self._convert_dhcp(where, name, _fields(value))
             case "all-servers":
@@ -178,7 +183,11 @@ class DnsmasqReader:
                     if rrtype in ("AAAA", str(AAAA)):
                         settings[FILTER_AAAA] = True
                     elif rrtype != "ANY":  # The node gives minimal answers to ANY anyway.
-                        found.leave(where, f"filter-rr: the type {rrtype[:20]} is not filtered.")
+                        found.leave(
+                            where,
+                            f"filter-rr: the type {rrtype[:20]} is not filtered.",
+                            gap=Gap.BLOCKS_LESS,
+                        )
             case "stop-dns-rebind":
                 settings["recursion.policy.rebinding_protection"] = True
             case "rebind-domain-ok":
@@ -213,7 +222,12 @@ class DnsmasqReader:
                 self._convert_short_names(where, option, target)
                 continue
             if "*" in text[is_below_only:]:
-                found.leave(where, "a rule for a part of a label has no effect.")
+                if not target or (
+                    option == "address" and (target == "#" or is_sink_address(target))
+                ):
+                    found.common_rules.lines.append(f"address=/{text}/#")
+                else:
+                    found.leave(where, "a rule for a part of a label has no effect.")
                 continue
             name = ROOT if text == "#" else parse_name(text.lstrip("*.") or ".")
             owners = [WILDCARD + name] if is_below_only or name == ROOT else [name, WILDCARD + name]
@@ -323,7 +337,8 @@ class DnsmasqReader:
                 raise ValueError(option)
 
     def _read_hosts(self, where: str, path: str) -> None:
-        files = self._files(where, os.path.join(path, "*")) or self._files(where, path)
+        gap = None if path == "/etc/hosts" else Gap.BLOCKS_LESS  # Others are often block lists.
+        files = self._files(where, os.path.join(path, "*")) or self._files(where, path, gap)
         for name, text in files:
             self._add_hosts(number_lines(name, text))
 
@@ -332,7 +347,7 @@ class DnsmasqReader:
         read_hosts(self._found, lines, domain, self._ttl_s)
 
     def _read_resolv_conf(self, where: str, path: str) -> None:
-        for _, text in self._files(where, path):
+        for _, text in self._files(where, path, None):
             for server in re.findall(r"^nameserver\s+([\w.:%]+)", text, re.MULTILINE):
                 if server.startswith("127.") or server == "::1":
                     self._found.leave(path, f"{server} is not asked: it may lead back to the node.")

@@ -10,6 +10,7 @@ from publicsuffixlist import PublicSuffixList
 from dns_node.config.local_names import ABSENT, DEFAULT_TTL_S, PASS
 from dns_node.config.recursion import TTL_S_MAX
 from dns_node.features.local_names.alias_check import check_alias
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.resolvers.other_resolver import (
     WILDCARD,
     OtherResolver,
@@ -96,7 +97,11 @@ def _exceptions(
         if key[0] != Trigger.QNAME:
             continue
         if key[1:] in records and action == BLOCK:
-            found.leave(name_text(key[1:]), "the name is blocked, but its local records go first.")
+            found.leave(
+                name_text(key[1:]),
+                "the name is blocked, but its local records go first.",
+                gap=Gap.BLOCKS_LESS,
+            )
         elif _is_covered(key[1:], records):
             yield key[1:]
     yield from (name for name in found.exempt if _is_covered(name, records))

@@ -17,6 +17,7 @@ from dns_node.config.upstream import upstream
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.features.blocking.name_checks import check_name
 from dns_node.integrations.importing.model.clients import Addresses
+from dns_node.integrations.importing.model.differences import Difference, Gap
 from dns_node.integrations.importing.model.statements import (
     Imported,
     Irrelevant,
@@ -112,6 +113,7 @@ class Device:
     addresses: list[str] = field(default_factory=list)
     macs: list[str] = field(default_factory=list)
     ids: list[str] = field(default_factory=list)
+    roaming: bool = False
 
 
 @dataclass(slots=True)
@@ -185,32 +187,33 @@ class OtherResolver:
     """Networks that the configuration shows to be local, such as that of its DHCP range."""
     listen_addresses: list[str] = field(default_factory=list)
     """The only addresses at which the old server answers; empty if there is no such limit."""
-    _left: dict[tuple[str, str], list[str]] = field(default_factory=dict)
+    _left: dict[tuple[str, str, Gap | None], list[str]] = field(default_factory=dict)
 
-    def leave(self, where: str, what: str, hint: str = "") -> None:
-        """Report *what* is not taken over from the place *where*."""
-        self._left.setdefault((what, hint), []).append(where)
+    def leave(self, where: str, what: str, hint: str = "", *, gap: Gap | None = None) -> None:
+        """Report *what* is not taken over from the place *where*, and the *gap* that it leaves."""
+        self._left.setdefault((what, hint, gap), []).append(where)
 
     def problems(self) -> Iterator[Problem]:
         """Yield each report once, with its first place and the number of further ones."""
-        for (what, hint), places in self._left.items():
+        for (what, hint, gap), places in self._left.items():
             first, *others = dict.fromkeys(places)
-            yield Problem(f"{first} and {len(others)} more" if others else first, what, hint)
+            where = f"{first} and {len(others)} more" if others else first
+            yield Difference(where, what, hint, gap=gap)
 
     def check(self, table: StatementTable, where: str, name: str, value: object) -> bool:
         """Report the statement *name* if *table* says so; return whether the reader converts it."""
         if problem := check_statement(table, where, name[:80], str(value)):
-            self.leave(problem.where, str(problem.what), str(problem.hint))
+            self.leave(problem.where, str(problem.what), str(problem.hint), gap=problem.gap)
         return isinstance(table.get(name.lower()), Imported)
 
     @contextmanager
-    def reading(self, where: str, name: str) -> Iterator[None]:
+    def reading(self, where: str, name: str, *, gap: Gap | None = None) -> Iterator[None]:
         """Report the statement *name* if its value turns out to be malformed. The value is not
         shown, since it may be a secret."""
         try:
             yield
         except (ValueError, TypeError, LookupError, AttributeError, OverflowError):
-            self.leave(where, f"{name} is not imported: its value can't be read.")
+            self.leave(where, f"{name} is not imported: its value can't be read.", gap=gap)
 
     def add_record(self, name: WireName, rrtype: int | str, text: str, ttl_s: int = TTL_S) -> None:
         """Add a local record with the data *text*. Raises ValueError."""
@@ -254,7 +257,7 @@ class OtherResolver:
             self.leave(where, what, hint)
         return [server]
 
-    def check_list(self, where: str, url: str) -> list[str]:
+    def check_list(self, where: str, url: str, *, gap: Gap | None) -> list[str]:
         """Return [*url*] if the nodes can download a list from it; otherwise report it."""
         if has_password(url):
             why, hint = "its URL has a password", "Add it to the setting yourself."
@@ -264,7 +267,7 @@ class OtherResolver:
             why, hint = "its URL is not that of a list", "Add it with LIST add to see why."
         else:
             return [url]
-        self.leave(where, f"the list {shown_url(url)} is not used: {why}.", hint)
+        self.leave(where, f"the list {shown_url(url)} is not used: {why}.", hint, gap=gap)
         return []
 
     def check_name(self, where: str, text: str) -> bool:

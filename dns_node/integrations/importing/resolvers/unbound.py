@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadFiles
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.resolvers.hosts import number_lines
 from dns_node.integrations.importing.resolvers.other_resolver import (
     FILTER_AAAA,
@@ -20,6 +21,7 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
 )
 from dns_node.integrations.importing.resolvers.unbound_options import (
     CLAUSES,
+    GAPS,
     NUMBERS,
     ROUTE,
     SERVER,
@@ -86,7 +88,7 @@ class UnboundReader:
         self._last = {each.name: " ".join(each.words) for each in server}
         for where, name, words in server:
             if found.check(SERVER, where, name, " ".join(words)):
-                with found.reading(where, name):
+                with found.reading(where, name, gap=GAPS.get(name)):
                     self._convert(where, name, words)
         for clause, options in clauses:
             if found.check(CLAUSES, clause.where, clause.name, "") and clause.name != "server":
@@ -150,7 +152,7 @@ class UnboundReader:
                 settings[FILTER_AAAA] = True
             case "response-ip":
                 what = "response-ip is not imported: answers are not filtered by these addresses."
-                found.leave(where, what, "See docs/blocking.md.")
+                found.leave(where, what, "See docs/blocking.md.", gap=Gap.BLOCKS_LESS)
             case "private-domain":
                 names = settings.setdefault("recursion.policy.private_names", [])
                 names.append(name_text(parse_name(value)))
@@ -178,7 +180,9 @@ class UnboundReader:
         elif kind in _WITHOUT_AAAA:
             self._found.settings.setdefault(FILTER_AAAA_NAMES, []).append(name_text(name))
         elif kind not in (*_CLOSED, *_BLOCKED, *_RESOLVED):
-            self._found.leave(where, f"a local-zone of the type {kind[:40]} has no effect.")
+            self._found.leave(
+                where, f"a local-zone of the type {kind[:40]} has no effect.", gap=Gap.BLOCKS_LESS
+            )
         elif name != parse_name("localhost"):
             self._zones[name] = kind
 
