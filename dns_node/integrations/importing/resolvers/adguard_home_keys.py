@@ -3,6 +3,7 @@
 from dataclasses import replace
 from typing import Final
 
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.model.statements import Reported
 from dns_node.integrations.importing.resolvers.other_resolver import (
     ENCRYPTED_DNS,
@@ -17,6 +18,7 @@ _NO_SERVICE: Final = Reported(
     "AdGuard's online service is not asked, so these sites are not blocked.",
     "Subscribe to a list of such sites, or use an upstream that filters.",
     _OFF,
+    gap=Gap.BLOCKS_LESS,
 )
 _IMPORTED: Final = """
     dns.bind_host dns.bind_hosts dns.upstream_dns dns.upstream_dns_file dns.bootstrap_dns
