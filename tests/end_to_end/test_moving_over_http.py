@@ -14,6 +14,7 @@ from dns_node.integrations.importing.actions import UPLOAD_DIR
 from dns_node.integrations.importing.checklist import (
     SwitchTask,
 )
+from dns_node.integrations.importing.model.differences import Gap, describe_gaps
 from dns_node.integrations.importing.request import FILES_MAX, UPLOAD_OCTETS_MAX
 from dns_node.transports.http.client import fetch
 from tests.end_to_end.cluster import Cluster
@@ -96,6 +97,17 @@ def test_an_upload_is_checked_imported_and_removed(node: Node) -> None:
     assert (report["complete"], report["changed"]) == (True, ["a.test.", "b.test."])
     assert "a.test" in str(cluster.done(0, "ZONES").lines)
     assert "by http mover" in cluster.done(0, "HISTORY", "a.test").lines[0]
+    assert not report["gaps"]
+
+    cluster.done(0, "SETTINGS", "transfers.rules", '["allow transfer from 192.0.2.7"]')
+    policy = FILES["named.conf"] + "options { response-policy { zone a.test; }; };"
+    doubtful = ZONE + "\n@ MX 1 to-alias\nto-alias CNAME other.example.\n"
+    report = upload(FILES | {"named.conf": policy, "db.a": doubtful}, dry_run=True)
+    lines = [line for section in report["sections"] for line in section["lines"]]
+    assert report["gaps"] == ["blocks_less", "admits_more"]
+    assert describe_gaps(set(Gap)) in lines[0] and describe_gaps(set(Gap)) in lines[-1]
+    (warnings,) = (each["lines"] for each in report["sections"] if each["topic"] == "warnings")
+    assert sum("to-alias" in line for line in warnings) == 1
 
 
 def test_an_account_that_loses_its_rights_during_an_import_changes_nothing(node: Node) -> None:

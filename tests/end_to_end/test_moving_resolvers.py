@@ -14,6 +14,7 @@ from dns_node.integrations.importing.import_state import (
     read_remembered,
     save_remembered,
 )
+from dns_node.integrations.importing.model.differences import Gap, describe_gaps
 from tests.end_to_end.old_resolvers.home import Home, OldResolver, ask, serve_folder
 from tests.end_to_end.resetting import reset
 from tests.integrations.importing.resolver_files import (
@@ -24,6 +25,7 @@ from tests.integrations.importing.resolver_files import (
     gravity,
     teleporter_6,
 )
+from tests.integrations.importing.test_protection import ADGUARD, adguard
 from tests.resolver.pipeline.upstream import Upstream
 
 pytestmark = pytest.mark.long
@@ -310,3 +312,15 @@ def test_the_copied_lists_of_an_earlier_import_give_way_unless_they_were_edited(
         ("ads.example", TV): BLOCKED, ("ads.example", TABLET): common,
         ("mine.example", TABLET): BLOCKED, ("telemetry.tv.example", TABLET): BLOCKED,
     })  # fmt: skip
+
+
+def test_the_report_begins_and_ends_with_lost_protection(home: Home) -> None:
+    home.cluster.done(0, "SETTINGS", "access.recursion", "add", "10.9.0.0/16")
+    access = {"allowed_clients": ["127.0.0.1", "an-id-of-some-length"]}
+    first, *_, last = home.take(
+        ADGUARD, adguard("||*^", "|.^", r"/\bads/", dns=access)
+    ).splitlines()
+    assert describe_gaps(set(Gap)) in first and describe_gaps(set(Gap)) in last
+    home.wait_for({("shop.example", "127.0.0.1"): BLOCKED, (".", "127.0.0.1"): BLOCKED})
+    # The roaming device needs answers everywhere.
+    assert '"any"' in home.cluster.done(0, "SETTINGS", "access.query").out

@@ -7,6 +7,7 @@ from typing import Final
 from msgspec.structs import asdict
 
 from dns_node.integrations.importing.model.configuration import ZoneProblem
+from dns_node.integrations.importing.model.differences import Gap, describe_gaps
 
 NAMED_MAX: Final = 5
 """Maximum number of zones that a task names."""
@@ -65,15 +66,18 @@ class Checklist:
 
     def __init__(self) -> None:
         self._zones: dict[SwitchTask, set[str]] = {}
+        self.gaps: set[Gap] = set()
 
     def add(self, task: SwitchTask, zones: Iterable[str] = ()) -> None:
         """Note that *task* is to be done, for *zones* if it concerns only some."""
         self._zones.setdefault(task, set()).update(zones)
 
     def lines(self) -> list[str]:
-        """Return the numbered tasks, or a sentence that there are none."""
+        """Return the numbered tasks and the gaps, or a sentence that there are none."""
         tasks = (task for task in SwitchTask if task in self._zones)
         lines = [f"{number}. {self._describe(task)}" for number, task in enumerate(tasks, 1)]
+        if self.gaps:
+            lines.append(f"{describe_gaps(self.gaps)}. The start of this report says why.")
         return lines or ["The import has found nothing more to do."]
 
     def _describe(self, task: SwitchTask) -> str:

@@ -25,6 +25,7 @@ from dns_node.integrations.importing.model.configuration import (
     ZoneProblem,
     read_apex,
 )
+from dns_node.integrations.importing.model.differences import Gap, gap_of
 from dns_node.integrations.importing.node_client import RunningNode, query_address
 from dns_node.integrations.importing.other_server import open_server
 from dns_node.integrations.importing.powerdns.api import open_powerdns
@@ -215,4 +216,6 @@ def _choose(found: OtherConfiguration, wanted: Collection[WireName]) -> OtherCon
     if missing := [*set(wanted) - {zone.apex for zone in zones}]:
         why = [Problem(name_text(apex), "there is no such zone to import.") for apex in missing]
         raise InputError([*left, *why])
-    return replace(found, zones=zones, settings={}, left=left)
+    general = (one for one in found.left if not isinstance(one, ZoneProblem))
+    left_open = (one for one in general if gap_of(one) is Gap.ADMITS_MORE)
+    return replace(found, zones=zones, settings={}, left=(*left, *left_open))

@@ -21,6 +21,7 @@ from dns_node.integrations.importing.checklist import (
 )
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_steps import import_all
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.powerdns.api import open_powerdns
 from dns_node.integrations.importing.report import ImportSection, Topic
@@ -94,7 +95,7 @@ def _import(request: ImportRequest, start: Start) -> ImportReport:
     node = RunningNode(start.data_dir, None, request.replace, request.force, request.dry_run)
     source = without_stock_zones(source, node.zone_names())
     run = ImportRun(node, parse_address(start.query_address), source, name, start.file_clients)
-    topics: dict[Topic, list[str]] = {"not_imported": []}
+    topics: dict[Topic, list[str]] = {"gaps": [], "not_imported": []}
     checklist = Checklist()
     with node.locked():
         try:
@@ -114,7 +115,9 @@ def _import(request: ImportRequest, start: Start) -> ImportReport:
         if lines
     ]
     is_complete = not topics["not_imported"]
-    return ImportReport(is_complete, sorted(run.changed), sorted(run.taken - run.changed), sections)
+    unchanged = sorted(run.taken - run.changed)
+    gaps = [gap for gap in Gap if gap in checklist.gaps]
+    return ImportReport(is_complete, sorted(run.changed), unchanged, sections, gaps)
 
 
 if __name__ == "__main__":

@@ -27,13 +27,20 @@ from dns_node.integrations.importing.model.configuration import (
     OtherConfiguration,
     ZoneProblem,
 )
+from dns_node.integrations.importing.model.differences import Difference, Gap, describe_gaps, gap_of
 from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.printed import in_groups
 from dns_node.integrations.importing.report import ImportSection
-from dns_node.integrations.importing.resolver_import import ResolverImport
-from dns_node.integrations.importing.rights import confine_rules, import_rights, notify_entries
+from dns_node.integrations.importing.resolver_import import RECURSION, ResolverImport
+from dns_node.integrations.importing.rights import (
+    WIDE_RULE,
+    confine_rules,
+    import_rights,
+    notify_entries,
+)
 from dns_node.integrations.importing.route_sets import Sets, group_routes
 from dns_node.integrations.importing.secondaries import list_secondaries, with_others
+from dns_node.integrations.importing.setting_gaps import addresses_of, check_suggestions
 from dns_node.integrations.importing.settings import in_file, with_valid_settings
 from dns_node.integrations.importing.verify.comparison import find_signed
 from dns_node.system.privileges import acting_as
@@ -54,15 +61,19 @@ def import_all(
         run.source = replace(run.source, configuration=found)
     found, sets = _with_domain_sets(found, run.name)
     found = with_valid_settings(found, node_id)
+    rehearsal = run.rehearsal()
+    wide_rules = _check_plan(rehearsal, found, resolver)
+    gaps = [*filter(gap_of, found.left), *_check_suggestions(run, found), *wide_rules]
+    yield from _describe_gaps(gaps, checklist)
     yield from _describe(found, node_id)
     _list_configuration_tasks(run, found, checklist)
-    if problems := _check_plan(run.rehearsal(), found, resolver):
+    if problems := rehearsal.problems:
         run.problems += problems
         checklist.add(SwitchTask.ERRORS)
         refusals = (f"Not imported: {problem}" for problem in problems)
         yield ImportSection("not_imported", [*refusals, "Nothing was changed."])
         return
-    yield ImportSection("rights", _confine_other_rules(run, found.zones))
+    yield ImportSection("rights", list(map(str, _confine_other_rules(run, found.zones))))
     if resolver:
         found = resolver.apply(found)
         run.source = replace(run.source, configuration=found)
@@ -76,7 +87,7 @@ def import_all(
     zones = tuple(zone for zone in found.zones if zone.apex not in run.left_out)
     yield ImportSection("secondaries", list(_take_secondaries(run.node, zones, checklist)))
     _list_zone_tasks(run, zones, checklist)
-    yield ImportSection("warnings", [warning_line(note) for note in run.notes])
+    yield ImportSection("warnings", [warning_line(note) for note in dict.fromkeys(run.notes)])
     yield ImportSection("not_imported", [f"Not imported: {problem}" for problem in run.problems])
     yield ImportSection("zones", list(run.lines()))
     with acting_as(run.node.user):
@@ -141,43 +152,61 @@ def _list_zone_tasks(run: ImportRun, zones: Sequence[ConfiguredZone], checklist:
 def _check_plan(
     rehearsal: ImportRun, found: OtherConfiguration, resolver: ResolverImport | None
 ) -> list[Problem]:
-    """Return what the node would refuse of the parts that depend on each other: settings, views,
-    rights, catalogs and policy zones. Any other zone stands alone, and is checked as it loads."""
+    """Note in *rehearsal* what the node would refuse of the parts that depend on each other:
+    settings, views, rights, catalogs and policy zones. Any other zone stands alone, and is checked
+    as it loads. Return a report for each access rule that would allow more than the old server."""
+    lines: list[str | Message] = []
     node = rehearsal.node
     with acting_as(node.user):
         imported = read_remembered(node.data_dir).rules.get(rehearsal.name, ImportedRules())
     try:
-        _confine_other_rules(rehearsal, found.zones)
+        lines += _confine_other_rules(rehearsal, found.zones)
         if resolver:
             resolver.check()
             rehearsal.run(found.zones)
         else:
             rehearsal.check_views(found.zones)
             list(_take_secondaries(node, found.zones, Checklist()))
-            list(import_rights(node, found, found.zones, imported))
+            lines += import_rights(node, found, found.zones, imported)
     except InputError as error:
         rehearsal.problems += error.problems
-    return rehearsal.problems
+    wide = (line for line in lines if isinstance(line, Message) and line.code == WIDE_RULE)
+    return [Difference("Rights", line.text, gap=Gap.ADMITS_MORE) for line in wide]
 
 
-def _confine_other_rules(run: ImportRun, zones: Sequence[ConfiguredZone]) -> list[str]:
+def _check_suggestions(run: ImportRun, found: OtherConfiguration) -> Iterator[Problem]:
+    if found.settings:
+        recursion = run.node.setting(RECURSION)
+        admitted = run.file_clients if recursion.overridden else recursion.value
+        yield from check_suggestions(found.settings, addresses_of(admitted))
+
+
+def _confine_other_rules(run: ImportRun, zones: Sequence[ConfiguredZone]) -> list[str | Message]:
     """Keep the rules that came from other servers away from *zones*, before these are loaded.
     Return the lines to print."""
     with acting_as(run.node.user):
         remembered = read_remembered(run.node.data_dir)
     others = {name: rules for name, rules in remembered.rules.items() if name != run.name}
-    lines = list(map(str, confine_rules(run.node, others, zones)))
+    lines = list(confine_rules(run.node, others, zones))
     if lines and not run.node.is_dry_run:
         with acting_as(run.node.user):
             save_remembered(run.node.data_dir, remembered)
     return lines
 
 
+def _describe_gaps(problems: Sequence[Problem], checklist: Checklist) -> Iterator[ImportSection]:
+    """Yield the first section, about the *problems* that leave gaps. The checklist recalls it."""
+    checklist.gaps.update(filter(None, map(gap_of, problems)))
+    if problems:
+        lines = (f"  {problem}" for problem in in_groups(problems))
+        yield ImportSection("gaps", [f"{describe_gaps(checklist.gaps)}:", *lines])
+
+
 def _describe(found: OtherConfiguration, node_id: str) -> Iterator[ImportSection]:
     """Yield the sections about what is not taken over, and about the settings and NOTIFY targets
     that the operator should add."""
-    if found.left:
-        left = (f"  {problem}" for problem in in_groups(found.left))
+    if others := [problem for problem in found.left if gap_of(problem) is None]:
+        left = (f"  {problem}" for problem in in_groups(others))
         yield ImportSection("not_taken_over", ["Not taken over:", *left])
     if found.settings:
         advice = "To take over the settings too, add this to the configuration of the node:"

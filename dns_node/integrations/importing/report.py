@@ -6,7 +6,7 @@ from msgspec import Struct
 
 Topic = Literal[
     "files", "not_taken_over", "settings", "notify", "secondaries", "warnings", "not_imported",
-    "zones", "rights", "before_switching",
+    "zones", "rights", "before_switching", "gaps",
 ]  # fmt: skip
 
 

@@ -5,6 +5,7 @@ from typing import Annotated, Final
 from msgspec import Meta, Struct
 
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.report import ImportSection
 from dns_node.service.actions.errors import ActionError
 
@@ -67,9 +68,11 @@ class ImportRequest(Struct, forbid_unknown_fields=True):
 
 class ImportReport(Struct):
     """The result of an import, or of a dry run. *changed* and *unchanged* list the primary zones.
-    If the import is not *complete*, the section `not_imported` says why."""
+    If the import is not *complete*, the section `not_imported` says why. If the cluster blocks
+    less or admits more than the old server, *gaps* says which, and the first section says why."""
 
     complete: bool
     changed: list[str]
     unchanged: list[str]
     sections: list[ImportSection]
+    gaps: list[Gap] = []

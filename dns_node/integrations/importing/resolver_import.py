@@ -41,6 +41,7 @@ from dns_node.integrations.importing.resolvers.nested_zones import (
 from dns_node.integrations.importing.resolvers.other_resolver import OtherResolver, shown_url
 from dns_node.integrations.importing.resolvers.valid_settings import check_value, make_valid
 from dns_node.integrations.importing.route_sets import Sets, difference
+from dns_node.integrations.importing.setting_gaps import addresses_of, check_clients, gap_without
 from dns_node.integrations.importing.views_setting import (
     NOBODY,
     find_listing,
@@ -93,7 +94,7 @@ class ResolverImport:
         own = make_valid(found, {RECURSION: own})[RECURSION]
         present = self._run.file_clients if recursion.overridden else recursion.value
         clients = self._all_clients(own, present)
-        plan = plan_cluster(found, _addresses(clients), self._destination())
+        plan = plan_cluster(found, addresses_of(clients), self._destination())
         self._sets = plan.domain_sets
         for name, value in self._wanted_settings(plan.settings).items():
             self._plan_setting(name, value)
@@ -103,13 +104,27 @@ class ResolverImport:
         zones = (*plan.configuration.zones, *self._nested)
         configuration = self._with_used_view(replace(plan.configuration, zones=zones))
         self._private = self._with_used_view(
-            with_private_zones(plan.configuration, self._nested, found, _addresses(clients))
+            with_private_zones(plan.configuration, self._nested, found, addresses_of(clients))
         )
-        is_limited = not _addresses(self._node.setting(QUERY).value).is_public
+        is_limited = not addresses_of(self._node.setting(QUERY).value).is_public
         needs_limit = configuration.zones or (is_limited and found.serves_clients)
         if needs_limit and not self._limit_queries(clients):
             configuration = self._private
-        return replace(configuration, left=tuple(found.problems()))
+        return replace(configuration, left=(*found.problems(), *self._check_access()))
+
+    def _check_access(self) -> Iterator[Problem]:
+        """Report where the planned access lists differ from those of the old server."""
+        found = self._found
+        recursion, query = map(self._node.setting, (RECURSION, QUERY))
+        planned = self._changes.get(RECURSION, recursion.value)
+        resolving = addresses_of(self._run.file_clients if recursion.overridden else planned)
+        querying = addresses_of(self._changes.get(QUERY, query.value))
+        allowed = EVERYBODY if found.allowed is None else Addresses.of(*found.allowed)
+        admitted = resolving if query.overridden else resolving & querying
+        yield from check_clients(admitted, allowed - found.denied)
+        if not querying.is_public and any(each.roaming for each in found.devices):
+            hint = "Make the policy zones private, and then set it to any."
+            yield Problem(QUERY, "roaming devices get answers only in these networks.", hint)
 
     def check(self) -> None:
         """Raise InputError if the node would refuse the new settings."""
@@ -225,9 +240,9 @@ class ResolverImport:
         """Return the clients that need answers: the source's *own*, and the *present* ones that
         did not come from it."""
         last, denied = self._last.settings.get(RECURSION, ()), self._found.denied
-        clients = _addresses(own) | LOOPBACK - denied
-        if not _addresses(present).is_public:
-            clients |= _addresses(present) - _addresses(last) - denied
+        clients = addresses_of(own) | LOOPBACK - denied
+        if not addresses_of(present).is_public:
+            clients |= addresses_of(present) - addresses_of(last) - denied
         has_connected = CONNECTED in own or (CONNECTED in present and CONNECTED not in last)
         return clients.networks() + [CONNECTED] * has_connected
 
@@ -237,11 +252,12 @@ class ResolverImport:
         remembered, query = self._remembered, self._node.setting(QUERY)
         if query.overridden or any(name in remembered.zones for name in self._last.zones):
             return False
-        if _addresses(query.value).is_public:
+        if addresses_of(query.value).is_public:
             imported = {name for each in remembered.resolvers.values() for name in each.zones}
             views = self._node.setting("views")
             admits_others = views.overridden or any(each.get("recursion") for each in views.value)
-            if admits_others or self._node.zone_names() - imported:
+            has_roaming = any(each.roaming for each in self._found.devices)
+            if admits_others or has_roaming or self._node.zone_names() - imported:
                 return False
             self._last.settings.pop(QUERY, None)
         self._plan_setting(QUERY, clients)
@@ -263,6 +279,12 @@ class ResolverImport:
                 f"this node's configuration file has {name}, which takes precedence there. "
                 f"Remove it from the file to use the imported value, {_shown(wanted)}."
             )
+        if gap := gap_without(name):
+            if present.overridden and wanted and wanted != default:
+                self._found.leave(name, "this node's configuration file overrides it.", gap=gap)
+            elif _lacks(value, wanted):
+                what = "it was changed here, and lacks something that the old server has."
+                self._found.leave(name, what, "Add --replace to overwrite it.", gap=gap)
         if value != present.value:
             self._changes[name] = value
 
@@ -306,7 +328,7 @@ class ResolverImport:
         present = next((each for each in entries if each["name"] == name), made)
         if present == made and not self._node.differing_zones().get(name):
             return configuration
-        view = OtherView(name, "", Clients(_addresses(made["networks"])))
+        view = OtherView(name, "", Clients(addresses_of(made["networks"])))
         return replace(configuration, views=(*views, view))
 
     def _without_hidden(self, entries: list[Entry]) -> list[Entry]:
@@ -356,7 +378,7 @@ class ResolverImport:
         """Return the new value of the setting *name*: changes made here since the *last* import
         stay, unless the import is to replace them."""
         default, is_replacing = find_setting(name).default, self._node.is_replacing
-        if present == last or (name == QUERY and _addresses(present).is_public):
+        if present == last or (name == QUERY and addresses_of(present).is_public):
             return wanted
         if name == DEVICE_RULES:
             return merge_device_rules(present, last, wanted, is_exact=is_replacing)
@@ -378,15 +400,18 @@ class ResolverImport:
         return present
 
 
+def _lacks(value: Any, wanted: Any) -> bool:
+    """Return whether *value* lacks a *wanted* item, or is a switch that should be on."""
+    if isinstance(wanted, list):
+        return not set(map(_identity, wanted)) <= set(map(_identity, value))
+    return bool(wanted) and not value
+
+
 def _identity(item: Any) -> str:
     """Return what tells an item of a list from the others: a route's suffix, a device's name."""
     if isinstance(item, Mapping):
         return str(item.get("suffix") or item.get("name")).lower().removesuffix(".")
     return str(item)
-
-
-def _addresses(networks: Any) -> Addresses:
-    return EVERYBODY if "any" in networks else Addresses.of(*set(networks) - {CONNECTED})
 
 
 def _shown(value: Any) -> str:

@@ -33,6 +33,8 @@ from dns_node.wire.key_names import canonical_key_name, is_key_text
 from dns_node.wire.names import name_text
 
 SETTING: Final = "transfers.rules"
+WIDE_RULE: Final = "wide_rule"
+"""The code of the warning about a rule that allows more than the old server."""
 RULE_OCTETS_MAX: Final = 900
 """Maximum length of the zone list in one rule."""
 SIGNED_REQUESTS: Final = (
@@ -287,7 +289,7 @@ def confine_rules(
             if not _fits(name, rules):
                 what = f"these rules of {_holder(name)}, from {source}, also cover the new zones"
                 yield Message.warning(
-                    "wide_rule", "{what}: {rules}", what=what, rules="; ".join(wide)
+                    WIDE_RULE, "{what}: {rules}", what=what, rules="; ".join(wide)
                 )
                 yield "  They cover too many zones to list them. Put a deny rule before them."
                 continue
@@ -339,7 +341,7 @@ def _add_rules(
         present = known.get(name, ())
         for rule in _surplus_rules(present, rules.get(name, ()), zones):
             what = f"{_holder(name)} keeps a rule that may allow more than the old server"
-            yield Message.warning("wide_rule", "{what}: {rules}", what=what, rules=rule)
+            yield Message.warning(WIDE_RULE, "{what}: {rules}", what=what, rules=rule)
     lines = list(_import_address_rules(node, rules.pop("", ()), known[""]))
     yield from lines
     if lines and keys:

@@ -15,7 +15,9 @@ from dns_node.integrations.importing.model.configuration import (
     read_server,
     zone_problem,
 )
+from dns_node.integrations.importing.model.differences import Difference, Gap
 from dns_node.integrations.importing.model.keyed_values import Rows, convert_settings, place, put
+from dns_node.integrations.importing.setting_gaps import addresses_of
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import name_text
 
@@ -50,7 +52,7 @@ _ROWS: Final[Rows] = {
     "axfr": "", "tuning": "", "limits": "", "amplification_mitigation": "",
     "dnssec.enabled": "", "dnssec.default_algo": "", "dnssec.kasp_file": "",
     "dnssec.auto_sign": "to sign a zone: dns-node ctl DNSSEC ZONE on",
-    "policy.deny_domains": "to block them, add them to a list: see docs/blocking.md.",
+    "policy.deny_domains": "",
     "monitoring.enable_query_logging": "", "monitoring.log_query_qps": "",
     "monitoring.query_log_path": "logging.query_log does the same.",
 }  # fmt: skip
@@ -85,7 +87,10 @@ class _Reader:
         zones = tuple(self._zones())
         for view in self._rows("view"):
             what = f"view {view['name']}: set it up yourself, see docs/views.md."
-            self.left.append(Problem(self.where, what))
+            self.left.append(Difference(self.where, what, gap=Gap.ADMITS_MORE))
+        if (self.document.get("policy") or {}).get("deny_domains"):
+            what = "policy.deny_domains: to block them, add them to a list: see docs/blocking.md."
+            self.left.append(Difference(self.where, what, gap=Gap.BLOCKS_LESS))
         keys = tuple(
             TsigKeyText(one["name"], one.get("algorithm", "hmac-sha256"), one["secret"])
             for one in self._rows("tsig_key")
@@ -106,6 +111,11 @@ class _Reader:
         found: dict[str, list[str]] = {}
         port = self.document.get("server", {}).get("bind_port", 53)
         for one in self._rows("listener"):
+            if one.get("acl") and not addresses_of(self._clients(one["acl"])).is_public:
+                what = "the acl of a listener is not imported."
+                self.left.append(
+                    Difference(self.where, what, "See access.query.", gap=Gap.ADMITS_MORE)
+                )
             key = "tls_loc" if one.get("enable_tls") else "query_loc"
             host = one["address"]
             address = f"[{host}]" if ":" in host else host
@@ -171,7 +181,7 @@ class _Reader:
         if zone.get("allow_query_acl"):
             what = "only some clients get answers there; here, all clients in access.query do."
             hint = "If others must not see it, list it in the zones of a view first."
-            self.left.append(zone_problem(self.where, found.apex, what, hint))
+            self.left.append(zone_problem(self.where, found.apex, what, hint, gap=Gap.ADMITS_MORE))
         return replace(found, file=zone.get("file", ""))
 
     def _grants(self, zone: Mapping[str, Any], update: Mapping[str, Any] | None) -> Iterator[Grant]:

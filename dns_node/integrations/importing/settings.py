@@ -10,6 +10,8 @@ from dns_node.config.load import merged, parse_settings
 from dns_node.config.nodes import NodeEntry
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.model.configuration import OtherConfiguration
+from dns_node.integrations.importing.model.differences import Difference
+from dns_node.integrations.importing.setting_gaps import gap_without
 
 _OF_NODE: Final = frozenset(field.name for field in fields(NodeEntry))
 _NEEDED: Final = {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:53"}
@@ -35,7 +37,12 @@ def with_valid_settings(found: OtherConfiguration, node_id: str) -> OtherConfigu
             break
         except InputError as error:
             removed = [one for one in error.problems if _remove(settings, one.where.split("."))]
-            left += (Problem(one.where, f"not imported: {one.what}", one.hint) for one in removed)
+            left += (
+                Difference(
+                    one.where, f"not imported: {one.what}", one.hint, gap=gap_without(one.where)
+                )
+                for one in removed
+            )
             if not removed:
                 break
     own = settings.pop("nodes", {}).get(node_id, {})

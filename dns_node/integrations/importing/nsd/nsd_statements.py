@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from dns_node.integrations.importing.model import keyed_reports as shared
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.model.keyed_reports import OFF, classify
 from dns_node.integrations.importing.model.statements import (
     Imported,
@@ -58,7 +59,7 @@ _SERVER: Final = classify(
     ),
     (shared.CERTIFICATE, "tls-service-key tls-service-pem tls-service-ocsp"),
     (shared.TRUST, "tls-cert-bundle"),
-    (Reported("clients are not asked for certificates."), "tls-auth-port"),
+    (Reported("clients are not asked for certificates.", gap=Gap.ADMITS_MORE), "tls-auth-port"),
     (
         Reported(
             "client certificates can't be checked, so provide-xfr allows nothing.", "", ("no",)

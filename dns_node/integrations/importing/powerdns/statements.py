@@ -6,6 +6,7 @@ counts as equivalent.
 
 from typing import Final
 
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.model.statements import (
     Imported,
     Irrelevant,
@@ -118,8 +119,12 @@ SETTINGS: Final[StatementTable] = {
         "max-tcp-connection-duration max-tcp-transactions-per-conn",
         Reported("a TCP connection stays open while it is in use.", equivalent=("0",)),
     ),
-    "allow-notify-from": Reported("a zone's primaries may send NOTIFY.", equivalent=_EVERYBODY),
-    "allow-unsigned-notify": Reported("a zone's primaries may send NOTIFY.", equivalent=_ON),
+    "allow-notify-from": Reported(
+        "a zone's primaries may send NOTIFY.", equivalent=_EVERYBODY, gap=Gap.ADMITS_MORE
+    ),
+    "allow-unsigned-notify": Reported(
+        "a zone's primaries may send NOTIFY.", equivalent=_ON, gap=Gap.ADMITS_MORE
+    ),
     "axfr-lower-serial": Reported("a lower serial starts no transfer.", "Use RETRANSFER.", OFF),
     "carbon-server": Reported("no metrics are pushed.", "Scrape nodes.ID.metrics_loc.", _UNSET),
     "delay-notifications": Reported("NOTIFY is sent without this delay.", equivalent=("0",)),

@@ -5,10 +5,11 @@ from collections.abc import Iterator, Mapping
 from ipaddress import ip_address
 from typing import Any, Final
 
-from dns_node.config.devices_section import parse_id, parse_mac
+from dns_node.config.devices_section import ROAMING_ID_CHARACTERS_MIN, parse_id, parse_mac
 from dns_node.diagnostics.errors import InputError
 from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
 from dns_node.integrations.importing.model.configuration import ReadFiles
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.model.keyed_values import seconds
 from dns_node.integrations.importing.resolvers.adguard_home_keys import CLIENT_KEYS, KEYS
 from dns_node.integrations.importing.resolvers.adguard_rules import convert_rules
@@ -35,6 +36,10 @@ _BLOCKING_MODES: Final = {
     "default": "null", "null_ip": "null", "nxdomain": "nxdomain", "refused": "refused",
     "custom_ip": "address",
 }  # fmt: skip
+_BLOCKING: Final = (
+    "filters", "user_rules", "dns.blocked_hosts", "dns.bogus_nxdomain",
+    "filtering.blocked_services", "filtering.safe_search",
+)  # fmt: skip
 _BUILT_IN: Final = ("version.bind", "id.server", "hostname.bind")
 
 
@@ -66,6 +71,7 @@ class _Reader:
     def __init__(self, path: str, document: Mapping[str, Any], read_files: ReadFiles):
         self._path, self._read_files = path, read_files
         self._found = OtherResolver("adguard-home")
+        self._allowed_ids: list[str] = []
         moved = {f"dns.{k}": KEYS[f"filtering.{k}"] for k in ("safe_search", "blocked_services")}
         self._keys = {
             _current_name(key): value
@@ -78,7 +84,9 @@ class _Reader:
         found.settings["recursion.validation"] = keys.get("dns.enable_dnssec") is True
         for key, value in keys.items():
             if found.check(KEYS, self._path, key, value):
-                with found.reading(self._path, key):
+                with found.reading(
+                    self._path, key, gap=Gap.BLOCKS_LESS if key in _BLOCKING else None
+                ):
                     self._convert(key, value)
                     self._convert_filtering(key, value)
         if keys.get("filtering.filtering_enabled") is False:
@@ -86,10 +94,11 @@ class _Reader:
             found.leave(self._path, "filtering is off, so the lists and rules apply to no client.")
         else:
             subscribed = found.filters
-        with found.reading(self._path, "clients"):
+        with found.reading(self._path, "clients", gap=Gap.BLOCKS_LESS):
             for client in keys.get("clients.persistent", ()):
-                with found.reading(self._path, "a client"):
+                with found.reading(self._path, "a client", gap=Gap.BLOCKS_LESS):
                     self._convert_client(client, subscribed)
+        self._admit_ids()
         convert_rules(found, subscribed)
         is_filtered = found.filters is subscribed and not any(each.filters for each in found.groups)
         has_names = found.records or any(each.records for each in found.groups)
@@ -134,10 +143,14 @@ class _Reader:
                     found.listen_addresses += map(parse_network, addresses)
             case "dns.allowed_clients":
                 found.allowed = []  # If the value is malformed, nobody may ask.
-                found.allowed = self._networks(key, value, "may not ask")
+                found.allowed, self._allowed_ids = _split_clients(value)
             case "dns.disallowed_clients" if "dns.allowed_clients" not in keys:
                 found.denied = EVERYBODY
-                found.denied = Addresses.of(*self._networks(key, value, "is not refused"))
+                networks, ids = _split_clients(value)
+                found.denied = Addresses.of(*networks)
+                if ids:
+                    what = f"{key}: a client that is listed by id is not refused."
+                    found.leave(self._path, what, gap=Gap.ADMITS_MORE)
             case "dhcp.dhcpv4" if keys.get("dhcp.enabled"):
                 network = f"{value['gateway_ip']}/{value['subnet_mask']}"
                 found.home_networks.append(parse_network(network))
@@ -172,11 +185,14 @@ class _Reader:
             case "filters" | "whitelist_filters":
                 urls = found.filters.block_lists if key == "filters" else found.filters.allow_lists
                 for entry in value:
-                    urls += (usable := found.check_list(self._path, entry["url"]))
+                    gap = Gap.BLOCKS_LESS if key == "filters" and entry.get("enabled") else None
+                    urls += (usable := found.check_list(self._path, entry["url"], gap=gap))
                     found.disabled_lists += [] if entry.get("enabled") else usable
             case "user_rules":
                 for line in filter(None, value):
-                    with found.reading(self._path, f"the rule {str(line)[:200]}"):
+                    with found.reading(
+                        self._path, f"the rule {str(line)[:200]}", gap=Gap.BLOCKS_LESS
+                    ):
                         found.filters.rules.lines.append(self._read_rule(line.strip()))
             case "dns.blocked_hosts":
                 for line in (each for each in value if each not in _BUILT_IN):
@@ -189,7 +205,9 @@ class _Reader:
                     found.common_rules.block_address(network)
             case "filtering.rewrites" if self._keys.get("filtering.rewrites_enabled", True):
                 for entry in value:
-                    with found.reading(self._path, f"the rewrite of {entry['domain']}"):
+                    is_block = is_sink_address(str(entry.get("answer")))
+                    gap = Gap.BLOCKS_LESS if is_block else None
+                    with found.reading(self._path, f"the rewrite of {entry['domain']}", gap=gap):
                         if entry.get("enabled", True):
                             self._convert_rewrite(entry["domain"], entry["answer"])
                 for owner, records in found.records.items():
@@ -206,11 +224,26 @@ class _Reader:
                 addresses = (self._keys.get(f"filtering.blocking_ipv{n}") for n in "46")
                 found.block_with(self._path, _BLOCKING_MODES[value], addresses)
 
-    def _networks(self, key: str, entries: list[str], consequence: str) -> list[str]:
-        ids = [each for each in entries if parse_id(each) or parse_mac(each)]
-        if ids:
-            self._found.leave(self._path, f"{key}: a client that is listed by id {consequence}.")
-        return [parse_network(each) for each in entries if each not in ids]
+    def _admit_ids(self) -> None:
+        """Let the devices with allowed ids ask from any address, if the ids are long enough to
+        serve as passwords. A device roams with all of its ids, or with none."""
+        found = self._found
+        ids = list(map(parse_id, self._allowed_ids))
+        long_ids = {each for each in ids if len(each) >= ROAMING_ID_CHARACTERS_MIN}
+        for number, device_id in enumerate(ids, 1):
+            if device_id in long_ids:
+                found.add_device(Device("Roaming device", ids=[device_id]))
+            device = next((each for each in found.devices if device_id in each.ids), None)
+            if device and long_ids.issuperset(device.ids):
+                device.roaming = True
+                continue
+            client = device.name if device else f"the client with id number {number}"
+            what = f"dns.allowed_clients: {client} may ask only from the allowed networks."
+            hint = (
+                f"Give its device only ids of at least {ROAMING_ID_CHARACTERS_MIN} characters, and "
+                "mark it as roaming: see docs/devices.md."
+            )
+            found.leave(self._path, what, hint)
 
     def _convert_upstreams(self, lines: list[str], *, may_route: bool) -> list[str]:
         """Return the servers in *lines* that are for all names, and add routes for the others."""
@@ -297,7 +330,11 @@ class _Reader:
             elif device_id := parse_id(text):
                 device.ids.append(device_id)
             else:
-                found.leave(self._path, f"an identifier of {name} can't be read, and is left out.")
+                found.leave(
+                    self._path,
+                    f"an identifier of {name} can't be read, and is left out.",
+                    gap=Gap.BLOCKS_LESS,
+                )
         if added := found.add_device(device):
             group.devices.append(added)
         found.groups.append(group)
@@ -323,6 +360,12 @@ class _Reader:
         elif client.get("ignore_querylog"):
             what = "a client that is not logged counts in the totals, but not in the top lists."
             found.leave(f"{self._path}: {name}", what)
+
+
+def _split_clients(entries: list[str]) -> tuple[list[str], list[str]]:
+    """Return the networks and the ids in an access list. Raises ValueError."""
+    ids = [each for each in entries if parse_id(each) or parse_mac(each)]
+    return [parse_network(each) for each in entries if each not in ids], ids
 
 
 def _parse_server(text: str) -> str:

@@ -14,6 +14,7 @@ from typing import Final
 from msgspec import structs
 
 from dns_node.integrations.importing.model.clients import Addresses
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.resolvers.other_resolver import (
     TTL_S,
     WILDCARD,
@@ -35,7 +36,7 @@ from dns_node.resolver.policy.filters import (
 )
 from dns_node.resolver.policy.list_rules import EXEMPT, LeftOut
 from dns_node.resolver.policy.rpz_rules import RuleKey, Trigger
-from dns_node.resolver.policy.wide_rules import is_too_wide, is_top_level_domain
+from dns_node.resolver.policy.wide_rules import is_top_level_domain
 from dns_node.wire.names import ROOT, name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import CNAME, A
@@ -48,13 +49,35 @@ _SHORT_ALIAS: Final = re.compile(
     r"(\|\|?)([\w.-]+)\^?\|?\$dnsrewrite=(?:NOERROR;CNAME;)?([\w-]*[a-z][\w-]*)"
 )
 """A rewrite to a name without a dot, which the parser of lists refuses."""
+_WORD_START: Final = re.compile(
+    r"^((?:@@)?(?:\|\|?|(?:\|\|)?\*?\.)[a-zA-Z]+)(?=$|\$(?!.*dnsrewrite))"
+)
+"""The start of a label, as in ``||youtube`` or ``*.youtube``. The parser of lists would take it
+for a top-level domain."""
+_TOO_SHORT: Final = re.compile(
+    r"(@@)?(?![!#]|\w{0,2}$)[^$]{0,2}(?:\$(?!.*(?:client|ctag|denyallow|dnstype)=).*)?"
+)
+"""A rule that AdGuard Home ignores, because it has a very short pattern and no condition."""
 _SINKS: Final = ("0.0.0.0", "::", "127.0.0.1", "::1")
 
 
 def convert_rules(found: OtherResolver, filters: Filters) -> None:
     """Move rules from the lines of *filters* to their places in *found*, which already has its
     clients, services and table of rewrites. Report the rules that mean less here."""
+    lines = (line for line in filters.rules.lines if _check_length(found, line))
+    filters.rules.lines = [_WORD_START.sub(r"\1*", line) for line in lines]
     _Converter(found, filters).convert()
+
+
+def _check_length(found: OtherResolver, line: str) -> bool:
+    """Report *line* if AdGuard Home ignores it as too short, and return whether to keep it. Only
+    ``*`` is a clear wish to block everything; the others may be stray characters."""
+    if not _TOO_SHORT.fullmatch(line):
+        return True
+    is_kept = line.partition("$")[0] == "*"
+    effect = "Here it applies to ALL names." if is_kept else "It is left out."
+    found.leave(_WHERE, f"AdGuard Home ignores the rule {line} as too short.", effect)
+    return is_kept
 
 
 class _Converter:
@@ -83,7 +106,7 @@ class _Converter:
         lines = [line for line in self._filters.rules.lines if line not in self._moved]
         self._filters.rules.lines = []
         for line in lines:
-            with found.reading(_WHERE, f"the rule {line[:200]}"):
+            with found.reading(_WHERE, f"the rule {line[:200]}", gap=Gap.BLOCKS_LESS):
                 self._convert_other(line, rewritten)
 
     def _matching(self, owner: WireName) -> list[str]:
@@ -255,10 +278,6 @@ class _Converter:
             found.add_record(parse_name(alias[2]), CNAME, alias[3])
             if alias[1] == "||":
                 found.add_record(parse_name(f"*.{alias[2]}"), CNAME, alias[3])
-        elif domain and is_too_wide(parse_name(domain[2])):
-            # A list may not have such a rule, but the user may.
-            add = rules.allow if domain[1] else rules.block
-            add(parse_name(domain[2]), has_below=True)
         else:
             rules.lines.append(line)
             if line in self._rules:
@@ -274,7 +293,11 @@ class _Converter:
             if not rule.filter.is_conditional:
                 self._found.leave(_WHERE, f"{line} overrides the address of {name_text(host)}")
                 return True
-            self._found.leave(_WHERE, f"{line} does not apply to the local name {name_text(host)}")
+            self._found.leave(
+                _WHERE,
+                f"{line} does not apply to the local name {name_text(host)}",
+                gap=None if rule.filter.action == EXEMPT else Gap.BLOCKS_LESS,
+            )
         return False
 
     def _check_modifiers(self, line: str, rule: FilterLine) -> None:
@@ -285,15 +308,27 @@ class _Converter:
             found.leave(_WHERE, what, "Allow the name instead.")
         if rule.filter.views:
             what = f"clients have no tags, so {line} takes a tag for the name of a view."
-            found.leave(_WHERE, what, "Put the clients into a view with that name.")
+            found.leave(
+                _WHERE,
+                what,
+                "Put the clients into a view with that name.",
+                gap=_gap_without(rule, is_included=bool(rule.filter.views.included)),
+            )
         for name in (*rule.filter.clients.included, *rule.filter.clients.excluded):
+            gap = _gap_without(rule, is_included=name in rule.filter.clients.included)
             is_device = any(each.name.casefold() == name.casefold() for each in found.devices)
             if any(group.client == name and group.networks for group in found.groups):
                 what = f"{line} names the client {name}, whose networks have no name here."
-                found.leave(_WHERE, what, "Write the networks in the rule.")
+                found.leave(_WHERE, what, "Write the networks in the rule.", gap=gap)
             elif not is_device and parse_network(name) is None:
                 what = f"{line} names the client {name}, which is not a device here."
-                found.leave(_WHERE, what, "Add it to the setting devices.")
+                found.leave(_WHERE, what, "Add it to the setting devices.", gap=gap)
+
+
+def _gap_without(rule: FilterLine, *, is_included: bool) -> Gap | None:
+    """Return the gap if a client that *rule* includes, or else excludes, is not recognized."""
+    is_blocking = rule.filter.action != EXEMPT
+    return Gap.BLOCKS_LESS if is_blocking == is_included else None
 
 
 def _parse(lines: Iterable[str]) -> Iterator[tuple[str, FilterLine]]:

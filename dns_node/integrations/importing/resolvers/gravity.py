@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from dns_node.config.devices_section import parse_mac
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.resolvers.other_resolver import (
     ClientGroup,
     Device,
@@ -79,7 +80,7 @@ class _Gravity:
                 name = "-".join(self._names[each] for each in sorted(ids - default))
                 filters = None if ids == default else self._filters(ids)
                 groups[ids] = ClientGroup(name or ("default" if ids else "unfiltered"), filters)
-            with found.reading("Clients", "a client"):
+            with found.reading("Clients", "a client", gap=Gap.BLOCKS_LESS):
                 self._add_client(groups[ids], row["ip"].strip(), str(row.get("comment") or ""))
         found.groups = list(groups.values())
         for unused in sorted(self._names.keys() - default.union(*groups)):
@@ -104,8 +105,10 @@ class _Gravity:
             what = f"{text} is recognized by {', '.join(addresses)}, not by its name."
             found.leave("Clients", what, "Have your DHCP server reserve the address for it.")
         else:
+            has_own_rules = group.filters not in (None, Filters())
+            gap = Gap.BLOCKS_LESS if has_own_rules else None
             what = f"{text} can't be recognized, and is treated like any client."
-            found.leave("Clients", what, "Add its address or network to a view.")
+            found.leave("Clients", what, "Add its address or network to a view.", gap=gap)
             return
         if added := found.add_device(device):
             group.devices.append(added)
@@ -123,17 +126,23 @@ class _Gravity:
             # A URL may be both an allow list and a block list, but it has only one switch here.
             if groups & ids and (is_enabled or row["address"] not in enabled):
                 urls = filters.allow_lists if int(row.get("type") or 0) else filters.block_lists
-                urls += (usable := found.check_list("Lists", str(row["address"]).strip()))
+                gap = Gap.BLOCKS_LESS if is_enabled and urls is filters.block_lists else None
+                urls += (usable := found.check_list("Lists", str(row["address"]).strip(), gap=gap))
                 found.disabled_lists += [] if is_enabled else usable
         for row, groups in self._rows["domainlist"]:
             if groups & ids:
-                with found.reading("Domains", str(row["domain"])[:255]):
+                with found.reading("Domains", str(row["domain"])[:255], gap=Gap.BLOCKS_LESS):
                     self._add_domain(filters.rules, int(row["type"]), row["domain"].strip())
         if filters.allow_lists and BLOCK in filters.rules.actions.values():
-            found.leave("Lists", "a subscribed allow list now also overrides your denied domains.")
+            found.leave(
+                "Lists",
+                "a subscribed allow list now also overrides your denied domains.",
+                gap=Gap.BLOCKS_LESS,
+            )
         return filters
 
     def _add_domain(self, rules: Rules, kind: int, text: str) -> None:
+        gap = Gap.BLOCKS_LESS if kind == _DENY_REGEX else None
         if kind in (_ALLOW, _DENY):
             self._found.check_name("Domains", text)
         if kind == _ALLOW:
@@ -146,12 +155,12 @@ class _Gravity:
             # The reader of lists knows options such as ;querytype=.
             rules.lines.append(f"@@{text}" if kind == _ALLOW_REGEX else text)
         elif ";" in text:
-            self._found.leave("Domains", f"{text} has no effect: its options are unknown.")
+            self._found.leave("Domains", f"{text} has no effect: its options are unknown.", gap=gap)
         else:
             try:
                 translate(text)
             except PatternError as error:
-                self._found.leave("Domains", f"{text} has no effect: {error}.")
+                self._found.leave("Domains", f"{text} has no effect: {error}.", gap=gap)
                 return
             key = bytes((Trigger.PATTERN,)) + text.encode()
             if kind == _ALLOW_REGEX or key not in rules.actions:

@@ -4,6 +4,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.resolvers.other_resolver import (
     Filters,
     Keys,
@@ -81,7 +82,11 @@ class GroupLists:
         if extra := _without(filters.allow_lists, general.allow_lists):
             keys["allow_lists"] = extra
         if keys["block_lists"] and _without(general.allow_lists, filters.allow_lists):
-            self._found.leave("Lists", f"the general allow lists also apply in the view {name}.")
+            self._found.leave(
+                "Lists",
+                f"the general allow lists also apply in the view {name}.",
+                gap=Gap.BLOCKS_LESS,
+            )
         return keys
 
     def _add_zone(self, label: str, rules: Rules) -> list[str]:

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.model.configuration import ReadFiles
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.resolvers.dnsmasq import DnsmasqReader
 from dns_node.integrations.importing.resolvers.dnsmasq_options import OPTIONS
 from dns_node.integrations.importing.resolvers.hosts import Line, number_lines
@@ -72,7 +73,9 @@ def read_openwrt(path: str, text: str, read_files: ReadFiles) -> OtherResolver:
         hint = "Import /etc/config/dhcp, or for Unbound, /var/lib/unbound/unbound.conf."
         raise InputError([Problem(path, what, hint)])
     for other in servers[1:]:
-        found.leave(other.where, "only the first instance of dnsmasq is imported.")
+        found.leave(
+            other.where, "only the first instance of dnsmasq is imported.", gap=Gap.BLOCKS_LESS
+        )
     lines, hosts = list(_server_options(servers[0])), list[Line]()
     for section in sections:
         where, kind, value = section.where, section.kind, section.text

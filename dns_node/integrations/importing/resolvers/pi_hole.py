@@ -15,6 +15,7 @@ from typing import Any, Final
 from dns_node.config.devices_section import parse_mac
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.model.configuration import ReadFiles
+from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.resolvers.dnsmasq import DnsmasqReader
 from dns_node.integrations.importing.resolvers.gravity import TABLES, read_gravity
 from dns_node.integrations.importing.resolvers.hosts import Line, number_lines
@@ -52,7 +53,9 @@ def read_pihole_toml(path: str, text: str, read_files: ReadFiles) -> OtherResolv
     they may be those of another machine. Raises InputError."""
     found = OtherResolver(f"{NAME}-toml")
     what = "Pi-hole keeps its lists, domains, groups and clients elsewhere, so they are missing."
-    found.leave(path, what, "Import the archive from Settings, Teleporter instead.")
+    found.leave(
+        path, what, "Import the archive from Settings, Teleporter instead.", gap=Gap.BLOCKS_LESS
+    )
     keys = _parse_toml(path, text)
     if path != _TOML_PATH:
         read_files = partial(_read_members, {})
@@ -178,7 +181,7 @@ def _convert(
     found.settings["recursion.policy.canary_domains"] = canaries == {True}
     if len(canaries) > 1:
         what = "Firefox's canary domain and iCloud Private Relay share one switch, which is off."
-        found.leave(path, what, "See recursion.policy.canary_domains.")
+        found.leave(path, what, "See recursion.policy.canary_domains.", gap=Gap.BLOCKS_LESS)
     if keys.get("dns.blocking.active") is False:
         found.leave(path, "blocking is turned off in Pi-hole, but it is on here.")
 

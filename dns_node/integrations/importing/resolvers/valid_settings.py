@@ -10,6 +10,7 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
     check_shape,
     shown_url,
 )
+from dns_node.integrations.importing.setting_gaps import gap_without
 
 
 def check_value(name: str, value: Any) -> str:
@@ -32,7 +33,7 @@ def make_valid(found: OtherResolver, settings: Mapping[str, Any]) -> dict[str, A
                 name, f"{value} is out of range, so the nearest value is used: {valid[name]}."
             )
         else:
-            found.leave(name, f"the value is left out: {why}")
+            found.leave(name, f"the value is left out: {why}", gap=gap_without(name))
     return valid
 
 
@@ -42,7 +43,7 @@ def _check_item(found: OtherResolver, name: str, item: Any) -> bool:
         if isinstance(item, Mapping):
             label = str(item.get("suffix") or item.get("name") or item.get("device"))
         reason = "it can't be used here." if "://" in str(item) else why  # URLs may hold secrets.
-        found.leave(name, f"{shown_url(label)} is left out: {reason}")
+        found.leave(name, f"{shown_url(label)} is left out: {reason}", gap=gap_without(name))
     return not why
 
 
