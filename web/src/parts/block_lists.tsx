@@ -113,24 +113,24 @@ function rowsOf(
 }
 
 /** Store a file as a list; if there is one of its name, the user is asked before it is replaced. */
-async function store(file: File, note: (job: Job) => void): Promise<void> {
+async function store(file: File, isWide: boolean, note: (job: Job) => void): Promise<void> {
   const label = file.name
     .toLowerCase()
     .replace(/\.[a-z]+$/, "")
     .replace(/[^a-z0-9-]+/g, "-")
     .replace(/^-+|-+$/g, "");
   const name = `${label || "uploaded"}.rpz`;
-  const path = `/v1/block-lists/${name}`;
+  const path = `/v1/block-lists/${name}?wide_rules=${isWide}`;
   try {
     await askLong("PUT", path, file, note, ONLY_NEW);
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 412) throw error;
     const found = await preview((force) =>
-      askLong<Changed>("PUT", `${path}?dry_run=true&force=${force}`, file, note),
+      askLong<Changed>("PUT", `${path}&dry_run=true&force=${force}`, file, note),
     );
     const lines = describe(found.change);
     if (await isConfirmed({ title: words.replaceSure(name), lines, yes: words.replace }))
-      await askLong("PUT", `${path}?force=${found.isGuarded}`, file, note);
+      await askLong("PUT", `${path}&force=${found.isGuarded}`, file, note);
   }
 }
 
@@ -153,6 +153,7 @@ export function BlockLists(props: Props) {
   }, [isLoading, all]);
   const { problems, isBusy, run } = useAction();
   const [job, setJob] = useState<Job>();
+  const [isWide, setWide] = useState(false);
   const [isPicking, setPicking] = useState(false);
   const add = (event: SubmitEvent) => {
     event.preventDefault();
@@ -172,7 +173,7 @@ export function BlockLists(props: Props) {
     const file = input.files?.[0];
     if (!file) return;
     void run(async () => {
-      await store(file, setJob).finally(() => setJob(undefined));
+      await store(file, isWide, setJob).finally(() => setJob(undefined));
       onChanged();
     });
     input.value = "";
@@ -261,6 +262,12 @@ export function BlockLists(props: Props) {
             </select>
             <button type="submit">{words.add}</button>
           </form>
+          {isForAll(group) && (
+            <label>
+              <input type="checkbox" checked={isWide} onChange={() => setWide(!isWide)} />
+              {words.wideRules}
+            </label>
+          )}
           {isForAll(group) && (
             <label>
               {words.upload}

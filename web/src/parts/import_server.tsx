@@ -115,7 +115,9 @@ export function ImportServer({ onClose }: { onClose: () => void }) {
         <p role="status">{isBusy ? texts.busy : outcome && <b>{summaryOf(outcome)}</b>}</p>
         {outcome?.report.sections.map(({ topic, lines }) => (
           <section key={topic}>
-            <h3 class={topic === "not_imported" ? "warning" : ""}>{texts.topics[topic]}</h3>
+            <h3 class={topic === "gaps" || topic === "not_imported" ? "warning" : ""}>
+              {texts.topics[topic]}
+            </h3>
             <pre>{lines.join("\n")}</pre>
           </section>
         ))}

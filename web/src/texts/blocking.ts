@@ -141,6 +141,7 @@ export const texts = {
     kinds: { block: "block list", allow: "allow list" },
     add: "Add list",
     upload: "Upload a list",
+    wideRules: "Trust very broad rules in my file (wide_rules)",
     removeSure: (list: string) => `Remove the list ${list}?`,
     removeMeans: (rules: number) => `Its ${t.count(rules, "rule")} will no longer apply.`,
     replaceSure: (list: string) => `Replace the list ${list}?`,

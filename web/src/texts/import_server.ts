@@ -25,6 +25,7 @@ export const texts = {
   checked: (zones: string) => `${zones} would be imported. Nothing has changed yet.`,
   imported: (zones: string) => `${zones} imported.`,
   topics: {
+    gaps: "Less protection than before",
     not_imported: "Errors",
     not_taken_over: "Differences from the old server",
     settings: "Settings",
