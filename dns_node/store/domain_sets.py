@@ -48,7 +48,8 @@ def compose_row(members: Members) -> str | None:
 
 def find_set(read: ReadRow, domain: str) -> str | None:
     """Return the set that has exactly *domain*, or None."""
-    return parse_row(read(row_name_of(domain))).get(domain)
+    row = read(row_name_of(domain)) or ""
+    return parse_row(row).get(domain) if msgspec.json.encode(domain).decode() in row else None
 
 
 def read_sets(read: ReadRow) -> Iterator[tuple[str, list[str]]]:

@@ -221,7 +221,8 @@ def test_a_plan_that_is_refused_in_part_changes_nothing(home: Home, lists: str) 
     before, folder = home.contents(), home.cluster.folder
     (folder / "db").write_text("$TTL 60\n@ SOA a.invalid. a. 1 60 60 60 60\n@ NS a.invalid.\n")
     zone = f'zone example.org {{ type primary; file "{folder}/db"; }};'
-    routes = (f"server=/domain{n}.example/127.0.0.1#{home.upstream.port}" for n in range(500))
+    routes = [f"server=/domain{n}.example/127.0.0.1#{home.upstream.port}" for n in range(500)]
+    routes += (f"rebind-domain-ok=domain{n}.example" for n in range(2000))  # These are too many.
     for name, content in {
         "teleporter.zip": teleporter_6(gravity(lists), home.upstream.port),
         "named.conf": f"view kids {{ match-clients {{ ::1; }}; {zone} }}; view b {{ {zone} }};",
@@ -229,6 +230,7 @@ def test_a_plan_that_is_refused_in_part_changes_nothing(home: Home, lists: str) 
     }.items():
         assert "Not imported" in home.take(name, content, status=1)
         assert home.contents() == before
+    assert "@" not in home.cluster.done(0, "ROUTE list").out
 
 
 def test_local_names_replace_the_zones_of_an_earlier_import_with_their_edits(home: Home) -> None:

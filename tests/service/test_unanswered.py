@@ -174,6 +174,18 @@ def test_a_new_route_says_which_records_it_hides(site):
     assert site.do(route("ad.own.example"))
 
 
+def test_a_domain_in_a_set_gets_the_warnings_of_a_route(site):
+    site.do("ADD: dc.ad.own.example A 192.0.2.1")
+    site.do("ROUTE include @far ad.own.example")
+    assert site.do(route("@far"))
+    assert not site.do("ROUTE include @far corp.example other.own.example")
+    assert not site.do("ADD: www2.own.example A 192.0.2.1")
+    assert site.do("ADD: www.other.own.example A 192.0.2.1")
+    assert site.do("ROUTE include @far www2.own.example")
+    apex = parse_name("corp.example.")
+    assert site.make(zone_with("corp.example.")) == [RouteShadowed(apex, apex)]
+
+
 def test_a_route_counts_from_the_next_change_of_records(site):
     assert not site.do("ADD: www2.own.example A 192.0.2.1")
     assert not site.do(route("ad.own.example"))

@@ -109,7 +109,7 @@ def _ttls(call: Call, snapshot: LmdbReader) -> ZoneTtls:
     return ZoneTtls(snapshot, *find_zone(call, snapshot), call.api.settings.default_ttl_s)
 
 
-async def _change(call: Call, plan: Callable[[LmdbReader], Edits]) -> Answer:
+async def _change(call: Call[ChangeOptions, object], plan: Callable[[LmdbReader], Edits]) -> Answer:
     store, zone = call.api.store, Resource.zone(call.name("zone"))
 
     def decide(snapshot: LmdbReader) -> Edits | Done:

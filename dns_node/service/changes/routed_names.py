@@ -1,6 +1,6 @@
 """The resolver's routes (forwarding rules by suffix), as far as they affect zone changes."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import Final
 
@@ -9,14 +9,16 @@ from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.records import find_additions
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.recursion import RouteSection
-from dns_node.config.route_names import ROUTES
+from dns_node.config.route_names import ROUTES, SHORT_NAMES_KEY, is_set_key, set_key
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.dns.answer.visibility import PUBLIC, effective_views
 from dns_node.service.access.rules import Need
 from dns_node.service.changes.request import Actor
+from dns_node.store.domain_sets import SET_ROW_PREFIX, changed_members, find_set, read_sets
+from dns_node.store.history import HistoryRow
 from dns_node.store.rows import StoreSnapshot
-from dns_node.wire.names import ROOT, ancestors, is_wildcard, labels, parse_name
+from dns_node.wire.names import ROOT, ancestors, is_wildcard, labels, name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import PTR
 
@@ -50,6 +52,36 @@ def _suffixes(routes: tuple[RouteSection, ...]) -> frozenset[WireName]:
     return frozenset(parse_name(route.suffix) for route in routes)
 
 
+def with_set_domains(
+    snapshot: StoreSnapshot, routes: frozenset[WireName], names: Iterable[WireName]
+) -> frozenset[WireName]:
+    """Return *routes* with those domains of their sets that are at or above one of *names*."""
+    if not _has_sets(routes):
+        return routes
+    found = set()
+    for name in {above for each in names for above in ancestors(each)} - {ROOT}:
+        set_name = find_set(snapshot.setting, name_text(name)[:-1])
+        if set_name and set_key(set_name) in routes:
+            found.add(name)
+    return routes | found if found else routes
+
+
+@lru_cache(maxsize=4)
+def _has_sets(routes: frozenset[WireName]) -> bool:
+    return any(map(is_set_key, routes - {SHORT_NAMES_KEY}))
+
+
+def new_set_domains(
+    snapshot: StoreSnapshot, row: HistoryRow, new_routes: Collection[WireName]
+) -> Iterator[WireName]:
+    """Yield the domains that *row* adds to sets, and those of the sets among *new_routes*."""
+    for diff in row.settings:
+        if diff.key.startswith(SET_ROW_PREFIX):
+            yield from (parse_name(each) for each, name in changed_members(diff)[1].items() if name)
+    for name, part in read_sets(snapshot.setting) if any(map(is_set_key, new_routes)) else ():
+        yield from map(parse_name, part if set_key(name) in new_routes else ())
+
+
 def closest_route(name: WireName, routes: frozenset[WireName]) -> WireName | None:
     """Return the longest suffix in *routes* at or above *name*. A route for the root is ignored:
     like the upstreams, it is only a default for names that nothing else covers."""
@@ -76,6 +108,8 @@ def should_hold_names_only(
     routes = read_routes(settings, snapshot.setting(ROUTES), snapshot.setting(VIEWS))
     additions = find_additions(operations) if routes else ()
     new = [each for each in additions if not (each.zone or snapshot.enclosing_zone(each.owner))]
+    owners = [each.owner for each in new]
+    routes = {view: with_set_domains(snapshot, each, owners) for view, each in routes.items()}
     return bool(new) and all(
         each.rrtype == PTR
         and is_reverse_address(each.owner)

@@ -34,9 +34,12 @@ from dns_node.service.changes.routed_names import (
     ROUTES,
     closest_route,
     is_reverse_address,
+    new_set_domains,
     read_routes,
+    with_set_domains,
 )
 from dns_node.service.known_views import find_visibility, view_overlays
+from dns_node.store.domain_sets import SET_ROW_PREFIX
 from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import ROOT, is_subdomain, parent
@@ -70,7 +73,9 @@ def is_harmless(snapshot: LmdbSnapshot, row: HistoryRow, routed: frozenset[WireN
             header = closest[1]
             if header.cuts or header.dnames or header.wildcards:
                 return False
-            if routed and closest_route(each.owner, routed):
+            if routed and closest_route(
+                each.owner, with_set_domains(snapshot, routed, [each.owner])
+            ):
                 return False
     return not row.settings
 
@@ -233,7 +238,7 @@ class _Search:
     """Searches for the names and records that the change in the history *row* makes unreachable."""
 
     def __init__(self, snapshot: LmdbSnapshot, row: HistoryRow, settings: Settings):
-        if VIEWS in row.changed_settings():
+        if {ROUTES, VIEWS}.intersection(row.changed_settings()):
             row = snapshot.with_whole_settings(row)
         self._snapshot, self._row, self._settings = snapshot, row, settings
         self._visibility = find_visibility(snapshot, settings)
@@ -257,7 +262,7 @@ class _Search:
             self._check_zone(zone)
             if _is_new_zone(zone):
                 self._check_new_zone(zone, is_name_only)
-        if any(each.key in (ROUTES, VIEWS) for each in self._row.settings):
+        if any(each.key.startswith((ROUTES, VIEWS, SET_ROW_PREFIX)) for each in self._row.settings):
             self._check_new_routes()
 
     def check_zone_above(self, apex: WireName, *, has_base: bool) -> None:
@@ -296,7 +301,7 @@ class _Search:
         if is_name_only and zone.diff and not is_single and self._settings.is_resolving:
             self._others[NamesBelowHidden(apex)] = None
         for view_name, routes in () if is_single or is_name_only else self._routes.items():
-            suffix = closest_route(apex, routes)
+            suffix = closest_route(apex, with_set_domains(self._snapshot, routes, [apex]))
             if suffix is not None and self._visibility.is_visible(apex, view_name):
                 above = self._find_above(apex, view_name)
                 if above is None or len(above[0]) < len(suffix):
@@ -307,9 +312,17 @@ class _Search:
         """Collect warnings about new forwarding rules that conflict with existing zones."""
         before = self._read_routes({each.key: each.before for each in self._row.settings})
         shadowed: set[WireName] = set()
+        hosted: dict[frozenset[WireName], list[WireName]] = {}  # Most views have the same routes.
         for view_name, routes in self._routes.items():
             seen = self._visibility.zones_for(self._snapshot, view_name)
-            for suffix in sorted(routes - before.get(view_name, before.get(PUBLIC, frozenset()))):
+            new = routes - before.get(view_name, before.get(PUBLIC, frozenset()))
+            if new not in hosted:
+                domains = new_set_domains(self._snapshot, self._row, new)
+                hosted[new] = list(
+                    islice(filter(self._snapshot.enclosing_zone, domains), NAMES_MAX)
+                )
+            new |= with_set_domains(self._snapshot, routes, hosted[new]) - routes
+            for suffix in sorted(new):
                 zone = None if suffix in shadowed else seen.enclosing_zone(suffix)
                 if zone is not None and zone[0] == suffix:
                     shadowed.add(suffix)
@@ -423,6 +436,7 @@ class _Search:
 
     def _find_route(self, version: _Version, owner: WireName) -> RecordsUnanswered | None:
         for name, routes in self._routes.items():
+            routes = with_set_domains(self._snapshot, routes, [owner])
             if version.view_name not in (PUBLIC, name) or not closest_route(owner, routes):
                 continue
             suffix = closer_route(version.seen, (version.apex, version.header), owner, routes)

@@ -67,6 +67,7 @@ impl Witness for Notes {
 fn server() -> (Server, &'static [AtomicU64]) {
     let mut names: Vec<String> = NAMES.iter().map(|name| name.to_string()).collect();
     names.extend((0..BUCKETS).map(|number| format!("bucket_{number}")));
+    names.extend((0..BUCKETS).map(|number| format!("uncounted_bucket_{number}")));
     let block: Vec<AtomicU64> = names.iter().map(|_| AtomicU64::new(0)).collect();
     let block = Box::leak(block.into_boxed_slice());
     let mut server = Server::new(Places::find(&names, "bucket_0").unwrap(), block, None);
