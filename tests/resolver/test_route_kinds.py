@@ -1,15 +1,18 @@
 """Routes for domain sets and for short names, and routes that bypass the upstreams."""
 
+from zlib import crc32
+
 import pytest
 
 from dns_node.config.route_names import SHORT_NAMES_KEY, set_key
 from dns_node.dns.answer.domain_sets import DomainSets, compose_entries
 from dns_node.features.resolver.alarms import cannot_resolve
 from dns_node.resolver.failure_causes import Cause
-from dns_node.resolver.question import Server
+from dns_node.resolver.question import Question, Server
 from dns_node.resolver.settings import Route
 from dns_node.resolver.upstreams.server_sets import Finding
 from dns_node.wire.names import ROOT, parse_name
+from dns_node.wire.rrtypes import A
 from tests.resolver.test_forwarding import (
     UPSTREAMS,
     a_resolver_host,
@@ -49,6 +52,16 @@ def test_a_set_routes_its_domains_and_no_others(world):
     assert asked_for(world, resolver, "www.zone.test.") == {UPSTREAMS[2]}
     for name in ("www.example.", "xcorp.", "corp.example."):
         assert set() < asked_for(world, resolver, name) <= set(UPSTREAMS)
+
+
+def test_a_large_set_has_exactly_its_domains_even_if_checksums_collide(world):
+    names = [parse_name(f"d{number}.example") for number in range(2000)]
+    names += map(parse_name, ("plumless.net", "buckeroo.net"))
+    assert crc32(names[-1]) == crc32(names[-2])
+    sets = DomainSets(b"1", compose_entries((each, 0) for each in names[::2]), (SET,))
+    resolver = forwarder(world, routes=(Route(SET, (Server(ROUTER),)),), sets=sets)
+    found = [resolver.delegations.route(Question(b"\3www" + each, A)) for each in names]
+    assert found[::2] == names[::2] and set(found[1::2]) == {ROOT}
 
 
 def test_a_negative_anchor_for_a_set_covers_only_its_domains(world):

@@ -1,45 +1,67 @@
 //! The index of the domain sets. `dns_node.dns.answer.domain_sets` describes the format.
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use sha2::{Digest, Sha256};
 
 use crate::resolver::policy::rpz_table::Octets;
 
 const ENTRY_OCTETS: usize = 12;
+const RECENT_MAX: usize = 256;
 
-/// The entries of all sets, and the keys of their routes by number. The default has no sets.
+/// The index of all sets. The default has none.
 #[derive(Clone, Default)]
-pub struct DomainSets(Option<Arc<(Octets, Vec<Vec<u8>>)>>);
+pub struct DomainSets(Option<Arc<Index>>);
+
+struct Index {
+    entries: Octets,
+    /// The keys of the routes, by the numbers of their sets.
+    keys: Vec<Vec<u8>>,
+    /// The latest results by CRC. Each step of a resolution looks up the same few names.
+    recent: Mutex<Vec<(Vec<u8>, Option<u16>)>>,
+}
 
 impl DomainSets {
     /// Return the index with *entries*, which are not copied.
     pub fn new(entries: Octets, keys: Vec<Vec<u8>>) -> Self {
-        DomainSets((!keys.is_empty()).then(|| Arc::new((entries, keys))))
+        DomainSets(
+            (!keys.is_empty()).then(|| Arc::new(Index { entries, keys, recent: Mutex::default() })),
+        )
     }
 
     /// Return the key of the set that has exactly *name*.
     pub fn set_of(&self, name: &[u8]) -> Option<&[u8]> {
-        let (octets, keys) = self.0.as_deref().filter(|_| name.len() > 1)?;
-        let entries = (**octets).as_ref();
+        let index = self.0.as_deref().filter(|_| name.len() > 1)?;
         let crc = crc32fast::hash(name);
-        let crc_of = |entry: &[u8]| entry.first_chunk().copied().map(u32::from_be_bytes);
-        let (mut low, mut high) = (0, entries.len() / ENTRY_OCTETS);
-        while low < high {
-            let middle = (low + high) / 2;
-            if crc_of(&entries[middle * ENTRY_OCTETS..]) < Some(crc) {
-                low = middle + 1;
-            } else {
-                high = middle;
-            }
+        let mut recent = index.recent.lock().unwrap_or_else(PoisonError::into_inner);
+        recent.resize_with(RECENT_MAX, Default::default);
+        let (known, number) = &mut recent[crc as usize % RECENT_MAX];
+        if known != name {
+            *number = search((*index.entries).as_ref(), name, crc);
+            name.clone_into(known);
         }
-        let entry = entries[low * ENTRY_OCTETS..]
-            .chunks_exact(ENTRY_OCTETS)
-            .take_while(|entry| crc_of(entry) == Some(crc))
-            .find(|entry| entry[4..10] == Sha256::digest(name)[..6])?;
-        keys.get(usize::from(u16::from_be_bytes(*entry.last_chunk()?))).map(Vec::as_slice)
+        index.keys.get(usize::from((*number)?)).map(Vec::as_slice)
     }
+}
+
+/// Return the number of the set that has *name*, whose CRC-32 is *crc*.
+fn search(entries: &[u8], name: &[u8], crc: u32) -> Option<u16> {
+    let crc_of = |entry: &[u8]| entry.first_chunk().copied().map(u32::from_be_bytes);
+    let (mut low, mut high) = (0, entries.len() / ENTRY_OCTETS);
+    while low < high {
+        let middle = (low + high) / 2;
+        if crc_of(&entries[middle * ENTRY_OCTETS..]) < Some(crc) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    let entry = entries[low * ENTRY_OCTETS..]
+        .chunks_exact(ENTRY_OCTETS)
+        .take_while(|entry| crc_of(entry) == Some(crc))
+        .find(|entry| entry[4..10] == Sha256::digest(name)[..6])?;
+    entry.last_chunk().copied().map(u16::from_be_bytes)
 }
 
 impl fmt::Debug for DomainSets {
