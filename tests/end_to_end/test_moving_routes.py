@@ -1,5 +1,6 @@
 """A dnsmasq with many routed domains is imported into a node with two workers."""
 
+import re
 from contextlib import ExitStack
 from io import StringIO
 
@@ -15,6 +16,23 @@ pytestmark = [pytest.mark.long, pytest.mark.needs("dnsmasq")]
 HEAD = "port=PORT listen-address=127.0.0.1 bind-interfaces no-resolv no-hosts pid-file= user=root"
 UNUSUAL = ["lab.test", "sub.lan", "ad.hosted.example"]
 DOMAINS = [*UNUSUAL, *(f"d{number}.example" for number in range(600))]
+
+
+def check_forward_zones(home):
+    def take(numbers):
+        zones = (f"zone f{n}.example {{ type forward; forwarders {{ ::1; }}; }};" for n in numbers)
+        exempt = "zone dnsbl.example { type forward; forwarders { }; };"
+        return home.take(
+            "named.conf", f"options {{ forwarders {{ ::1; }}; }}; {exempt} {' '.join(zones)}"
+        )
+
+    report = take(range(300))
+    assert '"kind": "recursive"' in report
+    name = re.search(r"@[\w-]+", report)[0]
+    home.cluster.done(0, f"ROUTE exclude {name} f1.example")
+    take(range(1, 301))
+    listed = home.cluster.done(0, f"ROUTE domains {name}").out.split()
+    assert set(listed) == {f"f{n}.example" for n in range(2, 301)}
 
 
 def test_routes_answer_as_in_dnsmasq_and_follow_later_changes(tmp_path):
@@ -48,6 +66,8 @@ def test_routes_answer_as_in_dnsmasq_and_follow_later_changes(tmp_path):
         wait_for(d1=RESOLVED)
         home.take("dnsmasq.conf", text.replace("/d2.example/", "/new.example/"))
         wait_for(d1=RESOLVED, d2=RESOLVED, d3=ROUTED, new=ROUTED)
+
+        check_forward_zones(home)
 
         # A long line is either taken whole or refused.
         for gap, status in ((3 << 20, 0), (5 << 20, 1)):

@@ -87,6 +87,12 @@ def test_a_host_that_reports_first_shows_the_old_prefix(router, myip):
         assert ipv6(router, "nas.home", "www.home") == [f"2001:db8:{number}::7", HOSTED]
 
 
+def test_a_host_with_another_provider_does_not_make_the_old_prefix_unclear(router):
+    add(router, {"nas.home": "2001:db8:1::7", "vps.home": "3fff:1::2"})
+    assert report(router, HOME, 2) == "good"
+    assert ipv6(router, "nas.home", "vps.home") == ["2001:db8:2::7", "3fff:1::2"]
+
+
 def test_no_other_network_moves_if_all_hosts_have_reported_first(router):
     add(router, {"pc.home": "2001:db8:1::8", "www.home": HOSTED})
     router.send("hostname=pc.home.example.com&myip=2001:db8:2::8")

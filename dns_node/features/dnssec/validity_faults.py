@@ -30,7 +30,7 @@ WARNING_S: Final = 3 * 86_400
 _VALIDATED: Final = Algorithms.chosen(accepts_sha1=False)
 _DS_HEAD_OCTETS: Final = 4
 _CONSEQUENCE: Final = "so validating resolvers reject its answers."
-SIGN_AGAIN: Final = "Sign the zone again, and load it."
+SIGN_AGAIN: Final = "Sign the zone again with a higher serial, and load it."
 
 
 class Cause(Enum):

@@ -18,7 +18,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
-from dns_node.service.changes.answer import Answer
+from dns_node.service.changes.answer import Answer, Done
 from dns_node.service.node import NodeApi
 from dns_node.store.domain_sets import compose_row, parse_row, read_sets, row_name_of
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
@@ -60,12 +60,17 @@ async def change_set(call: Call[ChangeOptions, SetEdit]) -> Answer:
     """Add domains to a set, or remove them. The route whose suffix is `@NAME` applies to them."""
     name, edit = _read_name(call.path["name"]), call.body
 
-    def assign(draft: SettingsDraft) -> None:
-        edit_set(draft, name, edit)
+    def assign(draft: SettingsDraft) -> Done | None:
+        if absent := edit_set(draft, name, edit):
+            what = "{domain:public} is not in the set. An exception needs a route of its own."
+            draft.notes.append(Message.warning("not_in_set", what, domain=min(absent)))
         if edit.add and not count_routes(call.api, draft.snapshot, name):
             hint = Hint(f"Add one: ROUTE add {name} SERVER")
             what = "{name:word} has no route yet."
             draft.notes.append(Message.warning("set_without_route", what, hint, name=name))
+        if draft.rows:
+            return None
+        return Done(draft.snapshot.revision(), has_changed=False, notes=tuple(draft.notes))
 
     return await edit_settings(call, (ROUTES,), assign)
 
@@ -90,16 +95,18 @@ def count_routes(api: NodeApi, snapshot: StoreSnapshot, name: str) -> int:
     return sum(each["suffix"].lower() == name for routes in lists for each in routes)
 
 
-def edit_set(draft: SettingsDraft, name: str, edit: SetEdit) -> None:
-    """Apply *edit* to the set *name*, once in a *draft*. Raises ActionError."""
+def edit_set(draft: SettingsDraft, name: str, edit: SetEdit) -> list[str]:
+    """Apply *edit* to the set *name*, once in a *draft*. Return the domains to remove that the set
+    does not have. Raises ActionError."""
     what = f"The domain sets would exceed {DOMAINS_MAX:,} domains, or about 12 MiB of names."
     too_large = ActionError.of(Code.INVALID, what)
     if max(len(edit.add), len(edit.remove)) > DOMAINS_MAX:
         raise too_large
     added, removed = _by_row(edit.add), _by_row(edit.remove)
-    total = count_domains(draft.snapshot).total()
+    total, absent = count_domains(draft.snapshot).total(), list[str]()
     for row_name in sorted(added.keys() | removed.keys()):
         old, gone = parse_row(draft.snapshot.setting(row_name)), removed.get(row_name, ())
+        absent += (one for one in gone if old.get(one) != name)
         new = {one: each for one, each in old.items() if each != name or one not in gone}
         new |= dict.fromkeys(added.get(row_name, ()), name)
         total += len(new) - len(old)
@@ -109,6 +116,7 @@ def edit_set(draft: SettingsDraft, name: str, edit: SetEdit) -> None:
                 raise too_large
     if edit.add and total > DOMAINS_MAX:
         raise too_large
+    return absent
 
 
 def parse_domain(text: str) -> str | None:

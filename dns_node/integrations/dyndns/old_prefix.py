@@ -91,6 +91,8 @@ def find_old_prefixes(snapshot: LmdbSnapshot, site: Site) -> set[IPv6Network]:
     if site.router in site.hosts:
         # The router's own address is often outside the prefix of its hosts.
         candidates = (own & below) or candidates or own
+    if len(candidates) > 1:
+        candidates = {each for each in candidates if _has_same_provider(each, site.prefix)}
     if len(candidates) != 1:
         why = (
             f"It is unclear which hosts are behind {plain(site.router)}, so none was moved. "

@@ -59,22 +59,22 @@ class ImportedRules(msgspec.Struct):
 
 
 class ImportedResolver(msgspec.Struct):
-    """The *settings*, *zones* and *domain_sets* that the last import of a resolver wanted."""
+    """The *settings* and *zones* that the last import of a resolver wanted."""
 
     settings: dict[str, Any] = {}
     zones: set[str] = set()
-    domain_sets: dict[str, list[str]] = {}
 
 
 class Remembered(msgspec.Struct):
     """The state of all earlier imports: the entries of the setting `views`, by source and view
-    name, the *zones* that have views, geo records or pools, and the *rules* and *resolvers* by
-    source."""
+    name, the *zones* that have views, geo records or pools, and the *rules*, *resolvers* and
+    *domain_sets* by source."""
 
     views: dict[str, dict[str, dict[str, Any]]] = {}
     zones: dict[str, RememberedZone] = {}
     rules: dict[str, ImportedRules] = {}
     resolvers: dict[str, ImportedResolver] = {}
+    domain_sets: dict[str, dict[str, list[str]]] = {}
 
 
 def read_remembered(data_dir: str) -> Remembered:

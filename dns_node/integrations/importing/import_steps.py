@@ -9,7 +9,6 @@ from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message, warning_line
-from dns_node.diagnostics.printable import counted
 from dns_node.integrations.importing.checklist import (
     Checklist,
     LostRight,
@@ -40,6 +39,7 @@ from dns_node.integrations.importing.rights import (
 )
 from dns_node.integrations.importing.route_sets import Sets, group_routes
 from dns_node.integrations.importing.secondaries import list_secondaries, with_others
+from dns_node.integrations.importing.set_import import import_sets
 from dns_node.integrations.importing.setting_gaps import addresses_of, check_suggestions
 from dns_node.integrations.importing.settings import in_file, with_valid_settings
 from dns_node.integrations.importing.verify.comparison import find_signed
@@ -74,13 +74,12 @@ def import_all(
         yield ImportSection("not_imported", [*refusals, "Nothing was changed."])
         return
     yield ImportSection("rights", list(map(str, _confine_other_rules(run, found.zones))))
+    if resolver or found.settings:  # An import of selected zones says nothing about routes.
+        lines = import_sets(run.node, run.name, resolver.domain_sets if resolver else sets)
+        yield ImportSection("settings", lines)
     if resolver:
         found = resolver.apply(found)
         run.source = replace(run.source, configuration=found)
-    for name, domains in sets.items():
-        run.node.edit_set("include", name, domains)
-        text = f"The suggested route {name} stands for {counted(len(domains), 'domain')}."
-        yield ImportSection("settings", [text])
     run.run(found.zones)
     if resolver:
         yield ImportSection("settings", resolver.finish(found))

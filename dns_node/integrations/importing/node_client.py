@@ -217,6 +217,10 @@ class RunningNode:
         options = ["wait=all"] * is_awaited + self._options()
         return self._change("BEGIN", *lines, " ".join(["COMMIT", *options])) if lines else Change()
 
+    def set_domains(self, name: str) -> list[str]:
+        """Return the domains of the set *name*."""
+        return self._get(f"ROUTE domains {name}", "domains", list[str])
+
     def edit_set(self, verb: str, name: str, domains: Sequence[str]) -> None:
         """Run ``ROUTE include`` or ``ROUTE exclude``, as *verb* says, for the set *name*."""
         text = ",".join(domains)

@@ -5,7 +5,7 @@ the resolver's clients as `access.query`. In any other cluster, these zones are 
 """
 
 import json
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
@@ -40,7 +40,7 @@ from dns_node.integrations.importing.resolvers.nested_zones import (
 )
 from dns_node.integrations.importing.resolvers.other_resolver import OtherResolver, shown_url
 from dns_node.integrations.importing.resolvers.valid_settings import check_value, make_valid
-from dns_node.integrations.importing.route_sets import Sets, difference
+from dns_node.integrations.importing.route_sets import Sets
 from dns_node.integrations.importing.setting_gaps import addresses_of, check_clients, gap_without
 from dns_node.integrations.importing.views_setting import (
     NOBODY,
@@ -77,8 +77,7 @@ class ResolverImport:
             self._remembered = read_remembered(self._node.data_dir)
         self._last = self._remembered.resolvers.setdefault(run.name, ImportedResolver())
         self._changes: dict[str, Any] = {}
-        self._sets: Sets = {}
-        self._set_lines: list[str] = []
+        self.domain_sets: Sets = {}
         self._replaced_zones: list[str] = []
         self._hosted = set(map(parse_name, self._node.zone_names() - self._last.zones))
         earlier = set(map(parse_name, self._last.zones))
@@ -95,7 +94,7 @@ class ResolverImport:
         present = self._run.file_clients if recursion.overridden else recursion.value
         clients = self._all_clients(own, present)
         plan = plan_cluster(found, addresses_of(clients), self._destination())
-        self._sets = plan.domain_sets
+        self.domain_sets = plan.domain_sets
         for name, value in self._wanted_settings(plan.settings).items():
             self._plan_setting(name, value)
         self._check_uncounted_clients()
@@ -133,12 +132,7 @@ class ResolverImport:
     def apply(self, configuration: OtherConfiguration) -> OtherConfiguration:
         """Store the new settings, and return *configuration* as it may be imported now. Raises
         InputError."""
-        last = self._last.domain_sets
-        known = {} if self._node.is_replacing else last
-        self._edit_sets("include", "added", difference(self._sets, known))
         change = self._submit(self._node)
-        self._edit_sets("exclude", "removed", difference(last, self._sets))
-        self._last.domain_sets = dict(self._sets)
         self._last.zones -= set(self._replaced_zones)
         self._save()
         if QUERY in self._changes and (change.not_visible_on or change.unreachable):
@@ -157,18 +151,10 @@ class ResolverImport:
         self._last.zones = gone | (zones & (self._run.taken | self._last.zones))
         self._save()
         lines = [f"  {name}: {_shown(value)}" for name, value in self._changes.items()]
-        lines += self._set_lines
         if self._replaced_zones:
             lines.append(f"  Local names replace these zones: {_shown(self._replaced_zones)}")
         title = "Would set:" if self._node.is_dry_run else "Set for the whole cluster:"
         return [title, *lines] if lines else []
-
-    def _edit_sets(self, verb: str, outcome: str, sets: Iterable[tuple[str, list[str]]]) -> None:
-        for name, domains in sets:
-            self._node.edit_set(verb, name, domains)
-            self._set_lines.append(
-                f"  domain set {name}: {counted(len(domains), 'domain')} {outcome}"
-            )
 
     def _destination(self) -> Destination:
         earlier = self._remembered.views.get(self._run.name, {})

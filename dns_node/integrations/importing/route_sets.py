@@ -1,7 +1,7 @@
-"""Imports long lists of routes as domain sets."""
+"""Converts long lists of routes into domain sets. No I/O."""
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from hashlib import sha256
 from typing import Any, Final
 
@@ -40,10 +40,3 @@ def group_routes(routes: list[Route], source: str) -> tuple[list[Route], Sets]:
             kept.append(json.loads(target) | {"suffix": name})
             sets[name] = list(members)
     return kept, sets
-
-
-def difference(sets: Sets, others: Sets) -> Iterable[tuple[str, list[str]]]:
-    """Yield each of the *sets* with its domains that the same set in *others* lacks, if any."""
-    for name, domains in sets.items():
-        if missing := set(domains).difference(others.get(name, ())):
-            yield name, sorted(missing)

@@ -28,7 +28,6 @@ def ask_route(state: ResolutionState, question: Question) -> Subtask[LookupResul
     assert servers is not None, "the route has servers"
     delegation = servers.delegation.for_domain(question.qname)
     state.until_s = state.budget.deadline_s
-    state.step("the name has no dot, and takes the route for short names")
     classified = yield from ask_upstreams(state, delegation, question, 0, frozenset())
     if classified is None:
         return None

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from dns_node.config.block_lists import is_zone
 from dns_node.config.local_names import entries_for
+from dns_node.config.route_names import is_set_key, route_text
 from dns_node.config.schedules import compose_instant
 from dns_node.config.views_section import all_block_lists
 from dns_node.config.worker_settings import WorkerSettings
@@ -282,6 +283,8 @@ class _Explanation:
                 failure = _failure(step.outcome.rcode, errors)
             self._on_done(blocked_by, failure)
             return
+        if is_set_key(key := self._pipeline.resolver.route_key(step.question)):
+            self._lines.append(trace_line("the route for {route} applies", route_text(key)))
         resolution: Resolution | None = None
 
         def take(outcome: Outcome, _shared: SharedQuestion) -> None:

@@ -19,7 +19,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ChangeOptions
 from dns_node.service.actions.results import options_of
-from dns_node.service.changes.answer import Answer, Refused
+from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.resources import Resource
 from dns_node.service.reading import list_settings
@@ -108,13 +108,13 @@ class SettingsDraft:
 async def edit_settings(
     call: Call[object, object],
     names: Iterable[str],
-    edit: Callable[[SettingsDraft], Refused | None],
+    edit: Callable[[SettingsDraft], Done | Refused | None],
 ) -> Answer:
     """Make the change that *edit* drafts. It runs in a thread after this node has caught up, with
-    the settings *names* locked. It may return a refusal, and its exceptions propagate."""
+    the settings *names* locked. It may return the answer, and its exceptions propagate."""
     store = call.api.store
 
-    def draft_edits(snapshot: StoreSnapshot) -> Edits | Refused:
+    def draft_edits(snapshot: StoreSnapshot) -> Edits | Done | Refused:
         draft = SettingsDraft(snapshot, call.api.settings)
         return edit(draft) or draft.edits()
 

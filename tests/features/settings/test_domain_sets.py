@@ -86,6 +86,13 @@ def test_refusals_change_nothing(node):
     assert revision(node) == before
 
 
+def test_repeating_an_edit_succeeds_and_changes_nothing(node):
+    before = revision(node)
+    do(node, "ROUTE include @far d1.example")
+    assert "www.d1.example" in do(node, "ROUTE exclude @far www.d1.example")
+    assert revision(node) == before
+
+
 def test_the_index_follows_edits(node):
     indexer = SetIndexer()
     for line in ("include @near d1.example Bücher.example.", "exclude @far d1.example d2.example"):

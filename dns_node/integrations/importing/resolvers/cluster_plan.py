@@ -168,6 +168,9 @@ class _Planner:
                 yield {"suffix": name_text(suffix), **route}
             elif any(each in found.routes for each in list(ancestors(suffix))[1:]):
                 servers = list(dict.fromkeys(found.upstreams))
+                if servers:
+                    what = "this exception gets a route to the present upstreams."
+                    found.leave(name_text(suffix), what, "If you change them, change it too.")
                 kind = {} if servers else {"kind": "recursive"}
                 yield {"suffix": name_text(suffix), **route, "servers": servers, **kind}
         if found.short_name_servers:
