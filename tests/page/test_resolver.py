@@ -102,6 +102,23 @@ def test_servers_are_tried_before_they_are_saved(person: Person, upstreams: list
     assert upstreams[2] in person.cluster.done(0, "SETTINGS", "recursion.upstreams").out
 
 
+def test_saving_keeps_the_kinds_and_options_of_routes(person, upstreams):
+    routes = [
+        {"suffix": "@short-names", "servers": upstreams[:1]},
+        {"suffix": "@far", "servers": upstreams[:1], "validation": False},
+        {"suffix": "dnsbl.example", "kind": "recursive"},
+    ]
+    person.cluster.done(0, "SETTINGS", "recursion.routes", json.dumps(routes))
+    person.cluster.done(0, "ROUTE include @far far.example")
+    expected = person.cluster.document(0, "ROUTE list")
+    expected["routes"][1]["servers"] = [upstreams[1]]
+    person.open("resolver")
+    person.page.locator("[name=servers]").nth(1).fill(upstreams[1])
+    person.click("Save")
+    wait_answer(person, "www.far.example", "127.0.0.2")
+    assert person.cluster.document(0, "ROUTE list") == expected
+
+
 def test_a_local_name_is_added_and_removed(person: Person) -> None:
     person.open("resolver")
     part = person.page.get_by_role("region", name="Local names")
