@@ -1,6 +1,7 @@
 """Converts the configuration section `recursion` into resolver settings."""
 
 from dataclasses import fields, replace
+from functools import lru_cache
 from typing import Any, Final
 
 import dns.name
@@ -137,6 +138,7 @@ def wire_name(text: str) -> WireName:
     return octets
 
 
+@lru_cache  # Many routes have the same servers.
 def _servers(upstreams: tuple[Upstream, ...], transport: Transport) -> tuple[Server, ...]:
     return tuple(_server(one, one.port_for(transport)) for one in upstreams)
 

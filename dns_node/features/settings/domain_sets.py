@@ -1,13 +1,15 @@
 """Actions on domain sets, which give one route many domains."""
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from msgspec import Struct
 
+from dns_node.cluster.operations.settings import changed_settings
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.route_names import ROUTES, SHORT_NAMES, is_set_name
+from dns_node.config.shared_settings import read_shared
 from dns_node.config.spellings import name_hint
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
@@ -19,6 +21,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
 from dns_node.service.changes.answer import Answer, Done
+from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
 from dns_node.service.node import NodeApi
 from dns_node.store.domain_sets import compose_row, parse_row, read_sets, row_name_of
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
@@ -26,6 +29,7 @@ from dns_node.wire.names import ROOT, ParseError, name_text, parse_name
 
 DOMAINS_MAX: Final = 300_000
 """The maximum number of domains in all sets together."""
+MANY_ROUTES: Final = 1000
 
 
 class DomainSet(Struct):
@@ -73,6 +77,18 @@ async def change_set(call: Call[ChangeOptions, SetEdit]) -> Answer:
         return Done(draft.snapshot.revision(), has_changed=False, notes=tuple(draft.notes))
 
     return await edit_settings(call, (ROUTES,), assign)
+
+
+@warning(Occasion.SETTINGS_CHANGED)
+def warn_of_many_routes(change: AcceptedChange) -> Iterator[Message]:
+    """Recommend sets if *change* leaves a long list of routes."""
+    if (
+        len(read_shared(ROUTES, changed_settings(change.command.operations).get(ROUTES)))
+        > MANY_ROUTES
+    ):
+        what = "so many routes take much memory, and delay queries whenever a setting changes."
+        hint = Hint("ROUTE include puts domains with the same servers into a set.")
+        yield Message.warning("many_routes", what, hint)
 
 
 def list_set(snapshot: StoreSnapshot, name: str) -> list[str]:

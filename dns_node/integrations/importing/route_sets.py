@@ -6,7 +6,7 @@ from hashlib import sha256
 from typing import Any, Final
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.features.settings.domain_sets import DOMAINS_MAX, parse_domain
+from dns_node.features.settings.domain_sets import DOMAINS_MAX, MANY_ROUTES, parse_domain
 
 SINGLE_ROUTES_MAX: Final = 250
 """Up to this number, each domain keeps a route of its own."""
@@ -32,8 +32,9 @@ def group_routes(routes: list[Route], source: str) -> tuple[list[Route], Sets]:
             alike.setdefault(json.dumps(route | {"suffix": source}), {})[domain] = route
         else:
             kept.append(route)
+    singles = sum(len(each) for each in alike.values() if len(each) < SET_DOMAINS_MIN)
     for target, members in alike.items():
-        if len(members) < SET_DOMAINS_MIN:
+        if len(members) < (SET_DOMAINS_MIN if singles <= MANY_ROUTES else 2):
             kept += members.values()
         else:
             name = f"@imported-{sha256(target.encode()).hexdigest()[:8]}"

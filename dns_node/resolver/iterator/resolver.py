@@ -19,7 +19,7 @@ from dns_node.resolver.iterator.server_search import ServerSearch
 from dns_node.resolver.question import Outcome, Question
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.wire.codes import IN, NOERROR
-from dns_node.wire.names import is_subdomain
+from dns_node.wire.names import ROOT, is_subdomain
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS
 
@@ -132,7 +132,7 @@ class Resolver(ResolverState):
     def uses_reserve(self) -> bool:
         """Whether questions go to the reserve upstreams."""
         sets = self.server_sets.with_reserve
-        return sets is not None and sets.delegation not in self.delegations.configured()
+        return sets is not None and sets.delegation != self.delegations.find(ROOT, 0.0)
 
     @property
     def revoked_keys(self) -> bytes:

@@ -257,7 +257,7 @@ class ResolverState:
             # When the line comes back, the upstreams must get the first questions.
             upstreams.is_replaced = False
         delegation = upstreams.active.delegation
-        if delegation not in self.delegations.configured():
+        if delegation != self.delegations.find(ROOT, 0.0):
             delegation.note_answer()
             delegation.load.forget_failures()
             self.delegations.configure(delegation)

@@ -75,9 +75,10 @@ class Pipelines:
             seen.add(pipeline.resolver)
             own = pipeline.resolver.settings
             has_upstreams = (own.mode, own.upstreams) != (default.mode, default.upstreams)
+            has_routes = own.routes != default.routes
             for found in pipeline.resolver.server_sets:
                 report = found.report(now_s)
-                is_own = own.routes != default.routes if report.route else has_upstreams
+                is_own = has_routes if report.route else has_upstreams
                 yield replace(report, view=name) if is_own else report
 
     def renew(self, make: Callable[[ResolverSettings, CachePartition], Resolver]) -> None:

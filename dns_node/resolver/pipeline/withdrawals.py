@@ -21,6 +21,7 @@ from dns_node.resolver.cache.invalidations import (
 )
 from dns_node.resolver.cache.shared_invalidations import Change, SharedInvalidations
 from dns_node.resolver.iterator.resolver import Resolver
+from dns_node.resolver.settings import Route
 from dns_node.resolver.validator.anchors import ROOT_ANCHORS
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
@@ -50,6 +51,7 @@ class Withdrawals:
         self._on_change = on_change
         self._settings: _Facts | None = None
         self._keys: _Facts = set()
+        self._routes: tuple[Route, ...] = ()
 
     @property
     def is_behind(self) -> bool:
@@ -81,7 +83,10 @@ class Withdrawals:
         before = self._settings
         settings, keys = _facts_of(resolver, now_s)
         changed = set() if before is None else (settings ^ before) | (self._keys - keys)
-        self._settings, self._keys = settings, keys
+        routes = resolver.settings.routes
+        if before is not None and routes is not self._routes:
+            changed.update((each.suffix, each) for each in set(routes) ^ set(self._routes))
+        self._settings, self._keys, self._routes = settings, keys, routes
         names = {ROOT if is_set_key(name) else name for name, _ in changed}.union(more)
         if before is not None and not names:
             return
@@ -123,8 +128,8 @@ class Withdrawals:
 
 
 def _facts_of(resolver: Resolver, now_s: float) -> tuple[_Facts, _Facts]:
-    """Return the routes and the negative trust anchors of *resolver*, and its trusted keys."""
-    settings: _Facts = {(route.suffix, route) for route in resolver.settings.routes}
+    """Return the negative trust anchors of *resolver*, and its trusted keys."""
+    settings: _Facts = set()
     keys: _Facts = set()
     if (validator := resolver.validator) is not None:
         settings.update((name, None) for name, _ in validator.negative_anchors.current(now_s))

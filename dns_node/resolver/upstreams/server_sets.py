@@ -272,21 +272,23 @@ class ServerSets:
         root_route: WireName = ROOT,
     ):
         self.root = None if root is None else ServerSet(root, is_root=True, route=root_route)
-        self._configured = {
-            each.apex: ServerSet(each, reserve=reserve if each.apex == ROOT else None)
-            for each in configured
-            if each.servers
-        }
+        self._unused = {each.apex: each for each in configured if each.servers}
+        """The routes that have had no question yet, which periodic checks need not visit."""
+        self._configured: dict[WireName, ServerSet] = {}
+        if upstreams := self._unused.pop(ROOT, None):
+            self._configured[ROOT] = ServerSet(upstreams, reserve=reserve)
         self.with_reserve = None if reserve is None else self._configured[ROOT]
 
     def __iter__(self) -> Iterator[ServerSet]:
         if self.root is not None:
             yield self.root
-        yield from self._configured.values()
+        yield from tuple(self._configured.values())
         if (upstreams := self.with_reserve) and upstreams.reserve and upstreams.is_lost:
             yield upstreams.reserve
 
     def of_route(self, route: WireName) -> ServerSet | None:
         """Return the servers configured for the suffix *route*, or else the root servers."""
+        if delegation := self._unused.pop(route, None):
+            self._configured[route] = ServerSet(delegation)
         found = self._configured.get(route)
         return self.root if found is None else found.active

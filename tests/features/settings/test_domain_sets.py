@@ -109,7 +109,8 @@ def test_the_index_follows_edits(node):
 
 def test_the_history_has_only_the_changed_route_of_a_long_list(node):
     routes = [{"suffix": each, "servers": ["192.0.2.1"]} for each in DOMAINS]
-    do(node, f"SETTINGS {ROUTES} {json.dumps(routes)}", "ROUTE add a.example kind=recursive")
+    do(node, f"SETTINGS {ROUTES} {json.dumps(routes)}")
+    assert "ROUTE include" in do(node, "ROUTE add a.example kind=recursive")
     added = revision(node)
     with node.store.snapshot() as snapshot:
         assert "d1.example" not in str(snapshot.history(added))
