@@ -96,7 +96,7 @@ def encoded_policy(zone):
     settings = PolicySettings(
         has_special_names=False, private_networks=PRIVATE, dns64_prefixes=("2001:db8::/96",)
     )
-    recorder = SimpleNamespace(RuleTable=lambda *_: None, Policy=lambda encoded, _: encoded)
+    recorder = SimpleNamespace(RuleTable=lambda *_: None, Policy=lambda encoded, *_: encoded)
     return native_policy(recorder, Policy(settings, (zone,)), PolicyCounts())
 
 
