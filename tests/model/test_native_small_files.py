@@ -16,10 +16,11 @@ from dns_node.dns.zone.node_row import owner_key, rows_digest
 from dns_node.dns.zone.reading_limits import FileLimits
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.zone_files import found_files
-from dns_node.features.zone_files.found_files import WaitingFile, _expand
+from dns_node.features.zone_files.found_files import WaitingFile, _scan_directory
 from dns_node.features.zone_files.reader import _input_hash
 from dns_node.features.zone_files.small_files import read_small_files
 from dns_node.native_module import CHOICE_VARIABLE, PYTHON
+from dns_node.system.file_patterns import FileSearch
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from tests.cluster.operations.commands import Store, add, command
@@ -104,7 +105,7 @@ def test_a_folder_is_looked_into_as_by_the_definition(tmp_path, monkeypatch):
 
     def look():
         return [
-            sorted(_expand(f"{folder}/{pattern}"))
+            sorted(FileSearch(str).expand(f"{folder}/{pattern}", _scan_directory))
             for folder in (tmp_path, tmp_path / "nothing", tmp_path / "a.text")
             for pattern in (*patterns, f"../*{folder.name[-1]}/a.zone")
         ]
