@@ -17,6 +17,8 @@ RETRIES_MAX = 10
 _START_EVENTS = frozenset(
     ("subprocess.Popen", "os.fork", "os.forkpty", "os.posix_spawn", "os.system")
 )
+_RETRY_FILE = os.environ.pop("TESTS_TO_RETRY", None)
+"""The workers of a parallel run must not inherit this, because each knows only its own failures."""
 _BODY = ""
 """Stands for the test function among the names of fixtures."""
 
@@ -72,11 +74,10 @@ def pytest_runtest_makereport(item: pytest.Function) -> Iterator[pytest.TestRepo
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, exitstatus: int) -> None:
     """List the failed tests in the file TESTS_TO_RETRY, if they are few and all use processes."""
-    path = os.environ.get("TESTS_TO_RETRY")
-    if not path or exitstatus != pytest.ExitCode.TESTS_FAILED:
+    if not _RETRY_FILE or exitstatus != pytest.ExitCode.TESTS_FAILED:
         return
     stats = terminalreporter.stats
     reports = [*stats.get("failed", ()), *stats.get("error", ())]
     names = dict.fromkeys(report.nodeid for report in reports)
     if len(names) <= RETRIES_MAX and all(getattr(r, "uses_processes", False) for r in reports):
-        Path(path).write_text("".join(f"{name}\n" for name in names))
+        Path(_RETRY_FILE).write_text("".join(f"{name}\n" for name in names))

@@ -90,6 +90,13 @@ def test_other_failures_fail_the_run(tmp_path, tests):
 
 
 @pytest.mark.long
+def test_a_second_try_does_not_hide_the_failure_in_another_worker(tmp_path):
+    (tmp_path / "test_other.py").write_text("def test_b(): assert False")
+    done = run_script(tmp_path, "def test_a(server): fail_once()", cores=2)
+    assert done.returncode == pytest.ExitCode.TESTS_FAILED, done.stdout
+
+
+@pytest.mark.long
 def test_a_test_or_teardown_that_hangs_fails_and_the_run_goes_on(tmp_path):
     tests = """
 @pytest.fixture
