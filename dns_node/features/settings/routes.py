@@ -165,12 +165,12 @@ def _edit_with_sets(
             return routes
     elif not is_listed and (name := _set_of(snapshot, suffix)) and _parse(name) in by_key:
         routes = [*routes, by_key[_parse(name)] | {"suffix": suffix}]
-        if edit.operation == "remove" or "suffix" in edit.values:
-            if call.query.view or count_routes(call.api, snapshot, name) > 1:
-                what = f"{suffix} is in a domain set, which all views share."
-                hint = Message.private(f"To remove it for all: ROUTE exclude {name} {suffix}")
-                raise ActionError.of(Code.CONFLICT, what, hint)
+        if not call.query.view and count_routes(call.api, snapshot, name) == 1:
             edit_set(draft, name, SetEdit(remove=[suffix]))
+        elif edit.operation == "remove" or "suffix" in edit.values:
+            what = f"{suffix} is in a domain set, which all views share."
+            hint = Message.private(f"To remove it for all: ROUTE exclude {name} {suffix}")
+            raise ActionError.of(Code.CONFLICT, what, hint)
     return _edited(routes, call.query, edit)
 
 

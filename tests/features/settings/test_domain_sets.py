@@ -35,11 +35,13 @@ def test_a_domain_in_a_set_is_edited_like_a_route(node):
     assert "192.0.2.1" in do(node, "ROUTE show D1.example.")
     do(node, "ROUTE remove d1.example", "ROUTE set d2.example 192.0.2.2")
     do(node, "ROUTE rename d3.example new.example")
-    assert set(DOMAINS) - members(node) == {"d1.example", "d3.example"}
+    assert set(DOMAINS) - members(node) == {"d1.example", "d2.example", "d3.example"}
     assert stored(node, ROUTES)[1:] == [
         {"suffix": "d2.example", "servers": ["192.0.2.2"], "validation": False},
         {"suffix": "new.example", "servers": ["192.0.2.1"], "validation": False},
     ]
+    do(node, "ROUTE remove d2.example")
+    assert ask(session_at(node), "ROUTE show d2.example").exit_status != 0
 
 
 def test_undo_keeps_later_changes_of_other_domains(node):
