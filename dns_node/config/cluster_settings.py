@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from dns_node.config.repeated_keys import find_repeated_key
+from dns_node.config.route_names import ROUTES, SETS_SINCE
 from dns_node.config.stored_json import GrowingListDecoder, compose_value
 from dns_node.config.typed_values import (
     UNREADABLE,
@@ -47,7 +48,7 @@ LARGE = {
     "reverse_records": 9,
     "local_names": 9,
     "device_rules": 11,
-    "recursion.routes": 15,
+    ROUTES: SETS_SINCE,
 }
 """The settings that may be large, each with the first store schema that allows it."""
 LARGE_OCTETS_MAX = 1 << 20
@@ -57,7 +58,7 @@ _DOUBLE_SIZE = ("devices", "device_rules", "local_names")
 """The settings that may be twice as large from schema 11 on, so that 10,000 entries fit."""
 _SIZE_HINTS = {
     VIEWS: "Merge networks that are neighbours.",
-    "recursion.routes": "Put domains with the same servers into a domain set.",
+    ROUTES: "Put domains with the same servers into a domain set.",
 }
 LARGE_TEXT_MAX = 4 * LARGE_OCTETS_MAX
 """Maximum length of a large setting as the user enters it, including whitespace."""

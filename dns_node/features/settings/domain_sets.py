@@ -82,10 +82,8 @@ async def change_set(call: Call[ChangeOptions, SetEdit]) -> Answer:
 @warning(Occasion.SETTINGS_CHANGED)
 def warn_of_many_routes(change: AcceptedChange) -> Iterator[Message]:
     """Recommend sets if *change* leaves a long list of routes."""
-    if (
-        len(read_shared(ROUTES, changed_settings(change.command.operations).get(ROUTES)))
-        > MANY_ROUTES
-    ):
+    stored = changed_settings(change.command.operations).get(ROUTES)
+    if len(read_shared(ROUTES, stored)) > MANY_ROUTES:
         what = "so many routes take much memory, and delay queries whenever a setting changes."
         hint = Hint("ROUTE include puts domains with the same servers into a set.")
         yield Message.warning("many_routes", what, hint)

@@ -23,13 +23,12 @@ from dns_node.integrations.importing.import_state import (
     save_remembered,
 )
 from dns_node.integrations.importing.local_name_merge import by_name, edited_records, merge_names
-from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses, Clients
+from dns_node.integrations.importing.model.clients import EVERYBODY, LOOPBACK, Addresses, Clients
 from dns_node.integrations.importing.model.configuration import OtherConfiguration, OtherView
 from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.integrations.importing.node_client import Change, RunningNode
 from dns_node.integrations.importing.resolvers.client_layers import Destination
 from dns_node.integrations.importing.resolvers.cluster_plan import (
-    LOOPBACK,
     compose_access,
     plan_cluster,
 )

@@ -4,10 +4,9 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
 from dns_node.config.network_ranges import CONNECTED
-from dns_node.integrations.importing.model.clients import EVERYBODY, Addresses
+from dns_node.integrations.importing.model.clients import EVERYBODY, LOOPBACK, Addresses
 from dns_node.integrations.importing.model.differences import Difference, Gap
 
-_LOOPBACK: Final = Addresses.of("127.0.0.0/8", "::1")
 _BLOCKING: Final = frozenset((
     "device_rules",
     "recursion.policy.block_lists",
@@ -31,7 +30,7 @@ def addresses_of(networks: Collection[str]) -> Addresses:
 
 def check_clients(admitted: Addresses, before: Addresses) -> Iterator[Difference]:
     """Report the other machines that are *admitted* to the resolver, but were not *before*."""
-    if surplus := (admitted - before - _LOOPBACK).networks():
+    if surplus := (admitted - before - LOOPBACK).networks():
         what = f"it admits clients that the old server refuses, such as {', '.join(surplus[:3])}."
         yield Difference("access.recursion", what, gap=Gap.ADMITS_MORE)
 

@@ -12,7 +12,7 @@ from itertools import groupby
 from typing import Final
 
 from dns_node.integrations.importing.bind.named_syntax import Statement
-from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Addresses
+from dns_node.integrations.importing.model.clients import EVERYBODY, LOOPBACK, NOBODY, Addresses
 from dns_node.integrations.importing.model.configuration import (
     ProblemReporter,
     read_network,
@@ -28,7 +28,6 @@ Places = tuple[Place, ...]
 ALL: Final[Elements] = (Statement(("any",), (), ""),)
 ELSEWHERE: Final[Places] = ()
 """The places of a client whose country and continent no list names."""
-LOOPBACK: Final = Addresses.of("127.0.0.0/8", "::1")
 _GEOIP: Final = re.compile(
     r"geoip(?: db \S+ |_\w+db_| )(country|continent)[ _]([a-z]{2})", re.IGNORECASE
 )

@@ -4,9 +4,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from dns_node.integrations.importing.bind.match_lists import LOOPBACK, MatchLists
+from dns_node.integrations.importing.bind.match_lists import MatchLists
 from dns_node.integrations.importing.bind.named_syntax import Statement
-from dns_node.integrations.importing.model.clients import Addresses
+from dns_node.integrations.importing.model.clients import LOOPBACK, Addresses
 from dns_node.integrations.importing.model.configuration import OtherServer, ProblemReporter
 from dns_node.integrations.importing.model.differences import Gap
 

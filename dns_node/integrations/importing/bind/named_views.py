@@ -7,11 +7,17 @@ from functools import cached_property
 from typing import Any, Final
 
 from dns_node.diagnostics.printable import counted
-from dns_node.integrations.importing.bind.match_lists import LOOPBACK, MatchLists
+from dns_node.integrations.importing.bind.match_lists import MatchLists
 from dns_node.integrations.importing.bind.named_access import Access
 from dns_node.integrations.importing.bind.named_clients import FROM_EVERYWHERE
 from dns_node.integrations.importing.bind.named_syntax import Statement
-from dns_node.integrations.importing.model.clients import EVERYBODY, NOBODY, Addresses, Clients
+from dns_node.integrations.importing.model.clients import (
+    EVERYBODY,
+    LOOPBACK,
+    NOBODY,
+    Addresses,
+    Clients,
+)
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,

@@ -127,3 +127,6 @@ def first_matches(sets: Iterable[Addresses]) -> list[Addresses]:
         found.append(each - taken)
         taken |= each
     return found
+
+
+LOOPBACK: Final = Addresses.of("127.0.0.0/8", "::1")

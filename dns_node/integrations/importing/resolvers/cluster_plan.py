@@ -8,7 +8,7 @@ from typing import Any, Final
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.route_names import SHORT_NAMES
-from dns_node.integrations.importing.model.clients import Addresses
+from dns_node.integrations.importing.model.clients import LOOPBACK, Addresses
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
@@ -34,7 +34,6 @@ from dns_node.integrations.importing.resolvers.valid_settings import make_valid
 from dns_node.integrations.importing.route_sets import SINGLE_ROUTES_MAX, Sets, group_routes
 from dns_node.wire.names import ancestors, name_text
 
-LOOPBACK: Final = Addresses.of("127.0.0.0/8", "::1")
 PRIVATE: Final = Addresses.of(
     "10.0.0.0/8", "100.64.0.0/10", "169.254.0.0/16", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7",
     "fe80::/10",
