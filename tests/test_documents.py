@@ -18,6 +18,7 @@ DOCUMENTS = sorted([*DESIGN_NOTES, *ROOT.glob("*.md"), *(ROOT / "docs").rglob("*
 FOLDERS = "docs|scripts|metrics|zone-files|tests|deploy|native"
 ROOMS = "|".join(path.name for path in (ROOT / "dns_node").iterdir() if path.is_dir())
 PATH = re.compile(rf"`((?:{FOLDERS}|dns_node|{ROOMS})/[\w./-]+)`")
+CITATION = re.compile(r'(?:"([^"\n]+)" in )?\b(docs/[\w./-]+\.md)(?:#([\w-]+))?')
 NODES = {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}
 LISTS = {name for name, setting in ALL.items() if setting.shape.is_list} | {
     name for name, key in VIEW_KEYS.items() if key["shape"].is_list
@@ -42,11 +43,28 @@ def test_every_link_leads_somewhere(document):
     assert not missing, f"{document.name} links to {missing}"
 
 
+def test_every_page_and_section_that_the_product_cites_exists():
+    folders = ("deploy", "dns_node", "metrics", "scripts", "web/src")
+    missing = []
+    for path in (path for folder in folders for path in (ROOT / folder).rglob("*")):
+        if not path.is_file() or path.suffix in (".pyc", ".so"):
+            continue
+        for heading, name, anchor in CITATION.findall(path.read_text(errors="replace")):
+            page, wanted = ROOT / name, anchor or anchor_of(heading)
+            if not page.exists() or (wanted and wanted not in anchors_of(page)):
+                missing.append(f"{path.relative_to(ROOT)} cites {name}#{wanted}")
+    assert not missing
+
+
+def anchor_of(heading):
+    return re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+
+
 def anchors_of(page):
     """Return the anchors that GitHub gives to the headings of *page*."""
     text = re.sub(r"```.*?```", "", page.read_text(), flags=re.DOTALL)
     headings = re.findall(r"^#+ (.*)$", text, re.MULTILINE)
-    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+    return set(map(anchor_of, headings))
 
 
 @each_document

@@ -1,5 +1,5 @@
 # One DNS server for DirectAdmin: dns-node takes the zones at port 2222, and BIND serves them.
-# Start it on each of your DNS servers; they don't know each other.  See docs/directadmin.md.
+# Start it on each of your DNS servers; they don't know each other.  See docs/guides/directadmin.md.
 name: dns-node-bind
 
 x-image: &image

@@ -1,5 +1,5 @@
 # A cluster of three nodes for DirectAdmin, any of which may be down, and a CoreDNS beside two of them.
-# Here everything runs on one machine, to try it.  See docs/directadmin.md.
+# Here everything runs on one machine, to try it.  See docs/guides/directadmin.md.
 name: dns-node-coredns
 
 x-node: &node

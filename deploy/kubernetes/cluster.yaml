@@ -1,6 +1,6 @@
 # Three voters and two workers.
 # From the chart in deploy/helm, by scripts/render-manifests.
-# Build the image first, and put in its name: see docs/kubernetes.md.
+# Build the image first, and put in its name: see docs/guides/kubernetes.md.
 apiVersion: v1
 kind: Namespace
 metadata: {name: dns-node}

@@ -1,5 +1,5 @@
 # Settings of the cluster from `kubectl apply -k deploy/kubernetes/`.  The operator reads them, see
-# docs/kubernetes.md; without it, this has no effect.
+# docs/guides/kubernetes.md; without it, this has no effect.
 apiVersion: dns.piwi3910.io/v1alpha1
 kind: DNSConfig
 metadata: {name: dns-server-config, namespace: dns-node}

@@ -1,4 +1,4 @@
-# Alerts for Prometheus; docs/monitoring.md explains how to use them.
+# Alerts for Prometheus; docs/guides/monitoring.md explains how to use them.
 #
 # DnsNodeDown expects a job named dns-node.  Each cluster needs a job of its own, because
 # DnsNodeBehind compares the nodes of a job.
@@ -27,7 +27,7 @@ groups:
           description: >-
             The node answers DNS, but it accepts no changes. Start the missing voters or repair the
             network. If they are lost for good, see "Only a minority of the voters is left" in
-            docs/backup.md.
+            docs/guides/backup.md.
 
       - alert: DnsNodeNoLeader
         expr: dns_node_has_leader == 0 and dns_node_has_majority == 1
@@ -110,7 +110,7 @@ groups:
           summary: "No member has the cluster key"
           description: >-
             The cluster can't read its own secrets. Import the exported key: see
-            "All key files are lost" in docs/backup.md.
+            "All key files are lost" in docs/guides/backup.md.
 
       - alert: DnsNodeZoneFiles
         expr: dns_node_alarm{subject="zone files"} == 1

@@ -1,4 +1,4 @@
-"""Finds the steps of docs/upgrading.md that apply to a node, from its settings and its store.
+"""Finds the steps of docs/guides/upgrading.md that apply to a node, by its settings and store.
 
 The store's schema tells which release the cluster comes from. A step whose omission leaves a
 lasting fault is also named after the upgrade.
@@ -43,7 +43,7 @@ def upgrade_steps(settings: Settings, data_dir: str) -> list[str]:
 def _steps(snapshot: LmdbReader, settings: Settings) -> Iterator[str]:
     schema = snapshot.meta().schema
     if schema < SCHEMA_OF_1_0:
-        yield f"take the steps for schema {schema} in docs/upgrading-before-1.0.md."
+        yield f"take the steps for schema {schema} in docs/reference/upgrading-before-1.0.md."
     yield from _private_aliases(snapshot, settings)
     yield from _unnamed_clients(snapshot, settings)
     if schema <= SCHEMA_OF_1_0:

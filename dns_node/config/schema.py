@@ -2,7 +2,7 @@
 
 Only `load.load` (or `load.parse_settings`, from a dictionary) fills the sections.  Each field
 is declared with `setting`, with its default as it would appear in the file.  Paths in a filled
-section are absolute.  ``docs/configuration.md`` is generated from this file.
+section are absolute.  ``docs/reference/configuration.md`` is generated from this file.
 """
 
 from collections.abc import Iterator

@@ -198,10 +198,10 @@ def table(head: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> Iterator[st
 
 
 TABLES = {
-    "configuration.md": {"keys": keys, "settings": settings},
-    "console.md": {"verbs": verbs},
-    "accounts.md": {"rights": rights},
-    "powerdns-api.md": {"support": powerdns_api},
+    "reference/configuration.md": {"keys": keys, "settings": settings},
+    "reference/console.md": {"verbs": verbs},
+    "guides/accounts.md": {"rights": rights},
+    "guides/powerdns-api.md": {"support": powerdns_api},
 }
 
 

@@ -12,7 +12,7 @@ from tests.interfaces.http.pages import full_page, series
 
 ROOT = Path(__file__).resolve().parents[2]
 MONITORING = ROOT / "deploy" / "monitoring"
-DOCUMENT = ROOT / "docs" / "monitoring.md"
+DOCUMENT = ROOT / "docs" / "guides/monitoring.md"
 
 
 def queries() -> list[str]:

@@ -1,4 +1,4 @@
-"""BIND, NSD and Knot as secondary servers of a cluster, configured as docs/transfers.md says."""
+"""BIND, NSD and Knot as secondary servers, configured as docs/guides/transfers.md says."""
 
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""One address stays up with the shipped files for keepalived and BIRD (docs/failover.md)."""
+"""One address stays up with the shipped files for keepalived and BIRD (docs/guides/failover.md)."""
 
 import socket
 import subprocess

@@ -1,4 +1,4 @@
-# The image, which you build first (docs/kubernetes.md).  Without a tag: the chart's appVersion.
+# The image, which you build first (docs/guides/kubernetes.md).  Without a tag: the chart's appVersion.
 # The tag may end with a digest: build-1@sha256:...
 image:
   repository: dns-node
@@ -52,7 +52,7 @@ service:
   loadBalancerClass: ""
   annotations: {}
 
-# Settings of the whole cluster; docs/configuration.md lists them.  A value is set when it is new or
+# Settings of the whole cluster; docs/reference/configuration.md lists them.  A value is set when it is new or
 # has changed here, so what is changed on the web page stays.  A refused value fails the upgrade.
 settings:
   access.recursion:

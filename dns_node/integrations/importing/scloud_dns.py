@@ -86,10 +86,10 @@ class _Reader:
         self._read_resolver()
         zones = tuple(self._zones())
         for view in self._rows("view"):
-            what = f"view {view['name']}: set it up yourself, see docs/views.md."
+            what = f"view {view['name']}: set it up yourself, see docs/guides/views.md."
             self.left.append(Difference(self.where, what, gap=Gap.ADMITS_MORE))
         if (self.document.get("policy") or {}).get("deny_domains"):
-            what = "policy.deny_domains: to block them, add them to a list: see docs/blocking.md."
+            what = "policy.deny_domains: add them to a block list: see docs/guides/blocking.md."
             self.left.append(Difference(self.where, what, gap=Gap.BLOCKS_LESS))
         keys = tuple(
             TsigKeyText(one["name"], one.get("algorithm", "hmac-sha256"), one["secret"])

@@ -1,4 +1,4 @@
-"""The intended differences. Each is in the import's report, or in docs/moving-resolvers.md."""
+"""Intended differences. Each is in the import's report, or in docs/guides/moving-resolvers.md."""
 
 import re
 from dataclasses import dataclass

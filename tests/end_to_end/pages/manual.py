@@ -11,18 +11,18 @@ import pytest
 from tests.end_to_end.pages.machine import NEEDS, ROOT
 from tests.end_to_end.pages.page import read_examples, split_page
 from tests.end_to_end.pages.plan import execute
-from tests.end_to_end.pages.plans import cluster, home, kubernetes, zones
+from tests.end_to_end.pages.plans import cluster, home, interfaces, kubernetes, zones
 from tests.end_to_end.pages.reader import Reader
 from tests.needs import need
 
 DOCS = ROOT / "docs"
-PLANS = zones.PLANS | home.PLANS | cluster.PLANS | kubernetes.PLANS
+PLANS = zones.PLANS | interfaces.PLANS | home.PLANS | cluster.PLANS | kubernetes.PLANS
 TEXTS = {
     part: text
     for page in sorted(DOCS.rglob("*.md"))
     for part, text in split_page(str(page.relative_to(DOCS)), page.read_text(), PLANS).items()
 }
-SOAK_PARTS = ("backup.md", "development/chaos.md", "kubernetes.md")
+SOAK_PARTS = ("guides/backup.md", "development/chaos.md", "guides/kubernetes.md")
 """The parts whose examples take too long for CI."""
 MARKS = [
     pytest.mark.long,

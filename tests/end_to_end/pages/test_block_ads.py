@@ -8,7 +8,7 @@ pytestmark = MARKS
 
 @each_session(
     home.PLANS,
-    ("resolving.md", "resolving.md#share-a-cache-between-nodes", "devices.md"),
+    ("guides/resolving.md", "guides/resolving.md#share-a-cache-between-nodes", "guides/devices.md"),
 )
 def test_what_the_manual_says_works(session: tuple[str, ...]) -> None:
     run_session(session)

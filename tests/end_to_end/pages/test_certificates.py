@@ -11,7 +11,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.needs(*NEEDS, "curl", "pebble")]
 
 @pytest.mark.needs("certbot")
 def test_certbot_gets_a_certificate() -> None:
-    with Reader("updates.md") as reader:
+    with Reader("guides/updates.md") as reader:
         start_authority(reader)
         reader.follow(reader.find("$ ctl ACCOUNT add certbot"))
         reader.save(reader.find("dns_rfc2136_server").text, "/etc/letsencrypt/rfc2136.ini")
@@ -21,7 +21,7 @@ def test_certbot_gets_a_certificate() -> None:
 
 @pytest.mark.needs("lego")
 def test_lego_gets_a_certificate_for_all_names() -> None:
-    with Reader("powerdns-api.md") as reader:
+    with Reader("guides/powerdns-api.md") as reader:
         start_authority(reader)
         reader.follow(reader.find("$ ctl ACCOUNT add acme"))
         reader.follow(reader.find("export PDNS_API_URL"))
@@ -31,7 +31,7 @@ def test_lego_gets_a_certificate_for_all_names() -> None:
 
 @pytest.mark.needs("acme.sh", "dig")
 def test_acme_sh_gets_a_certificate_for_all_names_and_removes_its_proofs() -> None:
-    with Reader("powerdns-api.md") as reader:
+    with Reader("guides/powerdns-api.md") as reader:
         start_authority(reader)
         reader.follow(reader.find("$ ctl ACCOUNT add acme"))
         reader.follow(reader.find("export PDNS_Url"))

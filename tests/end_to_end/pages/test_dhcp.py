@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.long, pytest.mark.needs(*NEEDS, "dhclient", "dig")]
 
 def come_and_go(start_server: Callable[[Reader], None]) -> None:
     """Let a client come and go; its records must do the same."""
-    with Reader("updates.md") as reader:
+    with Reader("guides/updates.md") as reader:
         reader.follow(reader.find("$ ctl ACCOUNT add dhcp"))
         reader.do(LAN)
         start_server(reader)
@@ -40,7 +40,7 @@ def test_dhcpd_registers_a_client_and_removes_it() -> None:
 @pytest.mark.soak
 @pytest.mark.needs("kea-dhcp-ddns", "named")
 def test_leases_that_come_and_go_leave_the_same_records_as_in_bind() -> None:
-    with Reader("updates.md") as reader:
+    with Reader("guides/updates.md") as reader:
         reader.follow(reader.find("$ ctl ACCOUNT add dhcp"))
         start_updaters(reader)
         seconds = os.environ.get("LEASES_SECONDS", "20")

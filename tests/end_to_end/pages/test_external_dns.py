@@ -33,7 +33,7 @@ def add_service(reader: Reader, name: str, host: str, balancer: dict[str, str]) 
 
 
 def test_externaldns_publishes_services_and_removes_only_its_own_records() -> None:
-    with Reader("powerdns-api.md") as reader:
+    with Reader("guides/powerdns-api.md") as reader:
         reader.do(BEGIN)
         reader.follow(reader.find("$ ctl ACCOUNT add external-dns"))
         url = reader.find("kubectl").text.partition("=url=")[2].strip()

@@ -36,7 +36,7 @@ ip netns exec pc dhclient -1 -cf pc.conf -lf $PWD/pc.leases -pf $PWD/pc.pid -sf 
 
 
 def test_a_client_of_dnsmasq_has_a_name_and_gets_no_ads() -> None:
-    with Reader("dhcp.md") as reader:
+    with Reader("guides/dhcp.md") as reader:
         reader.do(PACKAGE)
         said = reader.do("ctl SETUP ads query-log; ctl SETUP")
         (line,) = re.findall(r'"query_loc": .*', said)

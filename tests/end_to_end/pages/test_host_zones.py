@@ -8,10 +8,15 @@ pytestmark = MARKS
 
 @each_session(
     zones.PLANS,
-    ("zone-checks.md", "zone-files.md", "records.md", "console.md", "configuration.md"),
-    ("delegations.md", "views.md", "dnssec.md"),
-    ("web-page.md", "accounts.md", "http.md", "updates.md", "powerdns-api.md", "directadmin.md"),
-    ("transfers.md#backends", "transfers.md"),
+    (
+        "guides/zone-checks.md",
+        "guides/zone-files.md",
+        "guides/records.md",
+        "reference/console.md",
+        "reference/configuration.md",
+    ),
+    ("guides/delegations.md", "guides/views.md", "guides/dnssec.md"),
+    ("guides/transfers.md#backends", "guides/transfers.md"),
 )
 def test_what_the_manual_says_works(session: tuple[str, ...]) -> None:
     run_session(session)

@@ -8,13 +8,13 @@ pytestmark = MARKS
 
 @each_session(
     cluster.PLANS | kubernetes.PLANS,
-    ("cluster.md", "members.md"),
+    ("tutorials/cluster.md", "guides/members.md"),
     (
-        "monitoring.md",
-        "monitoring.md#the-query-log",
-        "backup.md#rotate-the-cluster-key",
-        "upgrading.md",
-        "upgrading-before-1.0.md",
+        "guides/monitoring.md",
+        "guides/monitoring.md#the-query-log",
+        "guides/backup.md#rotate-the-cluster-key",
+        "guides/upgrading.md",
+        "reference/upgrading-before-1.0.md",
         "development/releasing.md",
         "development/mutation.md",
         "development/simulation.md",

@@ -37,7 +37,7 @@ resource "dns_cname_record" "store" {
 
 
 def test_terraform_adds_changes_and_removes_records_and_finds_them_as_it_left_them() -> None:
-    with Reader("powerdns-api.md") as reader:
+    with Reader("guides/powerdns-api.md") as reader:
 
         def addresses() -> list[str]:
             return sorted(reader.do("dig shop.example.com +short").split())

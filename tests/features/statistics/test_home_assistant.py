@@ -8,7 +8,7 @@ from ruamel.yaml import YAML
 
 from tests.interfaces.http.conftest import Client
 
-PAGE = (Path(__file__).parents[3] / "docs/monitoring.md").read_text()
+PAGE = (Path(__file__).parents[3] / "docs/guides/monitoring.md").read_text()
 RIGHTS = re.search(r'ACCOUNT add home-assistant "(.*) from ', PAGE)[1]
 RECIPE = YAML().load(re.search(r"```yaml\n(rest:.*?)```", PAGE, re.S)[1])
 

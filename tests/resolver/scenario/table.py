@@ -19,7 +19,8 @@ This page lists the attacks that are tested. `python -m tests.resolver.scenario`
 
 ## Limits for one question
 
-Where a limit is a key, the [configuration](../configuration.md#recursionlimits) gives its default.
+Where a limit is a key, the [configuration](../reference/configuration.md#recursionlimits)
+gives its default.
 The last three measures have no general limit, but some scenarios set a bound for them.
 
 | measure | counts | limit for any question |

@@ -82,7 +82,7 @@ def check_geoip_zone(zone: ConfiguredZone) -> Iterator[Problem]:
     allowed = [grant for grant in zone.grants if zone.tailoring and not grant.is_denial]
     if any(grant.verb == "transfer" for grant in allowed):
         what = "transfers contain the geoip records of the client's view, unlike in Knot DNS."
-        hint = 'To send the base zone, see "Other servers and programs" in docs/views.md.'
+        hint = 'To send the base zone, see "Other servers and programs" in docs/guides/views.md.'
         yield zone_problem(zone.where, zone.apex, what, hint)
     if any(grant.verb == "update" and grant.key for grant in allowed):
         what = "a key that may update it gets the base zone, without the geoip records of a view."

@@ -51,7 +51,9 @@ _ZONE: Final = classify(
         "notify-delay update-delay",
     ),
     (
-        Reported("its signature lifetimes and rollover delays don't apply.", "See docs/dnssec.md."),
+        Reported(
+            "its signature lifetimes and rollover delays don't apply.", "See docs/guides/dnssec.md."
+        ),
         "dnssec-policy",
     ),
     (Reported("updates are not forwarded to this server.", "", ("",)), "ddns-master"),
@@ -167,7 +169,10 @@ WHOLE_SECTIONS: Final = classify(
     (Irrelevant(), " ".join(("keystore", "policy", "external", *MODULES))),
     (shared.STATISTICS, "statistics"),
     (shared.XDP, "xdp"),
-    (Reported("these servers are not asked for DS records.", "See docs/dnssec.md."), "submission"),
+    (
+        Reported("these servers are not asked for DS records.", "See docs/guides/dnssec.md."),
+        "submission",
+    ),
     (Reported("DNSKEY records are not sent to other signers."), "dnskey-sync"),
 )
 """The sections whose statements all have the same class."""

@@ -251,7 +251,7 @@ def signing_problem(where: str, apex: WireName, program: str) -> ZoneProblem:
         apex,
         f"signed by {program}, and only the unsigned contents are imported. If there "
         "is a DS record, validating resolvers will reject the answers after the switch.",
-        'To keep it signed, see "Take over a signed zone" in docs/dnssec.md.',
+        'To keep it signed, see "Take over a signed zone" in docs/guides/dnssec.md.',
     )
 
 

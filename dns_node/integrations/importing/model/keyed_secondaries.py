@@ -52,7 +52,7 @@ def as_catalog(
         return zone
     if verbs := {grant.verb for each in members for grant in each.grants if not grant.is_denial}:
         what = f"its member zones are copied without their rights to {', '.join(sorted(verbs))}."
-        left.append(zone_problem(zone.where, zone.apex, what, "See docs/transfers.md."))
+        left.append(zone_problem(zone.where, zone.apex, what, "See docs/guides/transfers.md."))
     if any(each.notified for each in members):
         what = "no server is notified of changes in its member zones."
         left.append(zone_problem(zone.where, zone.apex, what, "Set transfers.notify."))

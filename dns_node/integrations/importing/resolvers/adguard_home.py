@@ -241,7 +241,7 @@ class _Reader:
             what = f"dns.allowed_clients: {client} may ask only from the allowed networks."
             hint = (
                 f"Give its device only ids of at least {ROAMING_ID_CHARACTERS_MIN} characters, and "
-                "mark it as roaming: see docs/devices.md."
+                "mark it as roaming: see docs/guides/devices.md."
             )
             found.leave(self._path, what, hint)
 

@@ -53,7 +53,9 @@ NO_PRIVACY: Final = Reported(
 )
 OWN_LIMITS: Final = Reported("the limits of dns-node apply.", "See recursion.limits.")
 ENCRYPTED_DNS: Final = Reported(
-    "clients can't use encrypted DNS yet.", 'See "Encrypted DNS" in docs/resolving.md.', ("false",)
+    "clients can't use encrypted DNS yet.",
+    'See "Encrypted DNS" in docs/guides/resolving.md.',
+    ("false",),
 )
 FILTER_AAAA: Final = "recursion.policy.filter_aaaa"
 FILTER_AAAA_NAMES: Final = "recursion.policy.filter_aaaa_names"
@@ -246,7 +248,7 @@ class OtherResolver:
         """Return [*server*] if it is valid as an upstream here; otherwise report it."""
         if not _is_upstream(server):
             what = f"the server {shown_url(server)} can't be used, so it is not asked."
-            self.leave(where, what, "docs/resolving.md lists the kinds of upstreams.")
+            self.leave(where, what, "docs/guides/resolving.md lists the kinds of upstreams.")
             return []
         if re.match(r"(\w+://)?(127\.|\[?::1\b|localhost\b)", server):
             what = f"the server {shown_url(server)} is kept, and now means each node's own machine."
@@ -262,7 +264,10 @@ class OtherResolver:
         if has_password(url):
             why, hint = "its URL has a password", "Add it to the setting yourself."
         elif check_shape(web_address(), url):
-            why, hint = "it has no http or https URL", "Upload its file: see docs/blocking.md."
+            why, hint = (
+                "it has no http or https URL",
+                "Upload its file: see docs/guides/blocking.md.",
+            )
         elif check_shape(block_list(), url):
             why, hint = "its URL is not that of a list", "Add it with LIST add to see why."
         else:

@@ -152,7 +152,7 @@ class UnboundReader:
                 settings[FILTER_AAAA] = True
             case "response-ip":
                 what = "response-ip is not imported: answers are not filtered by these addresses."
-                found.leave(where, what, "See docs/blocking.md.", gap=Gap.BLOCKS_LESS)
+                found.leave(where, what, "See docs/guides/blocking.md.", gap=Gap.BLOCKS_LESS)
             case "private-domain":
                 names = settings.setdefault("recursion.policy.private_names", [])
                 names.append(name_text(parse_name(value)))

@@ -83,11 +83,13 @@ SERVER: Final = compose_table(" ".join((_IMPORTED, *SWITCHES, *NUMBERS)), _IRREL
     ("access-control-tag access-control-tag-action access-control-tag-data access-control-view "
      "interface-tag interface-tag-action interface-tag-data interface-view local-zone-override "
      "local-zone-tag response-ip-tag",
-     Reported("all clients get the same answers.", "See docs/views.md.", gap=Gap.BLOCKS_LESS)),
+     Reported("all clients get the same answers.", "See docs/guides/views.md.",
+              gap=Gap.BLOCKS_LESS)),
     ("interface-action", Reported(
         "clients are admitted only by access-control.", "Check access.recursion.")),
     ("tls-service-key ssl-service-key", Reported(
-        "clients can't use encrypted DNS yet.", 'See "Encrypted DNS" in docs/resolving.md.')),
+        "clients can't use encrypted DNS yet.",
+        'See "Encrypted DNS" in docs/guides/resolving.md.')),
     ("root-hints", Reported("the public root servers are used.", "See recursion.root_hints.")),
     ("trust-anchor trust-anchor-file trusted-keys-file", Reported(
         "only the root zone's anchors are trusted.", "See recursion.trust_anchors.")),
@@ -111,9 +113,9 @@ SERVER: Final = compose_table(" ".join((_IMPORTED, *SWITCHES, *NUMBERS)), _IRREL
     ("dns64-ignore-aaaa dns64-synthall", Reported("existing AAAA records are answered.", "", _NO)),
     ("do-nat64 nat64-prefix", Reported("IPv4 servers are not asked through NAT64.", "", _NO)),
     ("ipsecmod-enabled", Reported("no IPsec hook is called.", "", _NO)),
-    ("proxy-protocol-port", Reported("no proxy is trusted.", "See docs/certificates.md.")),
+    ("proxy-protocol-port", Reported("no proxy is trusted.", "See docs/guides/certificates.md.")),
     ("response-ip-data", Reported(
-        "answers are not filtered by these addresses.", "See docs/blocking.md.",
+        "answers are not filtered by these addresses.", "See docs/guides/blocking.md.",
         gap=Gap.BLOCKS_LESS)),
     ("client-subnet-always-forward client-subnet-zone edns-client-string max-client-subnet-ipv4 "
      "max-client-subnet-ipv6 max-ecs-tree-size-ipv4 max-ecs-tree-size-ipv6 min-client-subnet-ipv4 "
@@ -132,14 +134,15 @@ ROUTE: Final = compose_table(
 
 CLAUSES: Final = compose_table("server forward-zone stub-zone", "remote-control", (
     ("auth-zone", Reported(
-        "the zone is not served here.", "Load its file, or see docs/transfers.md.")),
+        "the zone is not served here.", "Load its file, or see docs/guides/transfers.md.")),
     ("rpz", Reported(
-        "its names are not blocked.", "Add its URL or file to the block lists: docs/blocking.md.",
+        "its names are not blocked.",
+        "Add its URL or file to the block lists: docs/guides/blocking.md.",
         gap=Gap.BLOCKS_LESS)),
-    ("view", Reported("its names are missing.", "See docs/views.md.", gap=Gap.BLOCKS_LESS)),
+    ("view", Reported("its names are missing.", "See docs/guides/views.md.", gap=Gap.BLOCKS_LESS)),
     ("python dynlib", Reported("modules are not run.")),
     ("dnscrypt", Reported("clients can't use DNSCrypt.")),
-    ("cachedb", Reported("the cache is not shared.", "See docs/resolving.md.")),
+    ("cachedb", Reported("the cache is not shared.", "See docs/guides/resolving.md.")),
     ("dnstap", Reported("no dnstap messages are sent.", "See logging.dnstap.")),
     ("ipset", Reported("dns-node does not change the firewall.")),
 ))  # fmt: skip

@@ -12,7 +12,7 @@ from tests.end_to_end.pages.plan import (
 )
 
 PLANS = {
-    "install.md": Plan(
+    "guides/install.md": Plan(
         needs=(*INTERNET, "venv"),
         before={
             "docker build": "start_internet; go_to_a_checkout; uninstall; start_as_in_the_image",
@@ -38,7 +38,7 @@ PLANS = {
             "systemctl restart systemd-resolved": Check("there is no systemd"),
         },
     ),
-    "install.md#run-dns-node-in-containers": Plan(
+    "guides/install.md#run-dns-node-in-containers": Plan(
         needs=("docker-compose", "jq"),
         before={"cd deploy/docker": "go_to_a_checkout"},
         checked={
@@ -46,7 +46,7 @@ PLANS = {
             "docker volume": Check(NO_ENGINE, "check_docker"),
         },
     ),
-    "troubleshooting.md": Plan(
+    "guides/troubleshooting.md": Plan(
         needs=INTERNET,
         before={
             "$ ctl WHY github.com": "start_internet; configure 'del(.access)'; ctl RELOAD",
@@ -58,8 +58,8 @@ PLANS = {
             "ctl ALLOW add": "soon answers 192.0.2.1 www.bad.example",
         },
     ),
-    "upgrading-before-1.0.md": Plan(),
-    "upgrading.md": Plan(
+    "reference/upgrading-before-1.0.md": Plan(),
+    "guides/upgrading.md": Plan(
         before={"git pull": "go_to_a_checkout; expect_notice dns-node"},
         after={"systemctl kill": "soon is_ready_dns-node dns-node"},
         checked={
@@ -68,7 +68,7 @@ PLANS = {
             "git pull": Check("there is no other repository"),
         },
     ),
-    "cluster.md": Plan(
+    "tutorials/cluster.md": Plan(
         needs=(*INTERNET, "venv"),
         before={
             "./dns-node -n 0": "go_to_a_clone",
@@ -95,11 +95,11 @@ PLANS = {
             "--zone example.net": "--zone example.net --seconds 0.1 --rounds 2",
         },
         checked={
-            "/usr/bin/python3 -m venv": Check("install.md runs it", "check_program"),
+            "/usr/bin/python3 -m venv": Check("guides/install.md runs it", "check_program"),
             "/opt/dns-node/bin/pip": Check("the package index can't be reached"),
         },
     ),
-    "members.md": Plan(
+    "guides/members.md": Plan(
         before={
             "$ ctl MOVE-LEADER": "add_the_node_again",
             "sed -i 's/192": "go_to_the_second_machine",
@@ -110,17 +110,17 @@ PLANS = {
             "scp": "there is no SSH server",
         },
     ),
-    "failover.md": Plan(
+    "guides/failover.md": Plan(
         left_out={
             '"nodes"': "test_failover.py has it",
             "apt install keepalived": "test_failover.py has it",
             "apt install bird2": "test_failover.py has it",
         },
     ),
-    "certificates.md": Plan(
+    "guides/certificates.md": Plan(
         left_out={"ctl ADD: dns.example.com": "test_acme.py has it"},
     ),
-    "certificates.md#run-behind-a-proxy": Plan(
+    "guides/certificates.md#run-behind-a-proxy": Plan(
         left_out={
             '"nodes"': "test_proxies.py has it",
             "upstream": "test_proxies.py has it",
@@ -130,7 +130,7 @@ PLANS = {
             "setLocal": "test_proxies.py has it",
         },
     ),
-    "backup.md": Plan(
+    "guides/backup.md": Plan(
         before={
             "$ dns-node key export": "type_passphrases",
             "$ api -X POST": TOKEN,
@@ -161,7 +161,7 @@ PLANS = {
             "dns-node -n 0 -c rehearsal.json": "echo exit | dns-node -n 0 -c rehearsal.json",
         },
     ),
-    "backup.md#rotate-the-cluster-key": Plan(
+    "guides/backup.md#rotate-the-cluster-key": Plan(
         before={
             "$ ctl ROTATE-KEY": """
                 ctl ADD: www.example.com A 192.0.2.1
@@ -172,7 +172,7 @@ PLANS = {
         },
         checked={"ctl MEMBER remove": Check("the reader's cluster has one node")},
     ),
-    "monitoring.md": Plan(
+    "guides/monitoring.md": Plan(
         before={"$ curl -s http://192.0.2.1:9153": TOKEN},
         left_out={
             '{"node": "0", "subject"': SHOWN,
@@ -180,7 +180,7 @@ PLANS = {
             "rule_files:": FOR_ANOTHER_PROGRAM,
         },
     ),
-    "monitoring.md#the-query-log": Plan(before={"api -o": TOKEN}),
+    "guides/monitoring.md#the-query-log": Plan(before={"api -o": TOKEN}),
     "development/releasing.md": Plan(
         before={"./scripts/set-release": "go_to_a_checkout"},
         checked={

@@ -3,7 +3,7 @@
 from tests.end_to_end.pages.plan import INTERNET, TOKEN, Plan
 
 PLANS = {
-    "home.md": Plan(
+    "tutorials/home.md": Plan(
         needs=INTERNET,
         before={
             "./dns-node -n": "go_to_a_clone; mock_the_defaults_of_setup",
@@ -21,14 +21,16 @@ PLANS = {
         files={'  "data_dir"': "/etc/dns-node/dns-config.json"},
         own_words={"./dns-node -n": "in_a_terminal ./dns-node -n"},
     ),
-    "dhcp.md": Plan(left_out=dict.fromkeys(("dhcp-range", "ctl ROUTE"), "test_home.py has it")),
-    "moving-resolvers.md": Plan(
+    "guides/dhcp.md": Plan(
+        left_out=dict.fromkeys(("dhcp-range", "ctl ROUTE"), "test_home.py has it")
+    ),
+    "guides/moving-resolvers.md": Plan(
         left_out=dict.fromkeys(
             ("dns-node import", "ctl POLICY", "ctl SETTINGS"), "test_moving_resolvers.py has it"
         ),
     ),
-    "devices.md": Plan(left_out={"cache-size=0": "test_devices.py has it"}),
-    "blocking.md": Plan(
+    "guides/devices.md": Plan(left_out={"cache-size=0": "test_devices.py has it"}),
+    "guides/blocking.md": Plan(
         needs=(*INTERNET, "tsig-keygen"),
         before={
             "ctl LIST add https://lists.example/hosts": "resolve_for_the_office",
@@ -36,7 +38,7 @@ PLANS = {
             "install -m640": "add_the_user",
         },
     ),
-    "resolving.md": Plan(
+    "guides/resolving.md": Plan(
         needs=(*INTERNET, "kdig"),
         before={
             "$ ctl SETTINGS access": "start_internet; configure 'del(.access)'; ctl RELOAD",
@@ -46,7 +48,7 @@ PLANS = {
         after={"ctl SETTINGS recursion.mode": "ctl SETTINGS recursion.mode recursive"},
         own_words={"dns.quad9.net": "198.51.100.1"},
     ),
-    "resolving.md#share-a-cache-between-nodes": Plan(
+    "guides/resolving.md#share-a-cache-between-nodes": Plan(
         needs=(*INTERNET, "redis-cli", "redis-server"),
         before={"install -m600": "add_the_user", "$ ctl WHY": "fill_the_shared_cache"},
         after={"bind 192.0.2.10": "systemctl restart redis-server"},

@@ -5,7 +5,7 @@ from tests.end_to_end.pages.plan import NO_ENGINE, Check, Plan
 NO_PODS = "no kubelet runs the pods"
 
 PLANS = {
-    "kubernetes.md": Plan(
+    "guides/kubernetes.md": Plan(
         needs=("etcd", "helm", "jq", "kube-apiserver", "kubectl", "kustomize", "make"),
         before={
             "docker build -t registry.example.com/dns-node:": "go_to_a_checkout; start_kubernetes",

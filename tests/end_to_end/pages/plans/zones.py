@@ -1,12 +1,8 @@
 """The plans for the manual's examples of hosting zones."""
 
-import sys
-
 from tests.end_to_end.pages.plan import (
     FOR_ANOTHER_PROGRAM,
     INTERNET,
-    NO_ENGINE,
-    SHOWN,
     TOKEN,
     Plan,
 )
@@ -17,7 +13,7 @@ ctl DNSSEC example.com | sed -En "s/.* IN DS (\S+) (\S+) (\S+) (\S+)/$anchor/p" 
 """
 
 PLANS = {
-    "zones.md": Plan(
+    "tutorials/zones.md": Plan(
         needs=INTERNET,
         before={"./dns-node -n": "go_to_a_clone", "rm -r": "exit_in_all_terminals"},
         after={
@@ -30,7 +26,7 @@ PLANS = {
             "UNDO 16": "UNDO $(ctl STATUS | sed -n 's/^revision: //p')",
         },
     ),
-    "zone-files.md": Plan(
+    "guides/zone-files.md": Plan(
         needs=("dnssec-keygen", "dnssec-signzone", "jq", "named", "rndc"),
         before={
             "$ ctl LOAD /etc/bind/db": "zone_file example.org >/etc/bind/db.example.org",
@@ -42,11 +38,13 @@ PLANS = {
         after={"dig @192.0.2.53": "systemctl stop named"},
         configured=('"zone_files"',),
     ),
-    "records.md": Plan(after={"ctl SETTINGS round_robin": "ctl SETTINGS round_robin default"}),
-    "zone-checks.md": Plan(
+    "guides/records.md": Plan(
+        after={"ctl SETTINGS round_robin": "ctl SETTINGS round_robin default"}
+    ),
+    "guides/zone-checks.md": Plan(
         left_out={"$ ctl CHECK": "test_zone_checks.py has an Internet for it"},
     ),
-    "console.md": Plan(
+    "reference/console.md": Plan(
         needs=("ipv6", "jq", "nc"),
         before={
             "REPLACE: zone=": "zone_file lab.example.com >lab.zone; ctl LOAD lab.zone",
@@ -59,14 +57,13 @@ PLANS = {
         },
         typed_into={"ADD: www": "ctl -", "REPLACE: zone=": "ctl -"},
     ),
-    "web-page.md": Plan(),
-    "delegations.md": Plan(
+    "guides/delegations.md": Plan(
         before={
             "$ ctl DELEGATE lab.example.com": "ctl ADD: db.lab.example.com 300 A 192.0.2.7",
             "api -X": TOKEN,
         },
     ),
-    "views.md": Plan(
+    "guides/views.md": Plan(
         before={
             "ctl ADD: intranet": "ip address add 10.0.0.9/8 dev lo",
             "ctl POOL add": """
@@ -76,7 +73,7 @@ PLANS = {
             "api -X PUT": TOKEN,
         },
     ),
-    "dnssec.md": Plan(
+    "guides/dnssec.md": Plan(
         before={
             "$ cat anchors": ANCHORS,
             "dnssec-verify": "ctl ADD: store.example.com ALIAS intranet.example.com",
@@ -87,13 +84,13 @@ PLANS = {
             "$ dns-node import-keys": "there is no old server",
         },
     ),
-    "transfers.md": Plan(
+    "guides/transfers.md": Plan(
         left_out={
             "zone:": FOR_ANOTHER_PROGRAM,
             "zone ": FOR_ANOTHER_PROGRAM,
         },
     ),
-    "transfers.md#backends": Plan(
+    "guides/transfers.md#backends": Plan(
         needs=("jq", "mariadb", "mariadb-install-db", "mariadbd", "named", "rndc"),
         before={
             "install -d -o dns-node /var/lib/bind": """
@@ -109,18 +106,7 @@ PLANS = {
             ".:5301": "tests/integrations/backends has it",
         },
     ),
-    "directadmin.md": Plan(
-        needs=("jq",),
-        before={
-            "$ ctl ACCOUNT add da1": "systemctl restart dns-node",
-            "$ ctl ZONE list": "ip address add 203.0.113.5/32 dev lo; save_a_zone da1_e3e7…",
-            "$ dns-node import": "install_directdnsonly",
-        },
-        files={"SETTINGS directadmin.servers": "servers.txt"},
-        configured=('"nodes"',),
-        left_out={'echo "action=rewrite': "there is no DirectAdmin", "$ docker compose": NO_ENGINE},
-    ),
-    "moving.md": Plan(
+    "guides/moving.md": Plan(
         needs=("knotd", "named", "nsd", "pdns_server", "pdnsutil", "rndc", "rsync"),
         before={
             "$ dns-node import /etc/bind": "ctl DROP example.com; start_old_bind",
@@ -131,55 +117,7 @@ PLANS = {
             "rsync": "let_rsync_stay_here",
         },
     ),
-    "accounts.md": Plan(left_out={"id=$(kcadm.sh": "test_keycloak.py has it"}),
-    "http.md": Plan(
-        before={'  {"do": "hide"': "ctl VIEW add office 10.0.0.0/8"},
-        left_out={
-            "openssl x509": "the node of the test has no HTTPS for other machines",
-            "curl --cacert": "the node of the test has no HTTPS for other machines",
-            '"preconditions"': SHOWN,
-            '{"title"': SHOWN,
-        },
-    ),
-    "updates.md": Plan(
-        before={
-            "$ nsupdate": "ctl ACCOUNT office tsig hmac-sha256:u0Gk…= allow update on example.com\n"
-            """echo 'key "office" { algorithm hmac-sha256; secret "u0Gk…="; };' >office.key""",
-        },
-        files={"dns_rfc2136_server": "/etc/letsencrypt/rfc2136.ini"},
-        left_out={
-            '  "DhcpDdns"': "test_dhcp.py has it",
-            '"dhcp-ddns"': "test_dhcp.py has it",
-            "ddns-update-style": "test_dhcp.py has it",
-            "certbot certonly": "test_certificates.py has it",
-            "apt install": "the package index can't be reached",
-            "/opt/dns-node/bin/pip": "the package index can't be reached",
-            "ln -s": "the Debian package is not installed",
-            "FROM dns-node": FOR_ANOTHER_PROGRAM,
-            '"kerberos"': "test_kerberos.py has it",
-            "kinit": "test_kerberos.py has it",
-        },
-    ),
-    "powerdns-api.md": Plan(
-        before={
-            "export DNS_NODE_TOKEN": f"""
-                PATH=$PATH:{sys.prefix}/bin
-                mkdir zones
-                printf 'www:\\n  type: A\\n  value: 192.0.2.9\\n' >zones/example.com.yaml
-            """,
-        },
-        files={"providers:": "/root/reader/config.yaml"},
-        left_out={
-            "export PDNS_API_URL": "test_certificates.py has it",
-            "export PDNS_Url": "test_certificates.py has it",
-            "pip install": "the package index can't be reached",
-            'provider "dns"': "test_terraform.py has it",
-            "$ terraform init": "test_terraform.py has it",
-            "kubectl": "test_external_dns.py has it",
-            "args:": "test_external_dns.py has it",
-        },
-    ),
-    "configuration.md": Plan(
+    "reference/configuration.md": Plan(
         before={
             "DNS_NODE_QUERY_LOC": "systemctl stop dns-node; ln -s /opt/dns-node/bin/dns-node .",
         },
