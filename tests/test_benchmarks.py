@@ -5,7 +5,6 @@ import re
 import subprocess
 import sys
 from collections import Counter
-from pathlib import Path
 
 import dns.message
 import dns.rcode
@@ -22,7 +21,8 @@ from scripts.benchmarks.commands.browsing import PROGRAMS
 from scripts.benchmarks.commands.encrypted import start_own
 from scripts.benchmarks.machine import HOME
 
-MANUAL = (Path(__file__).parent.parent / "docs" / "performance.md").read_text()
+PAGES = ("docs/performance.md", "scripts/benchmarks/README.md")
+MANUAL = "".join((HOME / page).read_text() for page in PAGES)
 EXAMPLES = re.findall(r"`\./scripts/bench ([a-z-]+)([^`]*)`", MANUAL)
 
 

@@ -14,7 +14,8 @@ from scripts.lib import reference
 ROOT = Path(__file__).resolve().parents[1]
 DESIGN_NOTES = [*sorted((ROOT / "dns_node").rglob("DESIGN.md")), ROOT / "web" / "DESIGN.md"]
 DOCUMENTS = sorted([*DESIGN_NOTES, *ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md"),
-                    *(ROOT / "tests").rglob("*.md")])  # fmt: skip
+                    *(ROOT / "tests").rglob("*.md"), *(ROOT / "scripts").rglob("*.md"),
+                    ROOT / "metrics" / "README.md"])  # fmt: skip
 FOLDERS = "docs|scripts|metrics|zone-files|tests|deploy|native"
 ROOMS = "|".join(path.name for path in (ROOT / "dns_node").iterdir() if path.is_dir())
 PATH = re.compile(rf"`((?:{FOLDERS}|dns_node|{ROOMS})/[\w./-]+)`")

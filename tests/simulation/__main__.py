@@ -21,7 +21,7 @@ SUMMED = (
     "snapshots", "rollbacks", "forks", "changes", "terms", "decisions", "frames", "hangs",
     "slowdowns", "corruptions",
 )  # fmt: skip
-DOCUMENT = Path(__file__).resolve().parents[2] / "docs" / "development/simulation.md"
+DOCUMENT = Path(__file__).with_name("RULES.md")
 
 
 def run_quietly(seed: int) -> Report:

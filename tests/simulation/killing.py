@@ -1,4 +1,4 @@
-"""Which seed or script fails when a rule is switched off (docs/development/simulation.md)."""
+"""Which seed or script fails when a rule is switched off (RULES.md)."""
 
 import contextlib
 import re

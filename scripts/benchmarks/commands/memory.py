@@ -1,7 +1,7 @@
 """The memory of small installations, beside Unbound, BIND and dnsmasq. Needs root.
 
 Memory is the anonymous, shared and swapped memory of all processes, with each page counted once.
-docs/performance.md describes the set-ups.
+scripts/benchmarks/README.md describes the set-ups.
 """
 
 import argparse
