@@ -11,6 +11,7 @@ from dns_node.integrations.powerdns.support import REFUSED, TABLE, Row, find_row
 
 _Json = dict[str, Any]
 _BASE: Final = "/api/v1"
+_MANUAL_LINK: Final = re.compile(r"\[([^]]+)\]\([^)]+\)")
 
 
 class _Operation(NamedTuple):
@@ -216,4 +217,5 @@ def _schema(kind: str) -> _Json:
 
 
 def _explain(noun: str, row: Row) -> str:
-    return f"This {noun} is {row.support.value}. {row.difference}".strip()
+    difference = _MANUAL_LINK.sub(r"\1", row.difference)
+    return f"This {noun} is {row.support.value}. {difference}".strip()

@@ -24,6 +24,11 @@ def test_refused_requests_say_why(program):
             assert status == 422 and row.difference in reply["error"]
 
 
+def test_the_description_has_no_links_that_work_only_in_the_manual(program):
+    status, description = program.ask("GET", "/api/docs")
+    assert status == 200 and re.findall(r"\]\(.*?\)", str(description)) == []
+
+
 def test_a_refused_field_stops_the_whole_request(program):
     before = program.ask("GET", ZONES)
     for name in (name for row in TABLE["Zone"] if row.support is REFUSED for name in row.names):
