@@ -200,8 +200,8 @@ def table(head: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> Iterator[st
 TABLES = {
     "reference/configuration.md": {"keys": keys, "settings": settings},
     "reference/console.md": {"verbs": verbs},
-    "guides/accounts.md": {"rights": rights},
-    "guides/powerdns-api.md": {"support": powerdns_api},
+    "reference/access.md": {"rights": rights},
+    "reference/powerdns-compatibility.md": {"support": powerdns_api},
 }
 
 

@@ -1,4 +1,4 @@
-"""A real Keycloak on a loopback port, set up with the commands in ``docs/guides/accounts.md``."""
+"""A real Keycloak on a loopback port, set up with the commands in ``docs/guides/openid.md``."""
 
 import json
 import os
@@ -46,7 +46,7 @@ class Keycloak:
         groups = [{"name": name} for names in PEOPLE.values() for name in names]
         realm = {"realm": "staff", "enabled": True, "groups": groups, "users": users}
         (self._folder / "realm.json").write_text(json.dumps(realm))
-        page = (ROOT / "docs/guides/accounts.md").read_text()
+        page = (ROOT / "docs/guides/openid.md").read_text()
         (manual,) = re.findall(r"```\n(id=.*?)```", page, re.DOTALL)
         script = (
             f"kcadm.sh config credentials --server {self._base} --realm master --user root "

@@ -36,7 +36,7 @@ def load_library() -> Any:
         from gssapi import raw
     except ImportError as error:
         what = f"the Python package gssapi can't be loaded ({error})"
-        raise KerberosError(f"{what}; docs/guides/updates.md says how to install it") from None
+        raise KerberosError(f"{what}; docs/guides/kerberos.md says how to install it") from None
     return raw
 
 

@@ -66,7 +66,8 @@ _REQUESTS: Final = (
     Row("GET POST tsigkeys, GET PUT DELETE tsigkeys/{key}", APPLIED,
         "A key is an account. One that also has a token or a password can't be deleted here."),
     Row("GET views, GET POST views/{view}, DELETE views/{view}/{zone}, GET networks, "
-        "GET PUT networks/{address}/{prefix}", APPLIED, "See [Views](#views)."),
+        "GET PUT networks/{address}/{prefix}", APPLIED,
+        "A [variant](#views) depends on its base zone and its view."),
     Row("GET autoprimaries", APPLIED, "The list is empty."),
     Row("POST autoprimaries, DELETE autoprimaries/{ip}/{nameserver}", REFUSED,
         "A NOTIFY creates no zone. Use a zone of the kind Consumer."),
@@ -158,8 +159,8 @@ TABLE: Final[Mapping[str, tuple[Row, ...]]] = {
             "Any zone file syntax with absolute names is accepted. `auto` hints are refused. "
             "Hexadecimal digits keep their case."),
         Row("disabled", APPLIED, 'The values 0, 1, "true" and "false" are accepted too. '
-            "A disabled SOA [suspends the zone](records.md#suspend-a-zone), whose `serial` "
-            "does not become 0."),
+            "A disabled SOA [suspends the zone](../guides/records.md#suspend-a-zone), whose "
+            "`serial` does not become 0."),
         Row("modified_at", READ_ONLY, "It is not returned."),
     ),
     "Comment": (Row("content, account, modified_at", STORED, "An invalid time is replaced."),),

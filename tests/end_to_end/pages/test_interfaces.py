@@ -11,8 +11,12 @@ pytestmark = MARKS
     (
         "guides/web-page.md",
         "guides/accounts.md",
+        "guides/openid.md",
         "guides/http.md",
+        "reference/http-api.md",
         "guides/updates.md",
+        "guides/kerberos.md",
+        "reference/update-protocols.md",
         "guides/powerdns-api.md",
         "guides/directadmin.md",
     ),

@@ -40,7 +40,7 @@ _CDS: Final = Reported(
     "the cluster manages the CDS and CDNSKEY records of zones that it signs.", equivalent=_UNSET
 )
 _GSS: Final = Reported(
-    "the rights of Kerberos clients are not imported.", "See docs/guides/updates.md.", OFF
+    "the rights of Kerberos clients are not imported.", "See docs/guides/kerberos.md.", OFF
 )
 
 SETTINGS: Final[StatementTable] = {

@@ -22,15 +22,18 @@ PLANS = {
         configured=('"nodes"',),
         left_out={'echo "action=rewrite': "there is no DirectAdmin", "$ docker compose": NO_ENGINE},
     ),
-    "guides/accounts.md": Plan(left_out={"id=$(kcadm.sh": "test_keycloak.py has it"}),
+    "guides/accounts.md": Plan(),
+    "guides/openid.md": Plan(left_out={"id=$(kcadm.sh": "test_keycloak.py has it"}),
     "guides/http.md": Plan(
-        before={'  {"do": "hide"': "ctl VIEW add office 10.0.0.0/8"},
         left_out={
             "openssl x509": "the node of the test has no HTTPS for other machines",
             "curl --cacert": "the node of the test has no HTTPS for other machines",
             '"preconditions"': SHOWN,
-            '{"title"': SHOWN,
         },
+    ),
+    "reference/http-api.md": Plan(
+        before={'  {"do": "hide"': "ctl VIEW add office 10.0.0.0/8"},
+        left_out={'{"title"': SHOWN},
     ),
     "guides/updates.md": Plan(
         before={
@@ -43,6 +46,10 @@ PLANS = {
             '"dhcp-ddns"': "test_dhcp.py has it",
             "ddns-update-style": "test_dhcp.py has it",
             "certbot certonly": "test_certificates.py has it",
+        },
+    ),
+    "guides/kerberos.md": Plan(
+        left_out={
             "apt install": "the package index can't be reached",
             "/opt/dns-node/bin/pip": "the package index can't be reached",
             "ln -s": "the Debian package is not installed",
@@ -51,6 +58,7 @@ PLANS = {
             "kinit": "test_kerberos.py has it",
         },
     ),
+    "reference/update-protocols.md": Plan(),
     "guides/powerdns-api.md": Plan(
         before={
             "export DNS_NODE_TOKEN": f"""
