@@ -1,4 +1,4 @@
-"""Intended differences. Each is in the import's report, or in docs/guides/moving-resolvers.md."""
+"""Intended differences. Each is in the import's report or docs/reference/resolver-imports.md."""
 
 import re
 from dataclasses import dataclass

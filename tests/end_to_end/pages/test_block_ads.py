@@ -8,7 +8,8 @@ pytestmark = MARKS
 
 @each_session(
     home.PLANS,
-    ("guides/resolving.md", "guides/resolving.md#share-a-cache-between-nodes", "guides/devices.md"),
+    ("guides/resolving.md", "guides/shared-cache.md", "guides/devices.md"),
+    ("guides/blocking.md", "guides/family.md", "reference/block-lists.md"),
 )
 def test_what_the_manual_says_works(session: tuple[str, ...]) -> None:
     run_session(session)

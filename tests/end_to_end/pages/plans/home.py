@@ -31,9 +31,28 @@ PLANS = {
     ),
     "guides/devices.md": Plan(left_out={"cache-size=0": "test_devices.py has it"}),
     "guides/blocking.md": Plan(
-        needs=(*INTERNET, "tsig-keygen"),
+        needs=INTERNET,
+        before={"ctl LIST add https://lists.example/hosts": "resolve_for_the_office"},
+    ),
+    "guides/family.md": Plan(
+        after={
+            "ctl ACCOUNT add sam": """
+                SAM=$(ctl ACCOUNT set sam token | head -1)
+                as_sam() {
+                    curl -sS -o /dev/null -w '%{http_code}' -H "Authorization: Bearer $SAM" \\
+                        --json "$2" "http://127.0.0.1:8080/v1/blocking/$1?device=Laptop"
+                }
+                test $(as_sam more-time '{}') = 200
+                test $(as_sam allow '{"names": ["school.example"]}') = 200
+                test $(as_sam block '{"names": ["chat.example"]}') = 403
+                ctl ACCOUNT set sam "allow read, settings"
+                test $(as_sam block '{"names": ["chat.example"]}') = 200
+            """,
+        },
+    ),
+    "reference/block-lists.md": Plan(
+        needs=("tsig-keygen",),
         before={
-            "ctl LIST add https://lists.example/hosts": "resolve_for_the_office",
             "api -X PUT": f"{TOKEN}\necho ads.example >hosts.txt",
             "install -m640": "add_the_user",
         },
@@ -48,7 +67,7 @@ PLANS = {
         after={"ctl SETTINGS recursion.mode": "ctl SETTINGS recursion.mode recursive"},
         own_words={"dns.quad9.net": "198.51.100.1"},
     ),
-    "guides/resolving.md#share-a-cache-between-nodes": Plan(
+    "guides/shared-cache.md": Plan(
         needs=(*INTERNET, "redis-cli", "redis-server"),
         before={"install -m600": "add_the_user", "$ ctl WHY": "fill_the_shared_cache"},
         after={"bind 192.0.2.10": "systemctl restart redis-server"},
