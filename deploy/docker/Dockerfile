@@ -1,4 +1,4 @@
-# The container image: see docs/guides/install.md.  Build it in the root of the checkout:
+# The container image: see docs/guides/containers.md.  Build it in the root of the checkout:
 #
 #   docker build -t dns-node .
 #

@@ -6,7 +6,7 @@
 #   docker-compose --profile ha up                                      two sites and a witness
 #
 # DNS is at port 53 and the page at port 8080 of 127.0.0.1; ADDRESS=0.0.0.0 lets others in.  See
-# docs/guides/install.md.
+# docs/guides/containers.md.
 name: dns-node
 
 # The balancer tells the edges who the client is, and they trust only its address in this network.

@@ -1,4 +1,4 @@
-"""Finds the steps of docs/guides/upgrading.md that apply to a node, by its settings and store.
+"""Finds the steps of docs/reference/upgrade-steps.md that apply to a node's settings and store.
 
 The store's schema tells which release the cluster comes from. A step whose omission leaves a
 lasting fault is also named after the upgrade.

@@ -43,7 +43,7 @@ FALLBACK_REASONS: Final = (
     "transport", "question", "policy", "own_zone", "timeout", "server", "response", "validation",
     "cached_failure", "limit", "in_progress", "shared_cache", "fault",
 )  # fmt: skip
-"""The reasons for which the native core leaves a question to Python (docs/guides/monitoring.md)."""
+"""Why the native core leaves a question to Python (docs/reference/monitoring.md)."""
 
 LATENCIES: Final = (*(f"latency_{bound_us}us" for bound_us in LATENCY_BOUNDS_US), "latency_over")
 """The names of the latency histogram's buckets."""

@@ -12,7 +12,8 @@ from tests.interfaces.http.pages import full_page, series
 
 ROOT = Path(__file__).resolve().parents[2]
 MONITORING = ROOT / "deploy" / "monitoring"
-DOCUMENT = ROOT / "docs" / "guides/monitoring.md"
+GUIDE = ROOT / "docs/guides/monitoring.md"
+REFERENCE = ROOT / "docs/reference/monitoring.md"
 
 
 def queries() -> list[str]:
@@ -31,7 +32,9 @@ def produced(tmp_path):
     return names
 
 
-@pytest.mark.parametrize("file", [*sorted(MONITORING.iterdir()), DOCUMENT], ids=lambda at: at.name)
+@pytest.mark.parametrize(
+    "file", [*sorted(MONITORING.iterdir()), GUIDE, REFERENCE], ids=lambda at: at.name
+)
 def test_every_metric_that_a_file_names_is_produced(file, produced):
     named = set(re.findall(r"dns_node_\w+", file.read_text()))
     # A histogram goes by the name of its family.
@@ -41,7 +44,7 @@ def test_every_metric_that_a_file_names_is_produced(file, produced):
 
 def test_the_document_lists_every_alert():
     alerts = re.findall(r"alert: (\w+)", (MONITORING / "alerts.yml").read_text())
-    assert sorted(alerts) == sorted(set(re.findall(r"DnsNode\w+", DOCUMENT.read_text())))
+    assert sorted(alerts) == sorted(set(re.findall(r"DnsNode\w+", REFERENCE.read_text())))
 
 
 def test_the_panels_of_the_dashboard_do_not_overlap():

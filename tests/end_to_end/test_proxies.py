@@ -1,4 +1,4 @@
-"""A node behind nginx, Caddy, HAProxy and dnsdist, as in docs/guides/certificates.md."""
+"""A node behind nginx, Caddy, HAProxy and dnsdist, as in docs/guides/proxies.md."""
 
 import base64
 import http.client
@@ -31,7 +31,7 @@ from tests.end_to_end.waiting import eventually
 from tests.needs import NGINX_STREAM_MODULE
 from tests.transports.secure_client import make_certificate
 
-PAGE = read_examples((Path(__file__).parents[2] / "docs" / "guides/certificates.md").read_text())
+PAGE = read_examples((Path(__file__).parents[2] / "docs" / "guides/proxies.md").read_text())
 HOST = "dns.example.net"
 INSIDER, STRANGER = "127.0.0.20", "127.0.0.30"
 """The addresses from which the tests ask the proxies, which are at 127.0.0.1."""

@@ -1,4 +1,4 @@
-"""What a user does on a host: follow docs/guides/install.md, control the node, and ask it."""
+"""What a user does on a host: follow docs/guides/containers.md, control the node, and ask it."""
 
 import json
 import re
@@ -14,7 +14,7 @@ DEADLINE_S = 180
 
 def manual(heading: str) -> list[str]:
     """Return the commands of the first example below *heading*."""
-    _, section = (ROOT / "docs/guides/install.md").read_text().split(f"# {heading}\n")
+    _, section = (ROOT / "docs/guides/containers.md").read_text().split(f"# {heading}\n")
     return read_commands(read_examples(section)[0])
 
 

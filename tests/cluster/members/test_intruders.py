@@ -1,6 +1,6 @@
 """Unwanted traffic on the raft port: refused, counted and logged, without any other effect.
 
-docs/guides/security.md lists the attacks; those against whole members are in test_usurpers.py.
+docs/reference/security.md lists the attacks; those on whole members are in test_usurpers.py.
 """
 
 import os

@@ -8,11 +8,13 @@ pytestmark = MARKS
 
 @each_session(
     cluster.PLANS | kubernetes.PLANS,
+    ("guides/containers.md", "guides/install.md"),
+    ("guides/kubernetes.md", "reference/kubernetes.md"),
     ("tutorials/cluster.md", "guides/members.md"),
     (
         "guides/monitoring.md",
-        "guides/monitoring.md#the-query-log",
-        "guides/backup.md#rotate-the-cluster-key",
+        "guides/query-log.md",
+        "guides/security.md",
         "guides/upgrading.md",
         "reference/upgrading-before-1.0.md",
         "development/releasing.md",

@@ -68,7 +68,7 @@ KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dns.ipset dns.ipset_file", Reported("dns-node does not change the firewall.")),
     ("dns.serve_plain_dns", Reported("the node answers unencrypted queries too.", "", ("true",))),
     ("dns.trusted_proxies", Reported(
-        "no proxy is trusted.", "See docs/guides/certificates.md.",
+        "no proxy is trusted.", "See docs/guides/proxies.md.",
         ("['127.0.0.0/8', '::1/128']", "['127.0.0.1/32', '::1/128']"))),
     ("dns.hostsfile_enabled", Reported(
         "the names in the old machine's hosts file are missing.", "Import /etc/hosts too.", _OFF)),

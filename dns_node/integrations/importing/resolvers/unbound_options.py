@@ -113,7 +113,7 @@ SERVER: Final = compose_table(" ".join((_IMPORTED, *SWITCHES, *NUMBERS)), _IRREL
     ("dns64-ignore-aaaa dns64-synthall", Reported("existing AAAA records are answered.", "", _NO)),
     ("do-nat64 nat64-prefix", Reported("IPv4 servers are not asked through NAT64.", "", _NO)),
     ("ipsecmod-enabled", Reported("no IPsec hook is called.", "", _NO)),
-    ("proxy-protocol-port", Reported("no proxy is trusted.", "See docs/guides/certificates.md.")),
+    ("proxy-protocol-port", Reported("no proxy is trusted.", "See docs/guides/proxies.md.")),
     ("response-ip-data", Reported(
         "answers are not filtered by these addresses.", "See docs/guides/blocking.md.",
         gap=Gap.BLOCKS_LESS)),

@@ -12,10 +12,19 @@ from tests.end_to_end.pages.plan import (
 )
 
 PLANS = {
-    "guides/install.md": Plan(
-        needs=(*INTERNET, "venv"),
+    "guides/containers.md": Plan(
+        needs=INTERNET,
         before={
             "docker build": "start_internet; go_to_a_checkout; uninstall; start_as_in_the_image",
+        },
+        after={
+            "docker build": "answers 127.0.0.1 github.com; answers 127.0.0.1 www.example.com",
+        },
+        checked={"docker ": Check(NO_ENGINE, "check_docker")},
+    ),
+    "guides/install.md": Plan(
+        needs=("jq", "venv"),
+        before={
             "/usr/bin/python3 -m venv": "systemctl stop dns-node; uninstall",
             "systemctl enable --now dns-node@0": "configure_three_nodes",
             "./dns-node --query-loc": """
@@ -24,7 +33,6 @@ PLANS = {
             """,
         },
         after={
-            "docker build": "answers 127.0.0.1 github.com; answers 127.0.0.1 www.example.com",
             "export PATH=": "env -u DNS_NODE_ID -u DNS_NODE_CONFIG dns-node ctl ZONE list",
             "systemctl enable --now dns-node@0": "soon has_member '^2 *voter'; back_to_one_node",
         },
@@ -33,12 +41,11 @@ PLANS = {
         },
         left_out={"apt install": "scripts/try-release installs the package, which takes minutes"},
         checked={
-            "docker ": Check(NO_ENGINE, "check_docker"),
             "/opt/dns-node/bin/pip": Check("the package index can't be reached", "check_program"),
             "systemctl restart systemd-resolved": Check("there is no systemd"),
         },
     ),
-    "guides/install.md#run-dns-node-in-containers": Plan(
+    "guides/containers.md#with-docker-compose": Plan(
         needs=("docker-compose", "jq"),
         before={"cd deploy/docker": "go_to_a_checkout"},
         checked={
@@ -120,7 +127,7 @@ PLANS = {
     "guides/certificates.md": Plan(
         left_out={"ctl ADD: dns.example.com": "test_acme.py has it"},
     ),
-    "guides/certificates.md#run-behind-a-proxy": Plan(
+    "guides/proxies.md": Plan(
         left_out={
             '"nodes"': "test_proxies.py has it",
             "upstream": "test_proxies.py has it",
@@ -161,7 +168,7 @@ PLANS = {
             "dns-node -n 0 -c rehearsal.json": "echo exit | dns-node -n 0 -c rehearsal.json",
         },
     ),
-    "guides/backup.md#rotate-the-cluster-key": Plan(
+    "guides/security.md": Plan(
         before={
             "$ ctl ROTATE-KEY": """
                 ctl ADD: www.example.com A 192.0.2.1
@@ -180,7 +187,7 @@ PLANS = {
             "rule_files:": FOR_ANOTHER_PROGRAM,
         },
     ),
-    "guides/monitoring.md#the-query-log": Plan(before={"api -o": TOKEN}),
+    "guides/query-log.md": Plan(before={"api -o": TOKEN}),
     "development/releasing.md": Plan(
         before={"./scripts/set-release": "go_to_a_checkout"},
         checked={

@@ -12,11 +12,12 @@ PLANS = {
             "helm install": "cd /root/checkout; start_kubernetes",
         },
         after=dict.fromkeys(("cd deploy/kubernetes", "helm install"), "has_what_the_page_names"),
-        typed_into={"apiVersion:": "kubectl apply -f -", "spec:\n": "change_the_sample"},
+        typed_into={"apiVersion:": "kubectl apply -f -"},
         checked={
             "docker ": Check(NO_ENGINE, "check_docker"),
             "kubectl -n dns-node exec": Check(NO_PODS, "check_pod"),
             "kubectl -n dns-node port-forward": Check(NO_PODS, "check_pod"),
         },
     ),
+    "reference/kubernetes.md": Plan(typed_into={"spec:\n": "change_the_sample"}),
 }
