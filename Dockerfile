@@ -1,6 +1,6 @@
 # Made by `scripts/generate` from deploy/docker/Dockerfile.  Edit that file.
 #
-# The container image: see docs/guides/install.md.  Build it in the root of the checkout:
+# The container image: see docs/guides/containers.md.  Build it in the root of the checkout:
 #
 #   docker build -t dns-node .
 #
