@@ -259,3 +259,18 @@ def test_the_summary_counts_the_failed_lines_that_may_have_taken_effect():
     for number in range(9):
         failed.note("line", has_failed=True, is_unknown=number < 3)
     assert failed.take_summary()[-1].startswith("3 ")
+
+
+@pytest.mark.parametrize(
+    ("arguments", "record"),
+    [
+        ("7 A 192.0.2.1", "7.example.com A 192.0.2.1"),
+        ("in A 60 192.0.2.1", "in.example.com 60 A 192.0.2.1"),
+        ('txt TXT "a b"', 'txt.example.com TXT "a b"'),
+        ('@ MX "10 a.example"', "example.com MX 10 a.example"),
+        ("www.example.com A 192.0.2.1", "www.example.com A 192.0.2.1"),
+    ],
+)
+def test_the_word_after_the_zone_of_pdnsutil_is_a_name(arguments, record):
+    with pytest.raises(InputError, match=f"ADD: {record}$"):
+        VERBS.parse(f"pdnsutil add-record example.com {arguments}")

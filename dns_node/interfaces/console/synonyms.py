@@ -224,6 +224,8 @@ def verb_for(word: str) -> str:
 def readings(words: Sequence[Word], keywords: Mapping[str, Collection[str]]) -> Iterator[Reading]:
     """Yield what the line *words* can stand for, the most specific first. *keywords* has the
     keywords of each verb."""
+    if _pdnsutil_record(words):
+        return
     head, options = _take_options(words)
     first = head[0].raw.lower()
     is_record = any(word.raw.upper() in TYPE_NAMES for word in head[2:5])
@@ -252,6 +254,9 @@ def guesses(
     words: Sequence[Word], keywords: Mapping[str, Collection[str]]
 ) -> Iterator[Sequence[Word]]:
     """Yield the lines that the ambiguous line *words* may have been meant as."""
+    if record := _pdnsutil_record(words):
+        yield record
+        return
     head, options = _take_options(words)
     listed = list(_translate(_GUESSES, head, options))
     yield from listed
@@ -260,6 +265,28 @@ def guesses(
         yield [*split_line(f"{verb} add"), *options, *head[1:]]
     if head[0] is not words[0]:
         yield [*split_line(head[0].raw.upper()), *options, *head[1:]]
+
+
+def _pdnsutil_record(words: Sequence[Word]) -> list[Word]:
+    """Translate ``pdnsutil add-record ZONE NAME TYPE [TTL] DATA``; return [] for any other line.
+    The result is only a guess, because NAME may be relative or absolute."""
+    head, options = _take_options(words)
+    if len(head) < 5 or (words[0].raw.lower(), head[0].raw.lower()) != ("pdnsutil", "add-record"):
+        return []
+    _, zone, name, rrtype, *data = head
+    if not _fits("TYPE", rrtype):
+        return []
+    apex, owner = zone.text.lower().rstrip("."), name.text.lower().rstrip(".")
+    if owner in ("", "@"):
+        owner = apex
+    elif not f".{owner}".endswith(f".{apex}"):
+        owner = f"{owner}.{apex}"
+    ttl = []
+    if len(data) == 2 and data[0].raw.isdigit():
+        ttl = [data.pop(0)]
+    if rrtype.raw.upper() != "TXT":
+        data = split_line(" " + " ".join(word.text for word in data))
+    return [*split_line("ADD:"), *options, Word(owner, owner), *ttl, rrtype, *data]
 
 
 def _lacks_add(
