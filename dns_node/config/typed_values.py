@@ -78,7 +78,8 @@ class Shape:
 
     *expected* completes the error message "expected …". *read* converts (value, path, reading) to
     the setting's value, or to UNREADABLE. With *is_literal*, `optional` does not warn that words
-    such as "none" may be meant as null.
+    such as "none" may be meant as null. With *is_text*, the value or each of its items is a string,
+    so `read_loosely` keeps digits as they were typed.
     """
 
     expected: str
@@ -86,6 +87,7 @@ class Shape:
     is_list: bool = False
     choices: tuple[str, ...] = ()
     is_literal: bool = False
+    is_text: bool = False
 
 
 def setting(
@@ -218,7 +220,7 @@ def text(expected: str = "a string", *, size_max: int = 255) -> Shape:
             return _refused(value, expected, path, reading, f"longer than {size_max} octets")
         return value
 
-    return Shape(expected, read)
+    return Shape(expected, read, is_text=True)
 
 
 def password() -> Shape:
@@ -499,7 +501,7 @@ def list_of(item: Shape, *, may_be_single: bool = False, least: int = 0) -> Shap
             reading.warn(path, '"none" is taken as a name.', "For an empty list, write [].")
         return tuple([part for part in found if part is not IGNORED])
 
-    return Shape(expected, read, is_list=True)
+    return Shape(expected, read, is_list=True, is_text=item.is_text)
 
 
 def by_name(item: Shape) -> Shape:
@@ -535,20 +537,21 @@ def optional(inner: Shape) -> Shape:
         reading.warn(path, f"{shown_json(value)} is taken literally.", hint)
         return found
 
-    return Shape(f"{inner.expected}, or null", read, inner.is_list)
+    return Shape(f"{inner.expected}, or null", read, inner.is_list, is_text=inner.is_text)
 
 
 def read_loosely(text: str, shape: Shape) -> Any:
     """Parse *text* as JSON if possible. Otherwise treat it as a string or, if *shape* is a list, as
     comma-separated items."""
-    raw = _json_or(text, text)
+    read_number = str if shape.is_text and not text.startswith("[") else None
+    raw = _json_or(text, text, read_number)
     if not shape.is_list or isinstance(raw, list) or raw is None:
         return raw
-    return _json_or(f"[{text}]", [item.strip() for item in text.split(",")])
+    return _json_or(f"[{text}]", [item.strip() for item in text.split(",")], read_number)
 
 
-def _json_or(text: str, otherwise: Any) -> Any:
+def _json_or(text: str, otherwise: Any, read_number: Callable[[str], Any] | None) -> Any:
     try:
-        return json.loads(text)
+        return json.loads(text, parse_int=read_number, parse_float=read_number)
     except (ValueError, RecursionError):
         return otherwise

@@ -274,3 +274,12 @@ def test_the_summary_counts_the_failed_lines_that_may_have_taken_effect():
 def test_the_word_after_the_zone_of_pdnsutil_is_a_name(arguments, record):
     with pytest.raises(InputError, match=f"ADD: {record}$"):
         VERBS.parse(f"pdnsutil add-record example.com {arguments}")
+
+
+def test_digits_need_no_quotes_where_a_setting_takes_text(console):
+    leaders, version = "SETTINGS members.preferred_leaders", "SETTINGS identity.version"
+    assert run(console, f"{leaders} add 0", f"{version} 1.10") == [0, 0]
+    assert said(console, leaders).endswith('["0"]')
+    assert said(console, version).endswith('"1.10"')
+    assert run(console, f"{leaders} remove 0") == [0]
+    assert said(console, leaders).endswith("[]")
