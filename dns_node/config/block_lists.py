@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from dns_node.config.list_passwords import has_password, hide_password
-from dns_node.config.spellings import name_hint
+from dns_node.config.spellings import name_hint, with_dot
 from dns_node.config.typed_values import (
     UNREADABLE,
     ParseContext,
@@ -206,13 +206,13 @@ def _allowed_name_hint(text: str) -> str:
     domain name."""
     text = re.split(r"\suntil\s", text.strip(), maxsplit=1, flags=re.IGNORECASE)[0].strip()
     if line := _NAME_IN_LINE.fullmatch(text):
-        return 'Write "{}".'.format(line["name"].replace("\\", ""))
+        return 'Write "{}".'.format(with_dot(line["name"].replace("\\", "")))
     if reverse_name(text):
         return "Write the name that has this address."
     if _EXPRESSION.search(text):
         return "Write a plain name instead of a pattern; it includes all names below it."
     # "*" and "*.ads.example" work as in a policy zone.
-    return "" if text == "*" else name_hint(text.removeprefix("*."))
+    return "" if text == "*" else name_hint(text.removeprefix("*."), needs_dot=True)
 
 
 def keeps_own_rules(entry: str) -> bool:

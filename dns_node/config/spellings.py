@@ -90,9 +90,9 @@ def unmatched_network_hint(text: str) -> str:
     return ""
 
 
-def name_hint(text: str) -> str:
+def name_hint(text: str, *, needs_dot: bool = False) -> str:
     """Return a hint if *text*, which should be a domain name, is a pattern, a filter rule, a URL,
-    an address or a network; otherwise ''."""
+    an address or a network; otherwise ''. With *needs_dot*, the hint never has a bare word."""
     if len(text) > _TEXT_MAX:
         return ""
     if reverse := reverse_name(text):
@@ -106,8 +106,14 @@ def name_hint(text: str) -> str:
     if text == "." or not _UNUSUAL_IN_NAME.search(re.sub(r"\\.", "x", text)):
         return ""
     if match := _DECORATED_NAME.fullmatch(text):
-        return f'Write "{match["name"]}".'
+        name = with_dot(match["name"]) if needs_dot else match["name"]
+        return f'Write "{name}".'
     return 'Write one plain name, such as "corp.example".'
+
+
+def with_dot(name: str) -> str:
+    """Return *name*, with a final dot if it is a top-level domain."""
+    return name if "." in name else f"{name}."
 
 
 def reverse_zones(network: _Network) -> list[str]:

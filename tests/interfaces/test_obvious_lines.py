@@ -1,6 +1,7 @@
 """The console understands what people type without reading its help."""
 
 import os
+import re
 
 import pytest
 
@@ -283,3 +284,10 @@ def test_digits_need_no_quotes_where_a_setting_takes_text(console):
     assert said(console, version).endswith('"1.10"')
     assert run(console, f"{leaders} remove 0") == [0]
     assert said(console, leaders).endswith("[]")
+
+
+@pytest.mark.parametrize("verb", ["BLOCK", "ALLOW"])
+@pytest.mark.parametrize("name", [".mov", "||.mov^", r"(\.|^)mov$", ".a.example"])
+def test_the_spelling_that_a_refusal_suggests_is_accepted(console, verb, name):
+    suggested = re.findall(r'"([\w.]+)"', said(console, f"{verb} add {name}"))[-1]
+    assert run(console, f"{verb} add {suggested}") == [0]
