@@ -21,6 +21,7 @@ from dns_node.diagnostics.logs import CONSOLE_VARIABLE
 from dns_node.diagnostics.printable import printable_lines, tolerate_encoding
 from dns_node.interfaces.console.completion import complete
 from dns_node.interfaces.console.failed_lines import FailedLines
+from dns_node.interfaces.console.final_semicolon import without_final_semicolon
 from dns_node.interfaces.console.layout import Terminal
 from dns_node.interfaces.console.line_reader import (
     STILL_RUNNING,
@@ -305,6 +306,7 @@ class Console:
             else:
                 try:
                     line = self._reader.read(self._prompt())
+                    line = without_final_semicolon(self._session.table, line)
                     # People type "exit" to leave a console, without meaning to stop DNS.
                     if line.strip(" \t:").lower() != "exit" or self._confirm_stop(self._reader):
                         yield line

@@ -11,6 +11,7 @@ The protocol is one JSON object per line. Requests:
   ``{"taken": …}`` with their number, and then answers each line. With
   ``"asks_first": true``, the node may refuse a risky line with a warning and
   ``"needs_confirmation": true``. If the user agrees, the line is sent again without that field.
+  ``"interactive": true`` marks a line that is not from a script (`final_semicolon`).
 - ``{"protocol": …}`` does nothing. Its reply shows whether the node is of release 1.0.0, which
   ignores ``arguments`` and takes options with dashes for data.
 - ``{"complete": …}`` completes an unfinished line.
@@ -155,7 +156,8 @@ class _Client:
             request = self._request_for(line.text.rstrip("\r\n")[:SENT_CHARACTERS_MAX], arguments)
             if request is None:
                 return max(worst, REFUSED)
-            worst = max(worst, self._run_from(line, {**request, "typed": line.is_typed}))
+            request |= {"typed": line.is_typed, "interactive": line.confirm is not None}
+            worst = max(worst, self._run_from(line, request))
             if not self.last.is_answered:
                 break
         if self.last.is_in_transaction:

@@ -28,6 +28,7 @@ from dns_node.interfaces.console.continued_lines import first_whole_lines
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.ctl import PROTOCOL
 from dns_node.interfaces.console.file_requests import fetch_unreadable
+from dns_node.interfaces.console.final_semicolon import without_final_semicolon
 from dns_node.interfaces.console.json_session import JsonSession
 from dns_node.interfaces.console.layout import Terminal
 from dns_node.interfaces.console.node_selection import DATA_DIR_VARIABLE
@@ -222,6 +223,8 @@ async def _read_request(session: Session, raw: bytes) -> dict[str, Any] | VerbRe
             rrsets = msgspec.convert(request["disabled"], list[DisabledRRset])
             return await _add_disabled(session.talk, str(request["zone"]), rrsets)
         line, arguments = str(request["line"]), [*map(str, request.get("arguments", ()))]
+        if request.get("interactive") and not arguments:
+            line = without_final_semicolon(session.table, line)
         waiting = [] if arguments else first_whole_lines(map(str, request.get("waiting", ())))
         session.talk.terminal = msgspec.convert(request.get("terminal"), Terminal | None)
     except (ValueError, KeyError, TypeError, AttributeError):
