@@ -17,6 +17,7 @@ from dns_node.cluster.operations.records import Add, Replace
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import LARGE_TEXT_MAX
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
+from dns_node.diagnostics.logs import find_time_zone
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
@@ -27,6 +28,7 @@ from dns_node.interfaces.console import help
 from dns_node.interfaces.console.conversation import Conversation, Transaction
 from dns_node.interfaces.console.history_file import may_hold_secret
 from dns_node.interfaces.console.layout import lay_out
+from dns_node.interfaces.console.local_times import shows_rules, with_local_times
 from dns_node.interfaces.console.started_lines import StartedLines, may_start_early
 from dns_node.interfaces.console.transaction_lines import change_to_collect, is_meant_as_begin
 from dns_node.interfaces.console.verb_table import SETTINGS, Request, verb_table
@@ -169,6 +171,8 @@ class Session:
                 return _render_error(error, request)
             raise
         reply = await _render(result, request, call)
+        if self.talk.terminal is not None and shows_rules(request.verb):
+            reply = await self._with_local_times(reply)
         kind = Detail if reply.lines and isinstance(reply.lines[-1], OkLine) else str
         warnings = (kind(warning_line(each)) for each in invocation.warnings)
         reply = structs.replace(reply, lines=(*reply.lines[:-1], *warnings, *reply.lines[-1:]))
@@ -369,6 +373,14 @@ class Session:
             request = structs.replace(request, invocation=invocation)
         reply = await self.run(self._with_session_action(request))
         return structs.replace(reply, is_stale=not is_current)
+
+    async def _with_local_times(self, reply: VerbReply) -> VerbReply:
+        name = self.talk.api.settings.recursion.policy.time_zone
+        if not name or (time_zone := find_time_zone(name)) is None:
+            return reply
+        lines = with_local_times(reply.lines, time_zone)
+        is_slow = len(reply.lines) > LINES_AT_ONCE
+        return structs.replace(reply, lines=await run_step(lambda: tuple(lines), is_slow=is_slow))
 
     async def _invoke_while_behind(self, invocation: Invocation, call: Call) -> Any:
         """Like `invoke`, but don't refuse a change for what a stale store has or lacks."""
