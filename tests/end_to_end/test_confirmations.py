@@ -103,7 +103,7 @@ def check_shell(cluster, shell):
 
 
 def check_removals(cluster, console):
-    for line in ("remove node 2", "REMOVE-MEMBER 1", "MEMBER remove 0"):
+    for line in ("remove node 2", "remove node 2;", "REMOVE-MEMBER 1", "MEMBER remove 0"):
         console.type(f"{line}\r")
         answer(console, "n\r", "REFUSED")
     cluster.down(2)
