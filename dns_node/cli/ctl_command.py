@@ -179,12 +179,16 @@ def _parser() -> argparse.ArgumentParser:
 
 def _print_help(words: Sequence[str]) -> int:
     from dns_node.diagnostics.errors import InputError
+    from dns_node.interfaces.console.help import COLUMNS
+    from dns_node.interfaces.console.line_reader import terminal_columns
     from dns_node.interfaces.console.verb_table import verb_table
     from dns_node.processes.node.features import FEATURES
 
     topic = [word for word in " ".join(words).replace(":", " ").split() if word[0] != "-"]
+    name = topic[0] if topic else None
+    columns = min(terminal_columns(), COLUMNS)
     try:
-        say("\n".join(verb_table(FEATURES).help_lines(topic[0] if topic else None, *topic[1:2])))
+        say("\n".join(verb_table(FEATURES).help_lines(name, *topic[1:2], columns=columns)))
     except InputError as error:
         say(error, sys.stderr)
         return REFUSED

@@ -6,6 +6,7 @@ import pytest
 
 from dns_node.interfaces.console.final_semicolon import without_final_semicolon
 from dns_node.interfaces.console.layout import Terminal
+from dns_node.service.actions.replies import PARSE_ERROR
 from tests.interfaces.fake_node import VERBS, ask, session_at
 
 
@@ -22,7 +23,8 @@ from tests.interfaces.fake_node import VERBS, ask, session_at
         "help add",
         "SHOW a.example",
         "BLOCK add a.example",
-        "ADD: a.example A 192.0.2.1 dry-run",
+        "remove node 2",
+        "SERVICE add tiktok device=Tablet alone",
     ],
 )
 def test_a_final_semicolon_is_dropped(line, end):
@@ -34,13 +36,20 @@ def test_a_final_semicolon_is_dropped(line, end):
     [
         "ADD: a.example TXT v=DMARC1; p=none;",
         "REMOVE: a.example TXT list;",
-        "ADD: a.example CAA 0 issue ;",
+        "ADD: a.example CAA 0 issue ca.example;",
         "KV set a ;",
         "KV get a;",
     ],
 )
 def test_a_final_semicolon_in_data_is_kept(line):
     assert without_final_semicolon(VERBS, line) == line
+
+
+@pytest.mark.parametrize(
+    "line", ["ADD: a.example A 192.0.2.1", "ADD: a.example TXT a", "KV set a b"]
+)
+def test_a_dry_run_with_a_semicolon_is_a_dry_run(line):
+    assert VERBS.parse(without_final_semicolon(VERBS, f"{line} dry-run;")).options.is_dry_run
 
 
 def said(session, line):
@@ -63,3 +72,23 @@ def test_the_end_of_a_rule_is_in_the_time_zone_of_the_schedules(node, console):
     for line in ("SETTINGS", "SEARCH b.example", "KV get a"):
         assert end in said(terminal, line)
     assert re.search(r"\d CES?T", said(terminal, "BLOCKING pause"))
+
+
+def test_only_scripts_get_the_released_prefix_of_a_mistake(node, console):
+    prefix, reason = said(console, "whoami").split(": ", 1)
+    shown = said(session_at(node, terminal=Terminal(200, False)), "whoami")
+    assert f"{prefix}: " == PARSE_ERROR and prefix not in shown and shown.endswith(reason)
+
+
+@pytest.mark.parametrize("columns", [36, 76])
+def test_only_a_word_that_is_wider_than_the_terminal_overflows(node, console, columns):
+    ask(console, 'ADD: www.example.com A 192.0.2.1 reason="Ticket 12: the new web server"')
+    ask(console, "BLOCK add a.example b.example c.example for 1h")
+    terminal = session_at(node, terminal=Terminal(columns, False))
+    topics = (f"HELP {name}" for name in ("", "all", "token", *VERBS.verbs))
+    for line in (*topics, "HISTORY", "STATUS", "BLOCKING"):
+        rows = ask(terminal, line).lines
+        for row in (each for each in rows if len(each) > columns):
+            assert len(row.split()[-1]) > columns, line
+        if line != "STATUS":
+            assert " ".join(rows).split() == said(console, line).split()

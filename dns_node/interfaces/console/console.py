@@ -18,7 +18,7 @@ from typing import Any, TextIO
 from twisted.internet.defer import ensureDeferred
 
 from dns_node.diagnostics.logs import CONSOLE_VARIABLE
-from dns_node.diagnostics.printable import printable_lines, tolerate_encoding
+from dns_node.diagnostics.printable import fit_to_terminal, printable_lines, tolerate_encoding
 from dns_node.interfaces.console.completion import complete
 from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.final_semicolon import without_final_semicolon
@@ -187,7 +187,7 @@ class Console:
             self._reactor.callFromThread(lambda: ensureDeferred(self._reply(self._session.end())))
             self._print_replies(self._next_replies())
         if self._is_terminal and not self._session.talk.is_silent:
-            self._print(("", *CLOSED))
+            self._print(("", *self._session.lay_out(CLOSED)))
 
     def _answer_from(self, first: str, *, is_confirmed: bool = False) -> bool:
         """Answer the line *first*, and the waiting lines that are sent together with it. Return
@@ -240,7 +240,7 @@ class Console:
         is_pasted = self._session.talk.terminal is not None
         lines = self._failed.take_summary(restarts_numbers=is_pasted)
         if is_pasted:
-            self._print(tuple(lines))
+            self._print(tuple(self._session.lay_out(lines)))
         elif lines:
             with contextlib.suppress(OSError, ValueError):
                 sys.stderr.write("\n".join(lines) + "\n")
@@ -260,7 +260,7 @@ class Console:
             return self._replies.get(timeout=SHOWN_EVERY_S)
         while True:
             if self._poll_interrupt():
-                self._show(STILL_RUNNING)
+                self._show(fit_to_terminal(STILL_RUNNING, self._out))
             self._show_progress(self._session.talk.progress.describe())
             with contextlib.suppress(queue.Empty):
                 replies = self._replies.get(timeout=SHOWN_EVERY_S)
@@ -278,7 +278,8 @@ class Console:
             self._progress.show(text)
 
     def _print_replies(self, replies: list[VerbReply]) -> bool:
-        shown = ((STALE,) * each.is_stale + each.lines for each in replies)
+        stale = tuple(self._session.lay_out([STALE]))
+        shown = (stale * each.is_stale + each.lines for each in replies)
         return self._print(tuple(chain.from_iterable(shown)))
 
     def _print(self, lines: tuple[str, ...]) -> bool:

@@ -33,12 +33,13 @@ import os
 import re
 import socket
 import struct
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
 from dns_node.config.image import image_name
-from dns_node.diagnostics.printable import say
+from dns_node.diagnostics.printable import fit_to_terminal, say
 from dns_node.interfaces.console.ctl_output import Output
 from dns_node.interfaces.console.ctl_words import find_flag, join_words, with_options
 from dns_node.interfaces.console.failed_lines import FailedLines
@@ -104,7 +105,7 @@ def run_ctl(
     try:
         link = _connect(data_dir, REPLY_TIMEOUT_S)
     except OSError as error:
-        say(_describe_connect_error(data_dir, error), printer.err)
+        printer.notify(_describe_connect_error(data_dir, error))
         return NO_NODE
     with link, link.makefile("rb") as replies:
         client = _Client(link, replies, printer, options)
@@ -117,7 +118,7 @@ def run_ctl(
         try:
             return client.run_script(script)
         except _UnreadableError as error:
-            say(error, printer.err)
+            printer.notify(str(error))
             return REFUSED
 
 
@@ -140,9 +141,10 @@ class _Client:
         if re.match(
             r"\s*(begin|start\s+transaction)\b(?![\s:]+\?\s*$)", " ".join(words), re.IGNORECASE
         ):
-            say("A transaction can't span several calls of ctl. Put its lines, BEGIN to COMMIT, "
-                "into a file, and run them with: dns-node ctl - <FILE",
-                self._output.err)  # fmt: skip
+            self._output.notify(
+                "A transaction can't span several calls of ctl. Put its lines, BEGIN to COMMIT, "
+                "into a file, and run them with: dns-node ctl - <FILE"
+            )
             return REFUSED
         confirm = confirm_in_shell if is_typed_command() else None
         return self.run_script(iter([_Line(words[0], confirm=confirm)]), words[1:])
@@ -184,9 +186,8 @@ class _Client:
                 worst = max(worst, self._print_reply(_replies(self._link, self._replies, {})))
             self._note(text)
         if waiting and not self.last.is_answered:
-            say(
-                "The script stops here. Its next record changes may have been made too.",
-                self._output.err,
+            self._output.notify(
+                "The script stops here. Its next record changes may have been made too."
             )
         return worst
 
@@ -205,7 +206,7 @@ class _Client:
     def summarize(self) -> None:
         """Name the lines that have failed since the last summary, on standard error."""
         for line in self._failed.take_summary():
-            say(line, self._output.err)
+            self._output.notify(line)
 
     def _request_for(self, line: str, arguments: Sequence[str]) -> dict[str, Any] | None:
         """Return the request for a line, or print why the node would misread it and return None."""
@@ -213,9 +214,11 @@ class _Client:
             options = () if self.last.is_in_transaction else self.options
             return {"line": with_options(line, options), "arguments": list(arguments)}
         if flag := find_flag(line, (*self.options, *arguments)):
-            say(f"The running node is of an older release, which would take {flag} for data, so "
+            self._output.notify(
+                f"The running node is of an older release, which would take {flag} for data, so "
                 "ctl stops here. Upgrade the node, or write the option as its HELP shows: without "
-                "dashes, at the end of the line.", self._output.err)  # fmt: skip
+                "dashes, at the end of the line."
+            )
             return None
         return {"line": join_words([line, *arguments])}
 
@@ -255,7 +258,8 @@ def _read_typed_lines(data_dir: str, client: _Client) -> Iterator[_Line]:
     """Yield the lines of the line editor as `_read_standard_input` does, until QUIT or Ctrl-D."""
     from dns_node.interfaces.console.line_reader import open_reader, prompt_for
 
-    say("HELP lists the verbs. Ctrl-D or QUIT leaves this console; the node keeps running.")
+    greeting = "HELP lists the verbs. Ctrl-D or QUIT leaves this console; the node keeps running."
+    say(fit_to_terminal(greeting, sys.stdout))
     name, history = " ".join(("ctl", *client.options)), os.path.expanduser(HISTORY_FILE)
     with contextlib.closing(open_reader(partial(completions, data_dir), history)) as reader:
         while True:

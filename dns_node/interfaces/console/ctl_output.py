@@ -5,7 +5,7 @@ import re
 import sys
 from typing import TYPE_CHECKING, Any, Final, TextIO
 
-from dns_node.diagnostics.printable import printable, say, tolerate_encoding
+from dns_node.diagnostics.printable import fit_to_terminal, printable, say, tolerate_encoding
 
 if TYPE_CHECKING:
     from dns_node.service.actions.progress import ProgressLine
@@ -49,7 +49,7 @@ class Output:
         self._clear_progress()
         text = str(message.get("text", ""))
         if message.get("stderr"):
-            say(text, self.err)
+            self.notify(text)
         elif self._has_colour:
             parts = _COLOUR.split(text)
             parts[::2] = map(printable, parts[::2])
@@ -59,6 +59,10 @@ class Output:
             if len(self._excerpt) > REPEATED_LINES_MAX:
                 self._excerpt[REPEATED_LINES_MAX:] = ["…"]
             self._excerpt.append(text)
+
+    def notify(self, text: str) -> None:
+        """Print *text* on standard error, fitted to its terminal."""
+        say(fit_to_terminal(text, self.err), self.err)
 
     def end_reply(self, has_failed: bool) -> None:
         """Finish a reply, and repeat it on standard error if the user would miss the failure."""

@@ -12,7 +12,8 @@ from dns_node.diagnostics.printable import printable
 from dns_node.service.actions.replies import PARSE_ERROR
 from dns_node.service.actions.tables import Row
 
-COLUMNS_MIN: Final = 40
+COLUMNS_MIN: Final = 20
+_WRAPPED_CHARACTERS_MAX: Final = 8000
 _ROWS_MEASURED: Final = 2000
 _CELL_COLUMNS_MIN: Final = 16
 """A column is not made narrower than this, because one word per line is hard to read."""
@@ -22,16 +23,27 @@ _STYLES: Final = {
     "OK": _GREEN,
     "REFUSED": _RED,
     "ERROR": _RED,
-    PARSE_ERROR.strip(): _RED,
+    "error:": _RED,
     "UNKNOWN": _YELLOW,
     "warning:": _YELLOW,
     "advice:": _BOLD,
     "note:": _BOLD,
 }
 _MESSAGE: Final = re.compile(rf"({'|'.join(_STYLES)})(?= |$)")
-_SENTENCE: Final = re.compile(r"(?:[a-z]+[,;:]? ){4}")
-_DATA: Final = re.compile(r"\s*(?:[-+$;] |[A-Z]+:? |\S+\s+\d+\s+[A-Z])|.*(?:[{\t]| --[a-z])")
-"""Matches records, commands and JSON, which may contain sentences."""
+_RECORD: Final = re.compile(r"\s*(?:\S*\.\s+(?:\d+\s+)?[A-Z]+\s|\$)")
+_COMMAND: Final = re.compile(
+    r"\s*(?:[A-Z]+:? |[A-Z_]+=|(?:\S*dns-node|sudo|docker|kubectl) )|.*(?:[{\t]| --?[a-z])"
+)
+"""Matches commands of the console or a shell, JSON and configuration files."""
+_DESCRIPTION: Final = re.compile(
+    r"""[^"'{]*?\ (?:[a-z]+[,;:]?\ ){4}(?!.*\ --?[a-z])  # words of a sentence
+    | (?:[A-Z][a-z]+\ .*|.*\ [a-z]+)\.$                  # a whole sentence
+    | [^"'{]*\w\ {3,}[a-z]                               # a command with its purpose
+    | \s+(?:[-+]\ |setting\ |key\ \S+:\ |\w+:\ \{)       # data in HISTORY or VIEW show
+    """,
+    re.VERBOSE,
+)
+"""Matches lines that only mention a command or data."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +60,7 @@ class Heading(str):
 
 def wrap(text: str, columns: int, first: str = "", later: str = "") -> list[str]:
     """Break *text* at spaces. The lines begin with *first* and *later*."""
-    return textwrap.wrap(
+    lines = textwrap.wrap(
         text,
         columns,
         initial_indent=first,
@@ -56,6 +68,15 @@ def wrap(text: str, columns: int, first: str = "", later: str = "") -> list[str]
         break_long_words=False,
         break_on_hyphens=False,
     )
+    return [part for line in lines for part in _make_room(line, columns)]
+
+
+def _make_room(line: str, columns: int) -> list[str]:
+    """Give the last word of *line* a line of its own, if only its indent or label is in the way."""
+    label, _, word = line.rpartition(_GAP)
+    if not len(word) <= columns < len(line):
+        return [line]
+    return [label.rstrip(), word.rjust(columns)] if label.strip() else [word.rjust(columns)]
 
 
 def lay_out(lines: Iterable[str], terminal: Terminal | None) -> Iterator[str]:
@@ -74,13 +95,21 @@ def lay_out(lines: Iterable[str], terminal: Terminal | None) -> Iterator[str]:
 
 def _fit_line(line: str, columns: int) -> list[str]:
     text = printable(line)
-    if len(text) > columns and _MESSAGE.match(text):
-        return wrap(text, columns, later=_GAP)
-    if len(text) > columns and text.startswith("# "):
-        return wrap(text, columns, later="# ")
-    if len(text) > columns and _SENTENCE.search(text) and not _DATA.match(text):
-        return wrap(text, columns, later=text.removesuffix(text.lstrip())[:8] + _GAP)
-    return [text]
+    if text.startswith(PARSE_ERROR):
+        text = f"error: {text.removeprefix(PARSE_ERROR)}"
+    if len(text) <= columns:
+        return [text]
+    if text.startswith(("# ", "; ")):
+        return wrap(text, columns, later=text[:2])
+    if len(text) > _WRAPPED_CHARACTERS_MAX or _is_for_copying(text):
+        return [text]
+    return wrap(text, columns, later=text.removesuffix(text.lstrip())[:8] + _GAP)
+
+
+def _is_for_copying(text: str) -> bool:
+    if _MESSAGE.match(text):
+        return False
+    return bool(_RECORD.match(text) or (_COMMAND.match(text) and not _DESCRIPTION.match(text)))
 
 
 def _colour(line: str) -> str:

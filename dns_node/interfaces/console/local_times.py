@@ -7,11 +7,21 @@ from datetime import datetime, tzinfo
 from itertools import groupby
 from typing import Final
 
+from msgspec import structs
+
+from dns_node.diagnostics.logs import find_time_zone
+from dns_node.features.blocking.draft import current_settings
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.replies import VerbReply
 from dns_node.service.actions.tables import Row, table
 from dns_node.service.actions.verb import Topic, Verb
+from dns_node.service.slices import SHORT_INPUT_MAX, run_step
 
-_TIME: Final = re.compile(r'"(?:\\.|[^"\\])*+"|(?<!\S)(\d{4}-\d\d-\d\dT[\d:]{5,8}Z)')
-"""Also matches quoted text, so that a time inside it is skipped."""
+_TIME: Final = re.compile(
+    r'(?:(?<=_until: )"|(?<!\S))(\d{4}-\d\d-\d\dT[\d:]{5,8}Z)"?|"(?:\\.|[^"\\])*+"'
+)
+"""Matches a time, which only VIEW show quotes. Also matches other quoted text,
+so that a time inside it is skipped."""
 
 
 def shows_rules(verb: Verb) -> bool:
@@ -19,7 +29,17 @@ def shows_rules(verb: Verb) -> bool:
     return verb.topic is Topic.BLOCKING or verb.name in ("WHY", "SEARCH", "UNDO")
 
 
-def with_local_times(lines: Iterable[str], time_zone: tzinfo) -> Iterator[str]:
+async def with_local_times(reply: VerbReply, call: Call) -> VerbReply:
+    """Return *reply* with its times in the time zone of the schedules, if one is set."""
+    name = current_settings(call).recursion.policy.time_zone
+    if not name or (time_zone := find_time_zone(name)) is None:
+        return reply
+    lines = _converted(reply.lines, time_zone)
+    is_slow = sum(map(len, reply.lines)) > SHORT_INPUT_MAX
+    return structs.replace(reply, lines=await run_step(lambda: tuple(lines), is_slow=is_slow))
+
+
+def _converted(lines: Iterable[str], time_zone: tzinfo) -> Iterator[str]:
     """Yield *lines* with their RFC 3339 times in *time_zone*. Tables are aligned again."""
 
     def local_time(match: re.Match[str]) -> str:

@@ -9,7 +9,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.printable import counted, fit_to_terminal
 from dns_node.interfaces.console.continued_lines import first_whole_lines, join_record
 from dns_node.interfaces.console.history_file import append_history, read_history
 from dns_node.interfaces.console.script_reader import has_input, split_lines
@@ -122,12 +122,12 @@ class LineReader:
             self._skip_pasted()
             answer = ""
         if answer is None:
-            self.say("More input is waiting. To confirm this command, enter it by itself.")
+            self.notify("More input is waiting. To confirm this command, enter it by itself.")
         elif answer.strip().lower() in _YES:
             return True
         elif answer.strip().lower() not in _NO:
-            self.say("That answer counts as no. It was not run as a command.")
-        self.say("REFUSED without confirmation: nothing changed.")
+            self.notify("That answer counts as no. It was not run as a command.")
+        self.notify("REFUSED without confirmation: nothing changed.")
         return False
 
     def _read_new_answer(self, prompt: str) -> str | None:
@@ -145,7 +145,7 @@ class LineReader:
     def _skip_pasted(self, unread_lines: int = 0) -> None:
         if skipped := sum(map(bool, self._pasted)) + unread_lines:
             self._pasted.clear()
-            self.say(f"Skipped the last {counted(skipped, 'line')} of the pasted text.")
+            self.notify(f"Skipped the last {counted(skipped, 'line')} of the pasted text.")
 
     def is_idle(self) -> bool:
         """Return whether no input is pending, so the user sees a reply before the next line."""
@@ -160,6 +160,10 @@ class LineReader:
         self._progress.clear()
         prompt = self._prompt
         self._write(f"\r\x1b[K{text}\n{prompt}{self._typed()}" if prompt else f"{text}\n")
+
+    def notify(self, text: str) -> None:
+        """Like `say`, for a sentence that has to be fitted to the terminal."""
+        self.say(fit_to_terminal(text, sys.stdout))
 
     def show_progress(self, text: str) -> None:
         """Replace the progress line with *text*; '' removes it."""

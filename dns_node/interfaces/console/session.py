@@ -17,7 +17,6 @@ from dns_node.cluster.operations.records import Add, Replace
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import LARGE_TEXT_MAX
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
-from dns_node.diagnostics.logs import find_time_zone
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
@@ -172,7 +171,7 @@ class Session:
             raise
         reply = await _render(result, request, call)
         if self.talk.terminal is not None and shows_rules(request.verb):
-            reply = await self._with_local_times(reply)
+            reply = await with_local_times(reply, call)
         kind = Detail if reply.lines and isinstance(reply.lines[-1], OkLine) else str
         warnings = (kind(warning_line(each)) for each in invocation.warnings)
         reply = structs.replace(reply, lines=(*reply.lines[:-1], *warnings, *reply.lines[-1:]))
@@ -374,14 +373,6 @@ class Session:
         reply = await self.run(self._with_session_action(request))
         return structs.replace(reply, is_stale=not is_current)
 
-    async def _with_local_times(self, reply: VerbReply) -> VerbReply:
-        name = self.talk.api.settings.recursion.policy.time_zone
-        if not name or (time_zone := find_time_zone(name)) is None:
-            return reply
-        lines = with_local_times(reply.lines, time_zone)
-        is_slow = len(reply.lines) > LINES_AT_ONCE
-        return structs.replace(reply, lines=await run_step(lambda: tuple(lines), is_slow=is_slow))
-
     async def _invoke_while_behind(self, invocation: Invocation, call: Call) -> Any:
         """Like `invoke`, but don't refuse a change for what a stale store has or lacks."""
         try:
@@ -476,6 +467,7 @@ class Session:
     async def _help(self, call: Call[object, tuple[str, ...]]) -> VerbReply:
         """Explain a verb, else a setting, else list the forms that mention the word."""
         name, *words = call.body or ("",)
+        columns = help.columns_for(self.talk.terminal)
         is_topic = name.lower() in (help.ALL, *foreign_terms.HINTS)
         if name and not is_topic and name.rstrip(":").upper() not in self.table.verbs:
             try:
@@ -487,9 +479,9 @@ class Session:
                 is_setting = request and request.verb.name == SETTINGS and not request.reading
                 if request and is_setting and not request.form.is_write:
                     settings = await Session.run(self, request)
-                    verbs = help.group(self.table.verbs.values(), name)
+                    verbs = help.group(self.table.verbs.values(), name, columns)
                     return structs.replace(settings, lines=(*verbs, *settings.lines))
-        return VerbReply(tuple(self.table.help_lines(name or None, *words)))
+        return VerbReply(tuple(self.table.help_lines(name or None, *words, columns=columns)))
 
     def _echo(self, change: Change) -> tuple[str, ...]:
         """Return the legacy line printed before a record change, for compatibility with early

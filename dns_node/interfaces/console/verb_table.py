@@ -258,27 +258,28 @@ class VerbTable:
         part = self._classes.get(function)
         return function if part is None else functools.partial(function, features.get(part))
 
-    def help_lines(self, name: str | None, *words: str) -> list[str]:
+    def help_lines(self, name: str | None, *words: str, columns: int = help.COLUMNS) -> list[str]:
         """Return the lines of HELP, of the help for the verb *name* and its keywords *words*, or
         of a search for *name*. Raises InputError if nothing is found."""
         if name is None:
-            return list(help.overview(self.verbs.values()))
+            return list(help.overview(self.verbs.values(), columns))
         if name.lower() == help.ALL:
-            return list(help.all_verbs(self.verbs.values()))
-        if self._lookup(name) is None and (group := list(help.group(self.verbs.values(), name))):
+            return list(help.all_verbs(self.verbs.values(), columns))
+        group = list(help.group(self.verbs.values(), name, columns))
+        if self._lookup(name) is None and group:
             return group
         if self._lookup(name) is None and (hint := foreign_terms.hint_for(name)):
-            return list(wrap(hint, help.COLUMNS))
+            return list(wrap(hint, columns))
         try:
             verb = self._lookup(name) or self.find(synonyms.verb_for(name) or name)
         except InputError:
             forms = (form for each in self.verbs for form in self.forms[each])
-            if found := help.search(forms, name[:40]):
+            if found := help.search(forms, name[:40], columns):
                 return found
             raise
         if verb.topic is None:  # An older verb, such as ZONES or REMOVE-MEMBER.
             verb = self.verbs.get(verb.name.rpartition("-")[2].removesuffix("S"), verb)
-        return list(help.explain(self.forms[verb.name], {word.lower() for word in words}))
+        return list(help.explain(self.forms[verb.name], {word.lower() for word in words}, columns))
 
 
 def _split(line: str, arguments: Sequence[str] = ()) -> list[Word]:
