@@ -36,7 +36,8 @@ def labelled(node_id: str, line: str) -> str:
 
 
 class OutputFilter:
-    """Drops the lines that every node repeats and, if *is_brief*, the routine steps of a start."""
+    """Drops the lines that every node repeats and, if *is_brief*, the routine steps of a start and
+    the log lines about changed settings."""
 
     def __init__(self, *, is_brief: bool):
         self._is_brief = is_brief
@@ -48,7 +49,7 @@ class OutputFilter:
         """Return whether to print this *line* of a node."""
         is_routine = self._is_brief and self.is_starting and _ROUTINE.match(line)
         if setting := _SETTING.match(line):
-            return self._is_first(node_id, setting[1]) and not is_routine
+            return not self._is_brief and self._is_first(node_id, setting[1])
         if self._is_brief and _SAME_ON_ALL.match(line):
             return self._is_first(node_id, line)
         return not is_routine
@@ -81,6 +82,10 @@ class Terminal:
         with self._lock, contextlib.suppress(OSError):
             say_lines(line)
 
+    def notify(self, text: str) -> None:
+        """Like `say`, for a sentence that has to be fitted to the terminal."""
+        self.say(fit_to_terminal(text, sys.stdout))
+
     def show_progress(self, node_id: str, text: str) -> None:
         """Show the progress of a node's command; '' means that it has ended."""
         with self._lock:
@@ -101,7 +106,7 @@ class Terminal:
             except KeyboardInterrupt:
                 if not any(self._progress.copy().values()):
                     raise
-                self.say(f"{STILL_RUNNING} EXIT stops all nodes.")
+                self.notify(f"{STILL_RUNNING} EXIT stops all nodes.")
 
     def agrees(self, question: str) -> bool:
         """Return whether the answer is yes; another ctrl-C or ctrl-D is one too."""
