@@ -214,10 +214,17 @@ def typed(tmp_path):
 def test_the_start_is_brief_and_the_prompt_shows_a_transaction(typed):
     typed.wait_for("ready:")
     assert not [row for row in typed.rows if row.startswith("[")]
-    typed.type("1 BEGIN\n")
+    typed.type("1 BEGIN;\n")
     typed.wait_for_line("cluster (transaction)>")
-    typed.type("ABORT\n")
+    typed.type("rollback;\n")
     typed.wait_for_line("cluster>")
+
+
+def test_a_terminal_gets_no_log_line_about_a_setting(typed):
+    typed.wait_for("ready:")
+    typed.type("set a\n")
+    typed.wait_for("applied")
+    assert not [row for row in typed.rows if " info " in row]
 
 
 def test_pasted_lines_keep_their_tabs(typed):

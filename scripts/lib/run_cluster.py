@@ -22,8 +22,8 @@ from typing import NoReturn
 from dns_node.config.load import load
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import DnsNodeError
-from dns_node.diagnostics.printable import fit_to_terminal
 from dns_node.interfaces.console.ctl import completions
+from dns_node.interfaces.console.final_semicolon import without_final_semicolon
 from dns_node.interfaces.console.line_reader import prompt_for
 from dns_node.interfaces.console.shared_terminal import (
     ANSWERED,
@@ -109,7 +109,7 @@ class RunningNode:
                     self._write(line)
                 return
             if terminal.poll_interrupt():
-                terminal.say("The command goes on, unless it needs confirmation.")
+                terminal.notify("The command goes on, unless it needs confirmation.")
                 return
 
     def _write(self, line: str) -> None:
@@ -166,9 +166,9 @@ class RunningCluster:
                 f"{node_id} on {entry.query_loc[0]}"
                 for node_id, entry in self._settings.nodes.items()
             )
-            ready = fit_to_terminal(f"ready: all nodes are serving ({addresses}).", sys.stdout)
+            ready = f"ready: all nodes are serving ({addresses})."
             gap = "\n" if self.terminal.is_interactive else " "
-            self.say(
+            self.terminal.notify(
                 f"{ready}{gap}Type SETUP, HELP, or for example ADD: www.example.com A 192.0.2.1"
             )
             if self.terminal.is_interactive and self._settings.node(node_id).http_loc:
@@ -212,15 +212,17 @@ class RunningCluster:
             self.nodes[node_id].type_line(line)
             return
         if first in self.nodes:
-            self.say(f"what is node {first} to do? For example: {first} ZONE list")
+            self.terminal.notify(f"what is node {first} to do? For example: {first} ZONE list")
             return
         if first.isdigit():
-            self.say(f"there is no node {first}; the nodes are {', '.join(self.nodes)}")
+            self.terminal.notify(f"there is no node {first}; the nodes are {', '.join(self.nodes)}")
             return
         if line.strip().upper() in ("HELP", "?"):
             other = list(self.nodes)[-1]
-            self.say(f"Lines go to node {node_id}, or to the node whose id they begin with: "
-                     f"{other} ZONE list. EXIT stops all nodes. The verbs:")  # fmt: skip
+            self.terminal.notify(
+                f"Lines go to node {node_id}, or to the node whose id they begin with: "
+                f"{other} ZONE list. EXIT stops all nodes. The verbs:"
+            )
         self.nodes[node_id].type_line(line)
 
     def _prompt(self) -> str:
@@ -244,6 +246,8 @@ class RunningCluster:
             reason = ""
             with contextlib.suppress(KeyboardInterrupt):
                 for line in self.terminal.lines(self._prompt):
+                    if self.terminal.is_interactive:
+                        line = without_final_semicolon(verb_table(FEATURES), line)
                     if line.strip().upper() in ("QUIT", "EXIT"):
                         break
                     self.type_line(line)  # Blank lines count in the node's line numbers.
