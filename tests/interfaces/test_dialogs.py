@@ -350,7 +350,6 @@ def test_a_silent_console_prints_no_legacy_lines(node: FakeNode) -> None:
         f"""
         {ZONE}
         < zone example.com. created (SOA, NS from the configuration)
-        < warning: the name server of example.com. is localhost.,…
         < OK example.com. serial # revision #
     """,
     )

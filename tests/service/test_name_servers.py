@@ -25,6 +25,7 @@ from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.programs import ZONES, Program
 
 PUBLIC = {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "0.0.0.0:53"}}
+LOOPBACK = {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:53"}}
 
 
 @pytest.fixture
@@ -74,6 +75,19 @@ def test_on_loopback_nothing_is_asked(make_node):
     node.store.host = Host("dns.example.net")
     say(node, "ADD: www.example.com A 192.0.2.1")
     assert servers(node) == ["localhost.", "localhost."]
+
+
+@pytest.mark.parametrize(
+    ("nodes", "zone", "is_warned"),
+    [(LOOPBACK, "example.com", False), (LOOPBACK, "cats.com", True), (PUBLIC, "example.com", True)],
+)
+def test_localhost_gets_a_warning_except_in_an_example_on_loopback(
+    make_node, nodes, zone, is_warned
+):
+    node = make_node(nodes=nodes, auto_zones={"name_servers": ["localhost."]})
+    reply = say(node, f"ADD: www.{zone} A 192.0.2.1")
+    assert servers(node, zone) == ["localhost."] * 2
+    assert any(line.startswith("warning") and zone in line for line in reply.lines) == is_warned
 
 
 @pytest.mark.parametrize(

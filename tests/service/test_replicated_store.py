@@ -48,8 +48,7 @@ def test_done_says_revision_and_zones_and_what_to_know(node):
     assert isinstance(answer, Done) and answer.has_changed
     assert answer.revision == revision(node)
     assert [apex for apex, _ in answer.zones] == [ZONE]
-    (warning,) = answer.consequences
-    assert (warning.code, warning.values["zones"]) == ("local_name_server", (name_text(ZONE),))
+    assert answer.consequences == ()
     (note,) = change(node, DropZone(ZONE)).consequences
     assert note.values == {"zones": (name_text(ZONE),), "how": "resolved"}
     with node.store.snapshot() as snapshot:

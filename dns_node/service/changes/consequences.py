@@ -25,6 +25,7 @@ from dns_node.service.changes.name_servers import (
     NOBODY,
     SETTING,
     has_configured_servers,
+    is_trial,
     read_name_servers,
     suggest_server,
 )
@@ -238,7 +239,7 @@ def _zone_above(snapshot: ZoneSnapshot, apex: WireName) -> WireName | None:
 
 
 def check_default_servers(
-    snapshot: ZoneSnapshot, made: Command, done: command.Applied, settings: Settings
+    snapshot: StoreSnapshot, made: Command, done: command.Applied, settings: Settings
 ) -> Iterator[Consequence]:
     """Yield notices about the name servers that the command *made* chose for new zones. *snapshot*
     is taken after the change was applied."""
@@ -259,13 +260,18 @@ def check_default_servers(
                         server=name_text(server),
                     )
     for servers, apexes in zones.items():
-        yield from evaluate_servers(tuple(sorted(apexes)), servers, settings)
+        yield from evaluate_servers(snapshot, tuple(sorted(apexes)), servers, settings)
 
 
 def evaluate_servers(
-    apexes: tuple[WireName, ...], servers: tuple[WireName, ...], settings: Settings
+    snapshot: StoreSnapshot,
+    apexes: tuple[WireName, ...],
+    servers: tuple[WireName, ...],
+    settings: Settings,
 ) -> Iterator[Message]:
     """Yield notices about new zones that specified no name servers and were assigned *servers*."""
+    if servers == (LOCALHOST,) and is_trial(snapshot, apexes, settings):
+        return  # NameServerWatch warns as soon as other machines can query the cluster.
     names = {"zones": tuple(map(name_text, apexes)), "servers": tuple(map(name_text, servers))}
     if servers in ((LOCALHOST,), (NOBODY,)):
         text = (

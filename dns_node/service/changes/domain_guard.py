@@ -22,6 +22,7 @@ from dns_node.dns.zone.owner import Secondary, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.service.changes.answer import OverrideHint, Refused
 from dns_node.service.changes.mass_removal import HINT
+from dns_node.service.changes.name_servers import EXAMPLE_DOMAINS
 from dns_node.service.changes.request import FORCE, NAME_ONLY
 from dns_node.wire.names import ancestors, is_wildcard, name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
@@ -31,9 +32,7 @@ from dns_node.wire.rrtypes import ALIAS, CNAME
 NAMED_MAX: Final = 20
 """Maximum number of explicitly created zones per change that are checked for shadowing."""
 
-_EXEMPT_DOMAINS: Final = frozenset(
-    map(parse_name, ("example.com.", "example.net.", "example.org.", "rpz."))
-)
+_EXEMPT_DOMAINS: Final = EXAMPLE_DOMAINS | {parse_name("rpz.")}
 """Domains that may be shadowed without a warning. The example domains exist, but nobody depends on
 them (RFC 2606 section 3). Block lists are stored below `rpz.`, which only appears to exist behind
 an upstream that answers for every name."""

@@ -33,6 +33,10 @@ NOBODY: Final = parse_name("invalid.")
 """Placeholder for an unknown name server. Resolvers never send queries for this name (RFC 6761
 section 6.4)."""
 PLACEHOLDER_SERVERS: Final = frozenset((LOCALHOST, NOBODY))
+EXAMPLE_DOMAINS: Final = frozenset(
+    map(parse_name, ("example.com.", "example.net.", "example.org."))
+)
+"""The domains that are reserved for documentation (RFC 2606 section 3)."""
 ZONES_READ_MAX: Final = 100
 """Maximum number of existing zones examined to find shared name servers."""
 
@@ -59,6 +63,15 @@ def answers_beyond_loopback(snapshot: StoreSnapshot, settings: Settings) -> bool
     members = list(snapshot.members())
     has_others = any(each.node not in settings.nodes for each in members)
     return has_others and any(_is_remote(each.raft_loc) for each in members)
+
+
+def is_trial(snapshot: StoreSnapshot, apexes: Sequence[WireName], settings: Settings) -> bool:
+    """Return whether the zones at *apexes* are examples that only this machine can query.
+
+    Loopback addresses alone don't prove a trial, because a proxy or a backend may publish the
+    zones.
+    """
+    return EXAMPLE_DOMAINS.issuperset(apexes) and not answers_beyond_loopback(snapshot, settings)
 
 
 def _is_remote(raft_loc: str) -> bool:
