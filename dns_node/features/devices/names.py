@@ -37,6 +37,8 @@ KEPT_MAX: Final = 10_000
 ZONES_MAX: Final = 200
 NAMES_MAX: Final = 5000
 """Maximum number of names in our own zones that are searched for addresses."""
+_LOCALHOST: Final = frozenset(ip_address(each).packed for each in ("127.0.0.1", "::1"))
+"""Every machine has these addresses, so a record that points to one of them names no client."""
 
 _Owners = dict[str, list[tuple[WireName, WireName]]]
 """The zone and the owner name of the records that have each address, shortest name first."""
@@ -164,6 +166,6 @@ def _index_addresses(snapshot: ZoneSnapshot, left_out: set[str]) -> _Owners:
     for owner, node, apex in sorted(islice(rows, NAMES_MAX), key=lambda row: (len(row[0]), row[0])):
         rdatas = [rdata for rrtype in (A, AAAA) if rrtype in node for rdata in node[rrtype].rdatas]
         for rdata in rdatas:
-            if len(rdata) in (4, 16) and not is_wildcard(owner):
+            if len(rdata) in (4, 16) and rdata not in _LOCALHOST and not is_wildcard(owner):
                 found.setdefault(str(ip_address(rdata)), []).append((apex, owner))
     return found

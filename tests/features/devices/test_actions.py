@@ -107,6 +107,16 @@ def test_why_asks_as_a_device(node):
     assert (node.workers.asked[-1]["device"], node.workers.asked[-1]["type"]) == ("kim's tv", 28)
 
 
+def test_a_record_that_points_to_localhost_names_no_client(node):
+    do(
+        node,
+        *(f"ADD: ns1.example.com {data}" for data in ("A 127.0.0.1", "AAAA ::1", "A 10.0.0.9")),
+    )
+    senders = map(Sender, ("127.0.0.1", "::1", "10.0.0.9"))
+    found = asyncio.run(DeviceNames(node).find(Call(node, ME), senders))
+    assert found == {Sender("10.0.0.9"): "ns1.example.com"}
+
+
 def test_a_given_name_goes_before_a_reverse_lookup_and_that_before_a_zone(node):
     do(node, "ADD: nas.home.example A 10.0.0.8 force", "ADD: files.home.example A 10.0.0.8")
     with node.store.snapshot() as snapshot:
