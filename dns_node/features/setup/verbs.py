@@ -106,7 +106,7 @@ def _render_change(answer: Answer, call: Call) -> VerbReply:
     if not isinstance(answer, Done) or options.is_dry_run:
         return reply
     *lines, last = reply.lines
-    return VerbReply((*lines, "Now run SETUP again: it says how to connect your devices.", last))
+    return VerbReply((*lines, "When you want to connect your devices, SETUP shows how.", last))
 
 
 def _render_setup(found: Setup, call: Call) -> Iterator[str]:
