@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.end_to_end.ports import free_ports
+from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.pty_terminal import PtyTerminal
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -46,7 +47,7 @@ def write_stand_ins(folder: Path, node_ids) -> None:
     }
     (folder / "conf.json").write_text(json.dumps({"nodes": nodes}))
     (folder / "zone-files").mkdir()
-    (folder / "zone-files" / "zf1.txt").touch()
+    (folder / "zone-files" / "zf1.txt").write_text("example.com A 192.0.2.1\n")
     (folder / "stand_in.py").write_text(STAND_IN)
 
 
@@ -105,6 +106,19 @@ def test_a_node_gets_the_zone_file_of_its_number_when_there_is_one(terminal):
     terminal.until("ready:")
     with_file = [line for line in terminal.lines if line.endswith("zone-files/zf1.txt")]
     assert [line[:3] for line in with_file] == ["[1]"]
+
+
+@pytest.mark.parametrize(("zone", "is_loaded"), [("example.com", False), ("example.net", True)])
+def test_a_sample_is_only_offered_if_any_node_has_its_zone_already(tmp_path, zone, is_loaded):
+    node = FakeNode(tmp_path / "data" / "node-2")
+    assert ask(session_at(node), f"ADD: www.{zone} A 192.0.2.7").exit_status == 0
+    node.close()
+    terminal = Terminal(tmp_path)
+    terminal.until("ready:")
+    terminal.type("exit")
+    assert terminal.end() == 0
+    (mention,) = (line for line in terminal.lines if "zf1.txt" in line)
+    assert mention.startswith("[1]") == is_loaded
 
 
 def test_a_line_goes_to_the_node_that_it_names_or_to_the_first(terminal):

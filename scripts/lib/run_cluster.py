@@ -16,6 +16,7 @@ import subprocess
 import sys
 import threading
 from collections import deque
+from collections.abc import Iterator
 from pathlib import Path
 from typing import NoReturn
 
@@ -39,7 +40,9 @@ from dns_node.interfaces.console.transaction_lines import (
 )
 from dns_node.interfaces.console.verb_table import verb_table
 from dns_node.processes.node.features import FEATURES
+from dns_node.system.running_nodes import listening, running_nodes
 from scripts.lib.cluster_terminal import OutputFilter, Terminal, labelled
+from scripts.lib.sample_zones import find_conflicts, find_sample
 
 READY_LINE = "Starting DNS server on port"
 STOP_TIMEOUT_S = 20
@@ -134,6 +137,7 @@ class RunningCluster:
         self._lock = threading.Lock()
         self._ready: set[str] = set()
         self.nodes: dict[str, RunningNode] = {}
+        self._samples: dict[str, Path] = {}
         self._default = next(iter(settings.nodes))
         self._in_transaction: str | None = None
         """The node that has an open transaction."""
@@ -147,13 +151,27 @@ class RunningCluster:
         """Start every node; returns at once."""
         if self.terminal.is_interactive:
             self.say(f"starting nodes {', '.join(self._settings.nodes)} ...")
+        self._samples = dict(self._choose_samples())
         for node_id in self._settings.nodes:
             self.nodes[node_id] = RunningNode(node_id, self._words(node_id), self)
 
+    def _choose_samples(self) -> Iterator[tuple[str, Path]]:
+        """Yield the nodes that load a sample, each with its file, and offer the other samples."""
+        for node_id in self._settings.nodes:
+            sample = find_sample(self._settings, node_id)
+            if sample is None:
+                continue
+            if zones := ", ".join(find_conflicts(self._settings, sample)):
+                offer = f"Your zone {zones} is kept. To add the sample records to it, type:"
+                self.say(fit_to_terminal(offer, sys.stdout))
+                self.say(f"  {node_id} LOAD {os.path.relpath(sample)} merge")
+            else:
+                yield node_id, sample
+
     def _words(self, node_id: str) -> list[str]:
         words = [*self._program, "-n", node_id, "-c", self._settings.source]
-        zone_file = Path(self._settings.base_dir, "zone-files", f"zf{node_id}.txt")
-        return words + (["-z", str(zone_file)] if zone_file.exists() else [])
+        sample = self._samples.get(node_id)
+        return words + (["-z", str(sample)] if sample else [])
 
     def on_ready(self, node_id: str) -> None:
         """Say so when the last node serves."""
@@ -169,7 +187,7 @@ class RunningCluster:
             ready = f"ready: all nodes are serving ({addresses})."
             gap = "\n" if self.terminal.is_interactive else " "
             self.terminal.notify(
-                f"{ready}{gap}Type SETUP, HELP, or for example ADD: www.example.com A 192.0.2.1"
+                f"{ready}{gap}Type SETUP, HELP, or for example ADD: www.example.com A 192.0.2.7"
             )
             if self.terminal.is_interactive and self._settings.node(node_id).http_loc:
                 self.nodes[node_id].type_line("LOGIN")
@@ -285,6 +303,15 @@ def _may_ask(line: str) -> bool:
     return request is not None and request.invocation.may_ask
 
 
+def _find_running(settings: Settings) -> Iterator[str]:
+    """Yield the ids of the running nodes that occupy a DNS address of this cluster."""
+    wanted = {(each.host, each.port) for node in settings.nodes.values() for each in node.query_loc}
+    for running in running_nodes():
+        with contextlib.suppress(OSError):
+            if wanted.intersection(listening(running.data_dir)):
+                yield running.id
+
+
 def _die_with_parent() -> None:
     # Else a cluster whose terminal was killed would keep its ports.
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
@@ -306,6 +333,11 @@ def main(program: tuple[str, ...] = NODE_PROGRAM) -> int:
     except DnsNodeError as error:
         print(error, file=sys.stderr)
         return 78
+    # A script may have stopped the old nodes a moment ago. The new nodes wait for them to end.
+    if sys.stdin.isatty() and (running := ", ".join(_find_running(settings))):
+        print(f"These nodes are still running on the cluster's ports: {running}.", file=sys.stderr)
+        print("Type exit in their terminals, and try again. They keep their data.", file=sys.stderr)
+        return 1
     # A shell that starts this in the background has SIGINT ignored; whoever sends it means it.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGTERM, _raise_stopped)

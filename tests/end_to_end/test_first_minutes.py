@@ -3,9 +3,11 @@
 import itertools
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -34,6 +36,7 @@ class Desktop:
         self.terminals: dict[int, PtyTerminal] = {}
         self._folder = folder
         (folder / "metrics").symlink_to(ROOT / "metrics")
+        shutil.copytree(ROOT / "zone-files", folder / "zone-files")
         launcher = folder / "dns-node"
         launcher.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m dns_node "$@"\n')
         launcher.chmod(0o755)
@@ -43,6 +46,12 @@ class Desktop:
         words = shlex.split(from_readme(f"./dns-node -n {node}"))
         variables = environment(DNS_NODE_HOME=str(self._folder))
         self.terminals[node] = PtyTerminal(words, self._folder, **variables)
+
+    def start_script(self) -> PtyTerminal:
+        """Start the program behind ``scripts/cluster`` in a new terminal."""
+        script = ROOT / "scripts/lib/run_cluster.py"
+        words = [sys.executable, "-P", str(script), "-c", "dns-config.json"]
+        return PtyTerminal(words, self._folder, **environment())
 
     def start_in_order(self, order: tuple[int, ...]) -> None:
         """Start each node when the one before has asked for it, and check all terminals."""
@@ -91,9 +100,12 @@ class Desktop:
         self.cluster.done(node, *suggestion.split())
 
     def change(self, node: int, line: str) -> None:
-        """Type *line* into *node*, and wait for the acknowledgement."""
-        self.terminals[node].type(f"{line}\n")
-        self.terminals[node].wait_for("OK ", DEADLINE_S)
+        """Type *line* into *node*, and wait for an acknowledgement without a warning."""
+        terminal = self.terminals[node]
+        terminal.type(f"{line}\n")
+        terminal.wait_until(lambda: "OK " in terminal.seen, DEADLINE_S)
+        assert "warning:" not in terminal.seen
+        terminal.wait_for("OK ")
 
     def run(self, command: str) -> subprocess.CompletedProcess[str]:
         """Run *command* in a shell."""
@@ -160,3 +172,18 @@ def test_the_readme_works_in_any_order_of_starting(
 
     desktop.close()
     desktop.start_in_order(order[::-1])
+
+    desktop.change(0, from_readme("ADD:"))
+    with closing(desktop.start_script()) as refused:
+        refused.wait_for("exit", DEADLINE_S)
+        assert refused.popen.wait(DEADLINE_S) == 1
+    desktop.close()
+    script_terminal = desktop.terminals[0] = desktop.start_script()
+    script_terminal.wait_until(lambda: "ready:" in script_terminal.seen, DEADLINE_S)
+    assert not re.search("warning|REFUSED", script_terminal.seen), script_terminal.rows
+    assert "cats.com" in desktop.cluster.say(2, "ZONE", "list").out
+    script_terminal.type(next(row for row in script_terminal.rows if " LOAD " in row) + "\n")
+    script_terminal.wait_for("OK example.com.", DEADLINE_S)
+    desktop.wait_for_answer(0, ["192.0.2.7"])
+    script_terminal.popen.terminate()
+    assert script_terminal.popen.wait(DEADLINE_S) == 0
