@@ -5,7 +5,6 @@ go_to_a_clone() {
     start_internet
     uninstall
     go_to_a_checkout
-    cp -a $CHECKOUT/metrics .
     cat >dns-node <<'END'
 #!/bin/bash
 [[ $1 = ctl && ! -p /dev/stdout ]] || exec dns-node "$@"
