@@ -76,35 +76,25 @@ PLANS = {
         },
     ),
     "tutorials/cluster.md": Plan(
-        needs=(*INTERNET, "venv"),
+        needs=INTERNET,
         before={
             "./dns-node -n 0": "go_to_a_clone",
-            "rm -r": "exit_in_all_terminals",
-            # As with the Debian package, the reader has to correct the addresses.
-            "ctl ADD: test.example": """
-                install_the_service 127.0.0.1
-                sed -i s/127.0.0.1/192.0.2.1/ $DNS_NODE_CONFIG
-                systemctl restart dns-node
-            """,
-            "mkdir -p /etc/dns-node": "go_to_the_second_machine",
+            # The Debian package starts its node on loopback.
+            '    "0": {': "install_the_service 127.0.0.1",
+            "install -m600": "go_to_the_second_machine; add_the_user",
         },
         after={
             "./dns-node -n 2": "wait_for_terminals Ready",
             "kill -9": "wait_for_terminals 'ALARM.*node 2'",
             "$ dig @127.0.0.1 -p 10063": "soon has_address 10063 www.example.net 192.0.2.8",
             "$ ctl -n 0 STATUS": "has_address 10073 www.example.net 192.0.2.8",
-            "rm -r": "rmdir data",
-            "mkdir -p /etc/dns-node": "come_back",
+            "unalias": "exit_in_all_terminals",
+            '    "0": {': "systemctl restart dns-node",
+            "install -m600": "come_back",
+            "$ ctl LOGIN": "soon curl -fk --fail-early https://192.0.2.{1,2}:8443/health/ready",
         },
-        own_words={
-            "./dns-node -n": "in_a_terminal ./dns-node -n",
-            "./metrics/metrics-collection.py": "tests_python metrics/metrics-collection.py",
-            "--zone example.net": "--zone example.net --seconds 0.1 --rounds 2",
-        },
-        checked={
-            "/usr/bin/python3 -m venv": Check("guides/install.md runs it", "check_program"),
-            "/opt/dns-node/bin/pip": Check("the package index can't be reached"),
-        },
+        files={'    "0": {': "/etc/dns-node/dns-config.json"},
+        own_words={"./dns-node -n": "in_a_terminal ./dns-node -n"},
     ),
     "guides/members.md": Plan(
         before={
