@@ -133,6 +133,11 @@ def test_every_source_file_that_a_design_note_or_a_package_docstring_names_exist
     assert not missing
 
 
+def test_the_first_screen_of_the_readme_runs_and_tests_the_project():
+    first_screen = (ROOT / "README.md").read_text().splitlines()[:24]
+    assert {"./scripts/cluster", "./scripts/test"} <= {line.split(" ")[0] for line in first_screen}
+
+
 def test_the_readme_is_one_screen_before_its_links():
     before_links = (ROOT / "README.md").read_text().partition("## Documentation")[0]
     assert len(before_links.splitlines()) <= 60
