@@ -35,8 +35,8 @@ def find_unserved_clients(access: Access, views: Sequence[ViewSection]) -> Itera
             has_only_networks and not _overlap(view.networks, access.recursion)
         ):
             key = view.resolver_keys[0]
-            what = f"no names are resolved for the view {view.name}, so its {key} are not used."
-            hint = f"Remove them, or set views.{view.name}.recursion to true."
+            what = f"no names are resolved for the view {view.name}, so {key} has no effect."
+            hint = f"Remove it, or set views.{view.name}.recursion to true."
             yield Problem(f"views.{view.name}.{key}", what, hint)
 
 

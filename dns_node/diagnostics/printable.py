@@ -92,10 +92,14 @@ def say(text: object, stream: TextIO | None = None) -> None:
     """Print *text* to *stream* (default: standard output), escaped and flushed; raises OSError.
 
     A broken pipe, as with ``head``, is not an error: the rest of the output is dropped, and the
-    exit status still reports the result of the command.
+    exit status still reports the result of the command. Messages on standard error are fitted to
+    its terminal.
     """
+    lines = printable_lines(str(text))
+    if stream is not None and stream is sys.stderr:
+        lines = fit_to_terminal(lines, stream)
     with _ignoring_broken_pipe(stream or sys.stdout):
-        print(printable_lines(str(text)), file=stream, flush=True)
+        print(lines, file=stream, flush=True)
 
 
 def flush_output() -> None:

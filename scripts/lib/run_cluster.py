@@ -163,7 +163,7 @@ class RunningCluster:
                 continue
             if zones := ", ".join(find_conflicts(self._settings, sample)):
                 offer = f"Your zone {zones} is kept. To add the sample records to it, type:"
-                self.say(fit_to_terminal(offer, sys.stdout))
+                self.terminal.notify(offer)
                 self.say(f"  {node_id} LOAD {os.path.relpath(sample)} merge")
             else:
                 yield node_id, sample
@@ -189,7 +189,8 @@ class RunningCluster:
             self.terminal.notify(
                 f"{ready}{gap}Type SETUP, HELP, or for example ADD: www.example.com A 192.0.2.7"
             )
-            if self.terminal.is_interactive and self._settings.node(node_id).http_loc:
+            may_type = self.terminal.is_interactive and self._in_transaction is None
+            if may_type and self._settings.node(node_id).http_loc:
                 self.nodes[node_id].type_line("LOGIN")
 
     def on_exit(self, node: RunningNode, status: int) -> None:
