@@ -15,8 +15,14 @@ pytestmark = MARKS
         "reference/console.md",
         "reference/configuration.md",
     ),
-    ("guides/delegations.md", "guides/views.md", "guides/dnssec.md"),
-    ("guides/transfers.md#backends", "guides/transfers.md"),
+    (
+        "guides/delegations.md",
+        "guides/views.md",
+        "guides/pools.md",
+        "guides/dnssec.md",
+        "reference/signing.md",
+    ),
+    ("guides/backends.md", "guides/transfers.md"),
 )
 def test_what_the_manual_says_works(session: tuple[str, ...]) -> None:
     run_session(session)

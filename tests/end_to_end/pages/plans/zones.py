@@ -33,7 +33,6 @@ PLANS = {
             "dig @192.0.2.53": "start_old_bind; mkdir /etc/zones",
             "$ ctl RELOAD": "edit_a_listed_file",
             "$ dnssec-signzone": "make_a_zone_to_sign",
-            "$ ctl LOAD /etc/zones/example.net": "make_a_wrong_digest",
         },
         after={"dig @192.0.2.53": "systemctl stop named"},
         configured=('"zone_files"',),
@@ -64,8 +63,10 @@ PLANS = {
         },
     ),
     "guides/views.md": Plan(
+        before={"ctl ADD: intranet": "ip address add 10.0.0.9/8 dev lo"},
+    ),
+    "guides/pools.md": Plan(
         before={
-            "ctl ADD: intranet": "ip address add 10.0.0.9/8 dev lo",
             "ctl POOL add": """
                 ip address add 192.0.2.102/24 dev lo
                 tests_python -m http.server -b 192.0.2.102 80 >/dev/null 2>&1 </dev/null &
@@ -79,10 +80,12 @@ PLANS = {
             "dnssec-verify": "ctl ADD: store.example.com ALIAS intranet.example.com",
         },
         left_out={
-            "ctl DNSSEC example.com on RSASHA256": "the zone is signed already",
             "$ dns-node import @127.0.0.1": "there is no old server",
             "$ dns-node import-keys": "there is no old server",
         },
+    ),
+    "reference/signing.md": Plan(
+        before={"$ ctl LOAD /etc/zones/example.net": "mkdir -p /etc/zones; make_a_wrong_digest"},
     ),
     "guides/transfers.md": Plan(
         left_out={
@@ -90,7 +93,7 @@ PLANS = {
             "zone ": FOR_ANOTHER_PROGRAM,
         },
     ),
-    "guides/transfers.md#backends": Plan(
+    "guides/backends.md": Plan(
         needs=("jq", "mariadb", "mariadb-install-db", "mariadbd", "named", "rndc"),
         before={
             "install -d -o dns-node /var/lib/bind": """
@@ -116,6 +119,7 @@ PLANS = {
             "dns-node import @192.0.2.53": "add_a_catalog_to_bind",
             "rsync": "let_rsync_stay_here",
         },
+        after={"$ dns-node import /etc/bind": "dns-node import @127.0.0.1 example.org --replace"},
     ),
     "reference/configuration.md": Plan(
         before={

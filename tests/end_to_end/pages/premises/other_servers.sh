@@ -29,7 +29,7 @@ start_old_bind() {
 }
 
 add_a_catalog_to_bind() {
-    systemctl stop pdns
+    systemctl stop knot
     zone_file example.com | sed "s/2026121901/$(date -d tomorrow +%Y%m%d99)/" >/etc/bind/db.example.com
     zone_file listed.example >/etc/bind/db.listed.example
     cat >/etc/bind/db.catalog.example <<'END'
@@ -47,8 +47,7 @@ END
 run_nsd() { exec nsd -d -u ''; }
 is_ready_nsd() { answers 127.0.0.1 mail.nsd.example; }
 start_old_nsd() {
-    ctl SETTINGS transfers.rules default # The rule imported from BIND covers all zones.
-    systemctl stop named
+    systemctl stop pdns
     mkdir -p /run/nsd
     zone_file nsd.example >/etc/nsd/nsd.example.zone
     cat >/etc/nsd/nsd.conf.d/ours.conf <<'END'
@@ -74,7 +73,8 @@ start_old_knot() {
 run_pdns() { exec pdns_server; }
 is_ready_pdns() { answers 127.0.0.1 mail.pdns.example && curl -s http://127.0.0.1:8081; }
 start_old_powerdns() {
-    systemctl stop knot
+    ctl SETTINGS transfers.rules default # The rule imported from BIND covers all zones.
+    systemctl stop named
     rm -f /etc/powerdns/pdns.d/*
     echo of-the-tests >api-key
     cat >/etc/powerdns/pdns.d/ours.conf <<END
