@@ -92,7 +92,7 @@ def test_every_key_that_a_document_names_exists(document):
 def ours_in(document):
     """Return the text of *document* without the cells that name other programs' keys."""
     text = document.read_text()
-    if document.name == "moving.md":
+    if document.name == "other-servers.md":
         return re.sub(r"^\|.* \| ", "", text, flags=re.MULTILINE)
     return text
 
