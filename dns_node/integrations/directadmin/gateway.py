@@ -110,7 +110,7 @@ def read_gateway(document: Any, environment: Mapping[str, str]) -> Gateway:
     first = next((each for each in backends if _type_of(*each) in _NAME_SERVERS), None)
     if others := [each[0] for each in backends if _type_of(*each) != _MYSQL and each != first]:
         names = ", ".join(others)
-        notes.append(f"these backends are not taken over: {names}; see docs/guides/transfers.md.")
+        notes.append(f"these backends are not taken over: {names}; see docs/guides/backends.md.")
     if "peer_sync" in document:
         notes.append("peer_sync is not needed: the nodes of a cluster have the same zones.")
     if find_time_zone(time_zone := found.text("timezone").strip()):
@@ -246,7 +246,7 @@ def plan_name_server(
     return {"name": name, "type": server.type, "node": node_id, "port": _DNS_PORT}, (
         f"Added the backend {name}, at 127.0.0.1:53. It serves the old zone files until you "
         f"replace the zones in {server.zone_list} with an include of {name}/zones.conf in "
-        "backends.directory; see docs/guides/transfers.md."
+        "backends.directory; see docs/guides/backends.md."
     )
 
 

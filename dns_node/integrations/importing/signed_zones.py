@@ -163,7 +163,7 @@ class UnusableKeys:
         )
         hint = (
             "Correct that, and import again. If the keys are not available, see "
-            '"Move between signers that keep their keys" in docs/guides/dnssec.md.'
+            '"Move between signers that keep their keys" in docs/reference/signing.md.'
         )
         found = (zone_problem(self.where, self.apex, f"{what} {p}", hint) for p in self.problems)
         return (with_task(each, SwitchTask.SIGNING) for each in found)

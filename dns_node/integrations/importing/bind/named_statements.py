@@ -77,7 +77,7 @@ _ZONE_OPTIONS: Final[StatementTable] = {
     **_reported(
         """dnskey-sig-validity dnssec-dnskey-kskonly dnssec-secure-to-insecure dnssec-update-mode
         sig-validity-interval update-check-ksk""",
-        "zones are signed as docs/guides/dnssec.md describes.",
+        "zones are signed as docs/reference/signing.md describes.",
     ),
     **_reported("max-records-per-type", "the cluster's limit applies.", "limits.records_per_type"),
     **_reported("max-types-per-name", "the cluster's limit applies.", "limits.types_per_name"),
@@ -302,7 +302,7 @@ SECTIONS: Final[dict[str, StatementTable]] = {
             """cdnskey cds-digest-types dnskey-ttl manual-mode parent-ds-ttl
             parent-propagation-delay publish-safety retire-safety signatures-refresh
             signatures-validity signatures-validity-dnskey zone-propagation-delay""",
-            "zones are signed as docs/guides/dnssec.md describes.",
+            "zones are signed as docs/reference/signing.md describes.",
         ),
     },
     "server": {

@@ -52,7 +52,8 @@ _ZONE: Final = classify(
     ),
     (
         Reported(
-            "its signature lifetimes and rollover delays don't apply.", "See docs/guides/dnssec.md."
+            "its signature lifetimes and rollover delays don't apply.",
+            "See docs/reference/signing.md.",
         ),
         "dnssec-policy",
     ),
@@ -170,7 +171,7 @@ WHOLE_SECTIONS: Final = classify(
     (shared.STATISTICS, "statistics"),
     (shared.XDP, "xdp"),
     (
-        Reported("these servers are not asked for DS records.", "See docs/guides/dnssec.md."),
+        Reported("these servers are not asked for DS records.", "See docs/reference/signing.md."),
         "submission",
     ),
     (Reported("DNSKEY records are not sent to other signers."), "dnskey-sync"),
