@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
+from urllib.parse import urlsplit
 
 from dns_node.config.typed_values import (
     ParseContext,
@@ -13,6 +14,7 @@ from dns_node.config.typed_values import (
     list_of,
     optional,
     setting,
+    web_address,
 )
 from dns_node.diagnostics.errors import Problem
 
@@ -65,6 +67,13 @@ class Http:
         [],
         is_live=True,
     )
+    public_url: str | None = setting(
+        optional(web_address()),
+        "The address at which browsers reach this node's web page through a proxy. Links from "
+        "`LOGIN` begin with it, or by default with `http_loc`.",
+        None,
+        is_live=True,
+    )
     dyndns_error_status: bool = setting(
         boolean(),
         "Whether a failed dyndns2 update gets an HTTP error status instead of 200, for clients "
@@ -73,6 +82,15 @@ class Http:
         is_live=True,
     )
 
+    @property
+    def public_origin(self) -> str:
+        """The scheme, host and port of `public_url`; '' if it is not set."""
+        parts = urlsplit(self.public_url or "")
+        return f"{parts.scheme}://{parts.netloc}" if parts.netloc else ""
+
     def find_ineffective(self) -> Iterator[Problem]:
-        """Yield the keys that have no effect because of other keys."""
-        return find_key_without_certificate(self.certificate, self.key)
+        """Yield the keys that have no effect, in whole or in part."""
+        yield from find_key_without_certificate(self.certificate, self.key)
+        if urlsplit(self.public_url or "").path.strip("/"):
+            what = "its path is ignored, because the web page can't be served under a path."
+            yield Problem("public_url", what, f"Write {self.public_origin}.")

@@ -45,3 +45,10 @@ def test_a_proxy_that_no_peer_can_be_is_pointed_out():
 @pytest.mark.parametrize("name", ["DNS.Example.", "dns.bücher.example", "1.dns.example", "router"])
 def test_good_values_get_no_warning(name):
     assert warnings("encrypted_dns", name=name, certificate="a.pem", key="b.pem") == []
+
+
+@pytest.mark.parametrize(("path", "keys"), [("", []), ("/", []), ("/dns", ["http.public_url"])])
+def test_a_path_in_the_public_url_is_dropped_and_pointed_out(path, keys):
+    http = {"public_url": f"https://[::1]:444{path}"}
+    assert warnings("http", **http) == keys
+    assert parse_settings({"nodes": NODES, "http": http}).http.public_origin == "https://[::1]:444"

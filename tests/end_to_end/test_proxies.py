@@ -232,7 +232,8 @@ def as_administrator(node: Node) -> dict[str, str]:
 
 def log_in(node: Node, port: int, source: str) -> dict[str, str]:
     """Log in as `local` as a browser does; return the headers of its further requests."""
-    link = node.cluster.done(0, "LOGIN", "local").lines[0].rpartition("/")[2]
+    page, _, link = node.cluster.done(0, "LOGIN", "local").lines[0].rpartition("/")
+    assert page == f"https://{HOST}/#/login"
     headers = {"Origin": f"https://{HOST}:{port}", "Sec-Fetch-Site": "same-origin"}
     body = json.dumps({"link": link}).encode()
     response, reply = request(port, source, "POST", "/v1/session/link", headers, body)

@@ -519,7 +519,8 @@ class LoginLinks:
         screen, effect = (
             ("reset", "sets a password for") if is_reset else ("login", "logs you in as")
         )
-        lines = await self._link_lines(call.api.launch.node, f"/#/{screen}/{issued.link}")
+        origin, path = call.api.settings.http.public_origin, f"/#/{screen}/{issued.link}"
+        lines = [origin + path] if origin else await self._link_lines(call.api.launch.node, path)
         if is_reset and row is not None and row.has_totp and not call.query.reset_totp:
             hint = f"If its device is lost, write: LOGIN {shown} reset totp"
             lines.append(Detail(f"the link asks for the one-time password. {hint}"))
