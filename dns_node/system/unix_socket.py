@@ -37,7 +37,8 @@ def path_to_bind(data_dir: str, name: str = NAME) -> Iterator[str]:
         return
     directory = os.open(data_dir, os.O_PATH | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
-        yield f"/proc/self/fd/{directory}/{name}"
+        # With the process id in place of "self", `running_nodes` can follow the path too.
+        yield f"{os.path.realpath('/proc/self')}/fd/{directory}/{name}"
     finally:
         os.close(directory)
 

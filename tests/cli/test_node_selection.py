@@ -2,6 +2,8 @@
 
 import os
 import socket
+import subprocess
+import sys
 import tempfile
 from argparse import Namespace
 from collections.abc import Iterator
@@ -20,7 +22,7 @@ from dns_node.system.running_nodes import (
     running_nodes,
     withdraw,
 )
-from dns_node.system.unix_socket import NAME, bind_privately
+from dns_node.system.unix_socket import NAME, bind_privately, path_to_bind
 
 
 class Machine:
@@ -58,6 +60,19 @@ def test_the_only_node_is_found_while_it_runs(machine: Machine) -> None:
     assert machine.start("a") == machine.select() == machine.select("a", machine.config)
     machine.sockets.close()
     assert machine.select() == machine.default
+
+
+def test_another_process_finds_a_node_with_a_long_path(machine: Machine) -> None:
+    os.mkdir(folder := str(machine.root / ("long" * 30)), 0o700)
+    announce(RunningNode(folder, "a"))
+    program = f"import {running_nodes.__module__} as m; print(m.running_nodes('/dev/stdin'))"
+    with path_to_bind(folder) as path, socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(path)
+        rows = Path(SOCKET_TABLE).read_bytes().splitlines(True)
+        table = b"".join(row for row in rows if path.encode() in row)
+        assert folder.encode() in subprocess.check_output(
+            [sys.executable, "-c", program], input=table
+        )
 
 
 def test_a_node_of_release_1_0_0_is_found_but_no_other_program(machine: Machine) -> None:
