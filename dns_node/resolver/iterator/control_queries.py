@@ -40,13 +40,14 @@ def line_delay_s(server_set: ServerSet) -> float:
     """Return the time that a slow line adds to a query to *server_set*, or 0."""
     transport = server_set.delegation.transport
     delays_s = (
-        each.line.delay_s * _round_trips(each.server.transport_for(transport))
+        each.line.delay_s * round_trips(each.server.transport_for(transport))
         for each in server_set.delegation.servers
     )
     return max(delays_s, default=0.0)
 
 
-def _round_trips(transport: Transport) -> int:
+def round_trips(transport: Transport) -> int:
+    """Return how many round trips a query over *transport* counts as."""
     return 1 if transport is UDP else 2
 
 
@@ -94,7 +95,7 @@ class ControlQueries:
             self.failures.append(event)
             return server, False
         if question == ROOT_SERVERS and not self.has_reply:
-            server.line.reset(event.rtt_s / _round_trips(exchange.ask.transport))
+            server.line.reset(event.rtt_s / round_trips(exchange.ask.transport))
         self.has_reply = True
         if result is True:
             self._send(server, question, attempt)

@@ -18,6 +18,7 @@ from dns_node.resolver.feeds.generated_zones import CANARY
 from dns_node.resolver.feeds.policy_builder import devices_by_zone
 from dns_node.resolver.feeds.policy_tables import zone_row
 from dns_node.resolver.from_config import wire_name
+from dns_node.resolver.iterator.control_queries import round_trips
 from dns_node.resolver.pipeline.existing_names import check_existence
 from dns_node.resolver.pipeline.explain import explain
 from dns_node.resolver.pipeline.housekeeping import SLOTS_MAX
@@ -41,6 +42,7 @@ from dns_node.transports.worker_requests import (
 )
 from dns_node.wire.names import name_text
 from dns_node.wire.rrtypes import AAAA, CAA, CNAME, DNSKEY, DS, HTTPS, MX, NS, PTR, SOA, SRV, TXT, A
+from dns_node.wire.transport import UDP, Transport
 
 SendReply = Callable[[dict[str, Any]], None]
 
@@ -173,15 +175,18 @@ def _manage_anchors(resolving: Resolving, request: ManageAnchors) -> dict[str, A
 
 def _list_upstreams(resolving: Resolving, pipelines: Pipelines) -> dict[str, Any]:
     configured: set[Server] = set()
-    known: list[NameServer] = []
+    known: list[tuple[NameServer, Transport]] = []
     for resolver in pipelines.resolvers:
         settings = resolver.settings
-        configured.update(settings.upstreams, *(route.servers for route in settings.routes))
-        configured.update(settings.reserve_upstreams)
-        known += (one for one in resolver.name_servers if one.asked)
-    known.sort(key=lambda one: (one.server not in configured, -one.asked))
-    now_s = resolving.now_s
-    return {"servers": [_server_row(one, now_s) for one in known[:SERVERS_SHOWN]]}
+        transports = {one: route.transport for route in settings.routes for one in route.servers}
+        for server in (*settings.upstreams, *settings.reserve_upstreams):
+            transports[server] = settings.upstream_transport
+        configured.update(transports)
+        asked = (one for one in resolver.name_servers if one.asked)
+        known += ((one, transports.get(one.server, UDP)) for one in asked)
+    known.sort(key=lambda pair: (pair[0].server not in configured, -pair[0].asked))
+    now_s, shown = resolving.now_s, known[:SERVERS_SHOWN]
+    return {"servers": [_server_row(one, transport, now_s) for one, transport in shown]}
 
 
 def _list_lost_servers(resolving: Resolving, pipelines: Pipelines) -> dict[str, Any]:
@@ -215,14 +220,16 @@ def _list_policy_zones(resolving: Resolving, pipelines: Pipelines) -> dict[str, 
     return {"zones": rows}
 
 
-def _server_row(known: NameServer, now_s: float) -> dict[str, Any]:
+def _server_row(known: NameServer, configured: Transport, now_s: float) -> dict[str, Any]:
+    # For ranking, the measured time was divided by the round trips of the transport.
+    measured_s = known.rtt_s * round_trips(known.server.transport_for(configured))
     return {
         "address": known.server.address,
         "port": known.server.port,
         "url": known.server.url if isinstance(known.server, UrlServer) else None,
         "asked": known.asked,
         "answered": known.answered,
-        "rtt_ms": round(known.rtt_s * 1000, 1) if known.rtt_s >= 0 else None,
+        "rtt_ms": round(measured_s * 1000, 1) if known.rtt_s >= 0 else None,
         "in_flight": known.in_flight,
         "timeouts": known.timeouts,
         "is_paused": known.is_paused(now_s),

@@ -109,6 +109,16 @@ def test_upstreams_are_told_with_how_they_are(pair):
     assert not row["is_paused"]
 
 
+def test_the_time_of_an_upstream_over_tcp_is_that_of_a_whole_query(tmp_path):
+    fill(tmp_path, zone_from_text("ours.", OURS, 1))
+    with Upstream(delay_s=0.1) as server:
+        routes = [{"suffix": "example", "servers": [f"tcp://127.0.0.1:{server.port}"]}]
+        with WorkerProcess(tmp_path, **section(routes=routes)) as worker:
+            ask(worker, "web.example.")
+            [row] = [one for one in run(worker, "upstreams")["servers"] if one["url"]]
+    assert row["rtt_ms"] >= 100
+
+
 def test_why_tells_the_way_of_a_question_and_what_it_costs(pair):
     server, worker = pair
     told = "\n".join(why(worker, name="away.ours.", type=A, is_fresh=False))
