@@ -51,8 +51,6 @@ PLANS = {
     "guides/kerberos.md": Plan(
         left_out={
             "apt install": "the package index can't be reached",
-            "/opt/dns-node/bin/pip": "the package index can't be reached",
-            "ln -s": "the Debian package is not installed",
             "FROM dns-node": FOR_ANOTHER_PROGRAM,
             '"kerberos"': "test_kerberos.py has it",
             "kinit": "test_kerberos.py has it",
