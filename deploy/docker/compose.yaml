@@ -107,7 +107,8 @@ services:
     entrypoint: [dnsdist, --supervised, --disable-syslog, --config, /etc/dnsdist.lua]
     configs: [{source: balancer, target: /etc/dnsdist.lua}]
 
-  # Makes the token of the edges once, in a volume of its own.
+  # Makes the token of the edges once, in a volume of its own.  Only `run -e RENEW=1` replaces it:
+  # `up` would hand the new token to a stopped edge that a revocation was meant to keep out.
   edge-token:
     <<: *node
     profiles: [distributed, hybrid]
@@ -122,7 +123,7 @@ services:
     entrypoint: [sh, -euc]
     command:
       - |
-        if [ ! -s join ]; then
+        if [ ! -s join ] || [ "$${RENEW-}" = 1 ]; then
           token=$$(dns-node ctl --data-dir /voters/node-0 JOIN-TOKEN many edge)
           echo "voters:4321/$${token%%[!0-9a-f]*}" >new
           mv new join

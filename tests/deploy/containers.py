@@ -96,7 +96,7 @@ class Containers:
                 lines += [f"{address} {each}\n" for each in networks[network].get("aliases", ())]
         return lines
 
-    def start(self, name: str) -> NodeProcess:
+    def start(self, name: str, **environment: str) -> NodeProcess:
         """Start the container *name*; returns at once."""
         service = self._project["services"][name.partition(".")[0]]
         root = self._folder / name
@@ -104,7 +104,7 @@ class Containers:
         words = [*service.get("entrypoint", ["dns-node"]), *service.get("command", [])]
         words = [word.replace("$$", "$") for word in words]
         script = "\n".join(("set -e", *self._mounts(service, root), *_become(root, words)))
-        variables = {**IMAGE, **service.get("environment", {})}
+        variables = {**IMAGE, **service.get("environment", {}), **environment}
         inside = self._network.inside(self._names.index(name))
         process = NodeProcess([*inside, "unshare", "--mount", "sh", "-c", script], root, variables)
         self._cleanup.later(process.end)

@@ -117,6 +117,13 @@ def test_voters_and_edges_find_each_other_without_preparation(cleanup, tmp_path)
     data_dir = tmp_path / "volumes" / "voters" / "node-0"
     eventually(lambda: ctl(data_dir, "STATUS"), 60, "a healthy voter", 0.5)
     assert containers.start("edge-token").wait(30) == 0
+    token_file = tmp_path / "volumes" / "edge-token" / "join"
+    revoked = token_file.read_text()
+    assert ctl(data_dir, "REVOKE-TOKENS")
+    for environment, is_renewed in (({}, False), ({"RENEW": "1"}, True)):
+        containers.end("edge-token")
+        assert containers.start("edge-token", **environment).wait(30) == 0
+        assert (token_file.read_text() != revoked) == is_renewed
     for name in workers:
         containers.start(name)
     assert ctl(data_dir, "ADD: www.example.com 60 A 192.0.2.7")

@@ -48,10 +48,7 @@ PLANS = {
     "guides/containers.md#with-docker-compose": Plan(
         needs=("docker-compose", "jq"),
         before={"cd deploy/docker": "go_to_a_checkout"},
-        checked={
-            "docker-compose": Check(NO_ENGINE, "check_compose"),
-            "docker volume": Check(NO_ENGINE, "check_docker"),
-        },
+        checked={"docker-compose": Check(NO_ENGINE, "check_compose")},
     ),
     "guides/troubleshooting.md": Plan(
         needs=INTERNET,
