@@ -167,4 +167,5 @@ def _check_validation(
         )
         if name.rpartition(".")[2] in PRIVATE_DOMAINS and not is_exempt:
             what = f"answers for {name} fail DNSSEC validation, since the name is not public."
-            yield Problem(path, what, f"Add {name} to recursion.negative_trust_anchors.")
+            hint = 'Give its route validation=off, which is "validation": false in JSON.'
+            yield Problem(path, what, hint)

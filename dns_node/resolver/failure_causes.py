@@ -85,7 +85,7 @@ REMEDIES: Final = {
     ),
     Cause.STRIPPED: _USE_FORWARDER,
     Cause.FORGED: _USE_FORWARDER,
-    Cause.UNSIGNED_ROUTE: "If it is private, list it in recursion.negative_trust_anchors.",
+    Cause.UNSIGNED_ROUTE: "If it is private, give its route validation=off.",
     Cause.CERTIFICATE: (
         "Check the server's name in {key}, the clock of this node and its CA certificates."
     ),

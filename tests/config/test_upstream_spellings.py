@@ -208,6 +208,7 @@ def test_hints_and_anchors_are_read_as_editors_save_them(tmp_path, encoding, end
         ({"routes": [{**route("a.example", "127.0.0.1:10053"), "kind": "stub"}]}, {}, None),
         ({"routes": [route("nas.lan")]}, {}, "recursion.routes"),
         ({"routes": [route("nas.lan")], "negative_trust_anchors": ["lan"]}, {}, None),
+        ({"routes": [{**route("nas.lan"), "validation": False}]}, {}, None),
         ({}, {"routes": [route("lan")]}, "views.a.routes"),
         ({"routes": [route(".")]}, {"upstreams": ["192.0.2.2"]}, "views.a.upstreams"),
         (FORWARDING, {}, "recursion.mode"),
