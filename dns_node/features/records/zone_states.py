@@ -1,6 +1,7 @@
 """Actions that suspend a zone or lower its TTLs, and that end these states."""
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from functools import partial
 from typing import Annotated, Final
 
@@ -12,7 +13,7 @@ from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.note_keys import is_state_key
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
-from dns_node.diagnostics.stored_messages import Reason
+from dns_node.diagnostics.stored_messages import Note, Reason
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.record_line import TTL_S_MAX
 from dns_node.features.records.lowered_ttls import ZoneTtls
@@ -22,7 +23,7 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of
-from dns_node.service.changes.answer import Answer, Done
+from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.consequences import NewMistake
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.resources import Resource
@@ -118,7 +119,17 @@ async def _change(call: Call[ChangeOptions, object], plan: Callable[[LmdbReader]
         return Done(snapshot.revision(), has_changed=False, notes=edits.notes)
 
     planning = partial(store.plan, call.actor.name, decide)
-    return await store.change_as_planned(call.actor, [zone], planning, options_of(call, call.query))
+    options = options_of(call, call.query)
+    answer = await store.change_as_planned(call.actor, [zone], planning, options)
+    return _without_repetition(answer) if isinstance(answer, Refused) else answer
+
+
+def _without_repetition(refusal: Refused) -> Refused:
+    """Return *refusal* with each reason once. The user has not written the edits, so their
+    numbers are left out."""
+    reasons = (each for each in refusal.problems if each.code != Note.MORE_LINES.code)
+    problems = (msgspec.structs.replace(each, change=0) for each in reasons)
+    return replace(refusal, problems=tuple({str(each): each for each in problems}.values()))
 
 
 @guard(Stage.EVERY_CHANGE)

@@ -247,6 +247,13 @@ class LoadTest(DialogCase):
 class SignedZoneTest(DialogCase):
     """A zone that was signed elsewhere."""
 
+    async def test_lowering_its_ttls_is_refused_in_one_line(self):
+        records = "\n".join(f"host{number} A 192.0.2.1" for number in range(200))
+        self.write("signed.zone", SignedZone("example.", records).text())
+        assert (await self.ask("LOAD signed.zone")).exit_status == 0
+        reply = await self.ask("ZONE lower-ttls example 5")
+        assert (reply.exit_status, len(reply.lines)) == (1, 1), reply
+
     def test_it_may_be_listed_after_it_was_loaded_by_hand_or_restored(self):
         async def story() -> None:
             self.write("signed.zone", SignedZone("example.", "www A 192.0.2.1").text())
