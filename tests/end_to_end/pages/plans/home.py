@@ -36,8 +36,8 @@ PLANS = {
     ),
     "guides/family.md": Plan(
         after={
-            "ctl ACCOUNT add sam": """
-                SAM=$(ctl ACCOUNT set sam token | head -1)
+            "ctl BLOCKING more-time": """
+                SAM=$(ctl ACCOUNT add sam parent | head -1)
                 as_sam() {
                     curl -sS -o /dev/null -w '%{http_code}' -H "Authorization: Bearer $SAM" \\
                         --json "$2" "http://127.0.0.1:8080/v1/blocking/$1?device=Laptop"
