@@ -2,6 +2,9 @@
 
 import io
 import json
+import os
+import termios
+from contextlib import redirect_stderr
 
 import pytest
 from hypothesis import given
@@ -90,3 +93,17 @@ def _logged(formatter):
 
 def test_a_count_of_one_has_a_singular():
     assert [counted(number, "zone") for number in range(3)] == ["0 zones", "1 zone", "2 zones"]
+
+
+def test_an_error_breaks_between_words_on_a_terminal_but_not_in_a_pipe():
+    message = "cannot listen on this address, because it is in use"
+    screen, terminal = os.openpty()
+    termios.tcsetwinsize(terminal, (24, 20))
+    with open(screen) as shown, open(terminal, "w") as stream, redirect_stderr(stream):
+        say(f"{message}\n", stream)
+        rows = [row.rstrip() for row in iter(shown.readline, "\n")]
+    assert max(map(len, rows)) <= 20
+    assert " ".join(rows).split() == message.split()
+    with redirect_stderr(io.StringIO()) as pipe:
+        say(message, pipe)
+    assert pipe.getvalue() == f"{message}\n"
