@@ -142,7 +142,7 @@ CLAUSES: Final = compose_table("server forward-zone stub-zone", "remote-control"
     ("view", Reported("its names are missing.", "See docs/guides/views.md.", gap=Gap.BLOCKS_LESS)),
     ("python dynlib", Reported("modules are not run.")),
     ("dnscrypt", Reported("clients can't use DNSCrypt.")),
-    ("cachedb", Reported("the cache is not shared.", "See docs/guides/resolving.md.")),
+    ("cachedb", Reported("the cache is not shared.", "See docs/guides/shared-cache.md.")),
     ("dnstap", Reported("no dnstap messages are sent.", "See logging.dnstap.")),
     ("ipset", Reported("dns-node does not change the firewall.")),
 ))  # fmt: skip
