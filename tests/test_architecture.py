@@ -98,6 +98,18 @@ def imports_of(path: Path) -> tuple[tuple[int, str], ...]:
     return tuple(found)
 
 
+def imports_by_name(path: Path) -> list[tuple[int, str]]:
+    """Return (line, dotted name) of the modules that *path* may pass to importlib."""
+    if not any(imported == "importlib" for _, imported in imports_of(path)):
+        return []
+    return [
+        (number, name)
+        for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1)
+        for name in re.findall(r'"(dns_node[\w.]+)"', line)
+        if path_of(name).is_file()
+    ]
+
+
 @functools.cache
 def path_of(dotted: str) -> Path:
     """The file or folder of a module of ours."""
@@ -118,7 +130,7 @@ def test_a_module_imports_its_own_package_and_those_before_it():
         if name_of(path) == "__init__":
             continue
         own = place_of(name_of(path))
-        for line, imported in imports_of(path):
+        for line, imported in (*imports_of(path), *imports_by_name(path)):
             if imported.startswith("dns_node."):
                 place = place_of(imported.removeprefix("dns_node.").replace(".", "/"))
                 if place > own:

@@ -6,7 +6,7 @@ from typing import Final
 from dns_node.system.gc_pauses import without_collection
 
 COMMANDS: Final = {
-    "": ("dns_node.cli.node_start", "run_command"),
+    "": ("dns_node.processes.node_start", "run_command"),
     "ctl": ("dns_node.cli.ctl_command", "run"),
     "health": ("dns_node.cli.health_check", "health_command"),
     "check": ("dns_node.cli.check_command", "check_command"),
@@ -14,7 +14,7 @@ COMMANDS: Final = {
     "backup": ("dns_node.cli.backup_commands", "backup_command"),
     "restore": ("dns_node.cli.backup_commands", "restore_command"),
     "recover": ("dns_node.cli.backup_commands", "recover_command"),
-    "resolver": ("dns_node.cli.node_commands", "resolver_command"),
+    "resolver": ("dns_node.cli.resolver_command", "resolver_command"),
     "import": ("dns_node.integrations.importing.import_command", "import_command"),
     "import-keys": ("dns_node.integrations.importing.signing_keys", "import_keys"),
     "query": ("dns_node.cli.query.run", "run"),

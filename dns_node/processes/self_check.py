@@ -21,9 +21,9 @@ LIBRARIES: Final = (
 _PROGRAMS: Final = (
     "dns_node.processes.node.__main__",  # First, because it installs the reactor.
     "dns_node.processes.worker.worker_start",
-    "dns_node.cli.node_start",
+    "dns_node.processes.node_start",
     "dns_node.processes.supervisor.supervisor",
-    "dns_node.cli.node_commands",
+    "dns_node.processes.command_line",
 )
 
 
@@ -35,5 +35,6 @@ def check() -> None:
     for name in _PROGRAMS:
         import_module(name)
     if START_VARIABLE in os.environ:
-        start = read_start(os.environ)  # type: ignore[arg-type]
-        import_module("dns_node.cli.upgrade_trial").run_trial(start)
+        from dns_node.processes.upgrade_trial import run_trial
+
+        run_trial(read_start(os.environ))  # type: ignore[arg-type]

@@ -2,8 +2,8 @@
 
 import pytest
 
-from dns_node.cli.node_commands import node_parser, read_launch
 from dns_node.interfaces.console.node_selection import select_data_dir
+from dns_node.processes.command_line import node_parser, read_launch
 from tests.end_to_end.cluster import ROOT
 
 JOIN = "192.0.2.1:4321/" + "0" * 64

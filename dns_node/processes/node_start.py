@@ -24,7 +24,7 @@ def run_command(words: list[str]) -> int:
     with without_collection():  # Imported only now, because the exec would waste the time.
         import msgspec
 
-        from dns_node.cli.node_commands import describe_node, node_parser
+        from dns_node.processes.command_line import describe_node, node_parser
         from dns_node.processes.supervisor import supervisor
         from dns_node.processes.supervisor.private_files import PrivateFiles
         from dns_node.system.systemd_service import reporting_failed_start

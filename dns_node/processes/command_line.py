@@ -1,4 +1,4 @@
-"""The commands that start a node or a resolver."""
+"""Reads the command line that starts a node, and the configuration that it names."""
 
 import os
 import sys
@@ -135,18 +135,3 @@ def describe_node(words: list[str], files: PrivateFiles) -> SupervisedNode:
             f"{settings.source}: {advice}".removeprefix(": ") for advice in settings.advice
         ),
     )
-
-
-def resolver_command(words: list[str]) -> int:
-    """Run only a resolver; return the exit status."""
-    parser = new_parser(
-        "dns-node resolver",
-        "Run only a resolver, in the foreground, until SIGTERM: without a cluster, zones or old\n"
-        "cache. FILE is a JSON object; for its keys see pydoc dns_node.cli.resolver_process.\n"
-        "Exit status: 0 after SIGTERM, 78 when FILE can't be used.",
-    )
-    parser.add_argument("--scenario", metavar="FILE", required=True, help="the scenario")
-    options = parser.parse_args(words)
-    from dns_node.cli import resolver_process
-
-    return resolver_process.run(options.scenario)

@@ -12,13 +12,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from dns_node.cli.node_commands import read_launch
 from dns_node.cluster.members.join_options import JOIN, TOKEN
 from dns_node.config.address import places
 from dns_node.config.environment import drop_unknown
 from dns_node.config.launch import Launch
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.features.configuration.acceptance import accept_configuration
+from dns_node.processes.command_line import read_launch
 from dns_node.processes.trial_worker import try_worker
 from dns_node.system import data_directory, privileges
 from dns_node.system.running_nodes import LOCK_NAME
