@@ -340,9 +340,12 @@ class FakeNode(NodeApi):
         self.files, self.pool_monitor = FakeFiles(), FakePoolMonitor()
         self.networks: list[Any] = []
         """The networks that the machine is connected to."""
+        self.reactor = Clock()
+        """The clock of the features, which stands still unless a test advances it."""
         self.features = Features(
             FEATURES,
-            reactor=Clock(),
+            reactor=self.reactor,
+            seconds=self.reactor.seconds,
             member=member,
             api=self,
             alarms=self.alarms,

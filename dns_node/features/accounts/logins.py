@@ -10,7 +10,6 @@ host.  The second, the key, is known only to the web page served on this port.
 import hmac
 import logging
 import os
-import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -107,8 +106,9 @@ class StaleAccountError(Exception):
 class Logins:
     """Authenticates users and manages their sessions. Use it on the reactor thread only."""
 
-    def __init__(self, api: NodeApi):
+    def __init__(self, seconds: Callable[[], float], api: NodeApi):
         self._store = api.store
+        self._seconds = seconds
         self.in_thread: Callable[..., Awaitable[Any]] = _in_thread
         self._limits = LoginLimits()
         self._checks = LoginQueue()
@@ -179,7 +179,7 @@ class Logins:
     ) -> LoginRefusal | None:
         """Verify *password* under the rate limits.  Return None on success, otherwise the
         refusal."""
-        now_s = time.monotonic()
+        now_s = self._seconds()
         if wait_s := self._limits.wait_s(address, name, now_s):
             return LoginRefusal("There were too many failed logins.", wait_s, name)
         # Count the failure in advance, so that parallel attempts can't bypass the limit.
@@ -296,7 +296,7 @@ class Logins:
         row = self._find(name)
         if row is None or not row.password or row.has_totp:
             return False
-        return not self._limits.wait_s(address, name, time.monotonic())
+        return not self._limits.wait_s(address, name, self._seconds())
 
     async def authenticate_program(
         self, name: str, password: str, interface: str, address: str
@@ -377,7 +377,7 @@ class Logins:
         """Use the reset *link* of the account *row* to set its password to *new*. *code* is its
         one-time password. Raises the errors of `begin`."""
         step: int | None = 0
-        now_s = time.monotonic()
+        now_s = self._seconds()
         if row.has_totp and not link.resets_totp:
             if wait_s := self._limits.wait_s(address, name, now_s):
                 return LoginRefusal("There were too many failed logins.", wait_s, name)
@@ -419,7 +419,7 @@ class Logins:
     async def end_totp(self, name: str, code: str, address: str) -> Answer | LoginRefusal:
         """Turn off one-time passwords for the account *name*.  A valid *code* is required, so that
         access to an unlocked browser is not enough."""
-        row, now_s = _existing(name, self._find(name)), time.monotonic()
+        row, now_s = _existing(name, self._find(name)), self._seconds()
         if wait_s := self._limits.wait_s(address, name, now_s):
             return LoginRefusal("There were too many wrong passwords.", wait_s, name)
         if row.has_totp and self._verify_totp(name, row, code) is None:

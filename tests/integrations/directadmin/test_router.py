@@ -114,6 +114,15 @@ def test_guessing_passwords_takes_longer_and_longer(node, router):
     assert ask(router, "changeme", address=FAR, is_secure=True)[0] == 429
     assert ask(router, "changeme", address="198.51.100.1", is_secure=True)[0] == 200
 
+    def wait_and_guess():
+        for waited_s in range(60):
+            if ask(router, "guess", address=FAR, is_secure=True)[0] == 401:
+                return waited_s
+            node.reactor.advance(1)
+        pytest.fail("The address stays locked out.")
+
+    assert 0 < wait_and_guess() < wait_and_guess() < wait_and_guess()
+
 
 def test_a_page_of_another_site_can_change_nothing(node, router):
     token = account(node)
