@@ -5,6 +5,7 @@ from contextlib import closing
 
 import pytest
 
+from dns_node.cluster.operations.overlays import PutPublished
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.features.dnssec import signing_plans
@@ -62,11 +63,11 @@ def sign_soa(node, soa):
     return next(rrset for rrset in dict(signed.nodes)[APEX] if rrset.rrtype == SOA)
 
 
-def write(node, nodes):
-    """Put signed *nodes* into the zone as they are, with a new SOA record."""
+def write(node, nodes, *operations):
+    """Put signed *nodes* into the zone as they are, with a new SOA record and *operations*."""
     soa = sign_soa(node, node.nodes(ZONE)[APEX][SOA])
     put = PutSigned.of(APEX, {**nodes, APEX: {**nodes[APEX], SOA: soa}})
-    assert asyncio.run(node.apply(put)).changed
+    assert asyncio.run(node.apply(put, *operations)).changed
 
 
 def signatures(node):
@@ -117,6 +118,28 @@ def test_a_damaged_zone_has_an_alarm_until_it_is_signed_afresh(node, damage):
     node.do(f"DNSSEC {ZONE} resign")
     assert alarms(node) == [] and node.rdatas(ZONE, "DNSKEY") == keys.rdatas
     assert not any(find_faults(APEX, node.nodes(ZONE), node.now_s))
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        office(add(f"{WWW} A 10.0.0.7")),
+        put_pool(WWW, {"address": "192.0.2.1", "weight": 2}, {"address": "192.0.2.2", "weight": 1}),
+    ],
+    ids=["view", "pool"],
+)
+def test_a_signature_by_a_withdrawn_key_in_an_overlay_raises_the_alarm(node, edit):
+    node.make(add(f"{WWW} A 192.0.2.2"), edit)
+    owner = parse_name(WWW)
+    with node.store.snapshot() as snapshot:
+        (overlay,) = snapshot.zone(APEX).overlays
+        old = tuple(snapshot.node(overlay.published_id, owner).values())
+    roll_zsk(node)
+    assert alarms(node) == []
+    write(node, {APEX: node.nodes(ZONE)[APEX]}, PutPublished(APEX, ((overlay.name, owner, old),)))
+    assert alarms(node) == [f"signatures {ZONE}."]
+    node.do(f"DNSSEC {ZONE} resign")
+    assert alarms(node) == []
 
 
 def test_an_unsigned_zone_gets_its_former_keys(node):

@@ -118,6 +118,14 @@ def test_a_server_without_a_serial_counts_only_if_it_is_listed_and_silent(node, 
     assert node.count_keys() == keys
 
 
+@pytest.mark.parametrize(("offset", "keys"), [(-(2**31) + 1000, 2), (2**31 - 1000, 3)])
+def test_rfc1982_serials_of_servers_are_compared_across_the_wraparound(node, offset, keys):
+    node.do(f"DNSSEC {ZONE} roll zsk")
+    node.answer = ServerSerial(SERVER, (node.current().serial + offset) % 2**32)
+    node.wait(2 * DAY_S)
+    assert node.count_keys() == keys
+
+
 def test_a_server_that_is_always_one_change_behind_does_not_stop_a_rollover(node):
     node.do(f"DNSSEC {ZONE} roll zsk")
     for number in range(3):
