@@ -11,6 +11,7 @@ from typing import Annotated, Any, Final
 
 import msgspec
 from msgspec import Meta, Struct
+from twisted.internet.defer import DeferredLock
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.devices_section import Devices
@@ -83,6 +84,7 @@ class RefusalWatch:
         self._seen_s: dict[str, float] = {}
         """When each client was last refused, oldest first."""
         self._logged: set[str] = set()
+        self._collecting = DeferredLock()
 
     def _count(self) -> int:
         return self._workers.totals(("refused",))["refused"]
@@ -94,8 +96,11 @@ class RefusalWatch:
     @task("watching for refused clients", interval_s=5.0, has_work=has_work)
     async def collect(self) -> None:
         """Take the refused clients from the workers, and log each affected network once."""
-        if not self.has_work():
-            return
+        async with self._collecting:  # A concurrent caller needs the result too.
+            if self.has_work():
+                await self._take_refused()
+
+    async def _take_refused(self) -> None:
         self._counted = self._count()
         replies = await self._api.ask_workers(TakeRefused())
         addresses = [each for reply in replies.values() for each in reply.get("clients", ())]

@@ -3,7 +3,9 @@
 import json
 
 import pytest
+from twisted.internet.defer import Deferred, ensureDeferred
 
+from dns_node.features.setup.refusals import RefusalWatch
 from dns_node.service.actions.replies import REFUSED
 from dns_node.service.changes.host import Host
 from dns_node.system.lan import ConnectedNetwork
@@ -127,3 +129,12 @@ def test_addresses_of_refused_clients_are_as_private_as_the_top_lists(node, clie
     assert state(Client(node, "allow read", name="viewer"))["refused"][0]["clients"] == []
     run("SETTINGS logging.top_lists false")
     assert state(client)["refused"][0]["clients"] == []
+
+
+def test_simultaneous_requests_both_see_a_client_that_was_just_refused(node):
+    refuse(node, TABLET)
+    replies = Deferred()
+    node.workers.ask = lambda *_: replies
+    requests = [ensureDeferred(node.features.get(RefusalWatch).of_cluster()) for _ in range(2)]
+    replies.callback(node.workers.replies)
+    assert [[each.clients for each in request.result] for request in requests] == [[[TABLET]]] * 2
