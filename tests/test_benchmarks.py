@@ -19,7 +19,7 @@ from scripts.benchmarks.browsing.resolvers import TRAFFIC_PEERS, WAITING_PEERS
 from scripts.benchmarks.browsing.runs import TrafficRun
 from scripts.benchmarks.commands.browsing import PROGRAMS
 from scripts.benchmarks.commands.encrypted import start_own
-from scripts.benchmarks.machine import HOME
+from scripts.benchmarks.machine import HOME, start_stopwatch
 
 PAGES = ("docs/performance.md", "scripts/benchmarks/README.md")
 MANUAL = "".join((HOME / page).read_text() for page in PAGES)
@@ -83,6 +83,15 @@ def test_browsing_accepts_failures_of_the_queries_that_can_meet_a_dead_server():
     assert not Rcodes(87, 10, failed=3).matches(Rcodes(90, 10), slow_count=2)
 
 
+def test_a_helper_that_ends_during_a_measurement_does_not_lower_the_processor_time():
+    words = [sys.executable, "-uc", "print(sum(range(10**7))); input()"]
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as helper:
+        helper.stdout.readline()
+        spent_s = start_stopwatch(os.getpid())
+        helper.kill()
+    assert spent_s() > 0
+
+
 def test_browsing_reports_ratios_within_rounds_and_fallbacks_as_shares_of_misses():
     counters = Counter(
         {"questions_total": 200, "native_total": 190, 'fallbacks_total{reason="lame"}': 4}
@@ -110,7 +119,8 @@ def test_a_small_browsing_run_gets_the_right_response_codes_from_all_resolvers()
     assert done.returncode == 0, done.stderr
     for setup, resolver_count in setups.items():
         times, _, _, upstream, fallbacks, *_ = rows_of(done.stdout, setup)
-        assert all(number(cell) > 0 for cell in times[:resolver_count] + upstream[:resolver_count])
+        cells = times[:resolver_count] + upstream[:resolver_count]
+        assert all(number(cell) > 0 for cell in cells), done.stdout
         assert 0 < number(fallbacks[0]) <= 300
     assert all(number(cell) >= 100 for cell in rows_of(done.stdout, "views+log")[-1][:3])
     assert [number(cell) > 0 for cell in rows_of(done.stdout, "99th")[0]] == [True, True]

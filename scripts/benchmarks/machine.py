@@ -10,7 +10,7 @@ import socket
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -74,6 +74,15 @@ def processor_time(processes: list[int]) -> ProcessorTime:
 def spent_s(processes: list[int]) -> float:
     """Return the processor time that *processes* and their descendants have spent so far."""
     return processor_time([pid for process in processes for pid in family(process)]).all_s
+
+
+def start_stopwatch(process: int) -> Callable[[], float]:
+    """Return a function that gives the processor seconds of *process* and its descendants from now
+    on. A descendant that ends meanwhile is left out, whereas `spent_s` falls by all of its time."""
+    before_s = {pid: processor_time([pid]).all_s for pid in family(process)}
+    return lambda: sum(
+        max(0.0, processor_time([pid]).all_s - before_s.get(pid, 0.0)) for pid in family(process)
+    )
 
 
 def memory(processes: list[int]) -> Memory:

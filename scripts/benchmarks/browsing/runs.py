@@ -95,12 +95,12 @@ class Bench:
     def _measure_traffic(self, server: Server, setup: str) -> TrafficRun:
         upstreams = [self.upstream] if SETUPS[setup].transport else self.name_servers
         counters, queries = resolvers.read_counters(server), network.count_queries(upstreams)
-        before_s = machine.spent_s([server.pid])
+        spent_s = machine.start_stopwatch(server.pid)
         replies = self._ask(server, setup, self.measured)
         if SETUPS[setup].has_log:
             time.sleep(0.3)  # Writing the last lines of the log is part of the cost.
         return TrafficRun(
-            (machine.spent_s([server.pid]) - before_s) / len(self.measured) * 1e6,
+            spent_s() / len(self.measured) * 1e6,
             replies.qps,
             (network.count_queries(upstreams) - queries) / len(self.measured),
             resolvers.read_counters(server) - counters,
@@ -136,9 +136,9 @@ class Bench:
 
     def _measure_hits(self, server: Server, setup: str, cached: list[Question]) -> float:
         hits = _repeat(cached, 2 * len(self.measured))
-        before_s = machine.spent_s([server.pid])
+        spent_s = machine.start_stopwatch(server.pid)
         self._ask(server, setup, hits)
-        return (machine.spent_s([server.pid]) - before_s) / len(hits) * 1e6
+        return spent_s() / len(hits) * 1e6
 
     def _running(self, name: str, setup: str) -> contextlib.AbstractContextManager[Server]:
         processors = self.processors[: SETUPS[setup].workers]
