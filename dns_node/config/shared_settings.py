@@ -92,7 +92,7 @@ def is_in_file(settings: Settings, name: str) -> bool:
     return _is_among(name, settings.given)
 
 
-@lru_cache(maxsize=64)
+@lru_cache(maxsize=2 * len(LIVE))  # `in_force` asks for all names in turn.
 def _is_among(name: str, keys: tuple[str, ...]) -> bool:
     return any(f"{name}.".startswith(f"{key}.") or key.startswith(f"{name}.") for key in keys)
 
