@@ -9,12 +9,15 @@ its closed sockets.
 Hypothesis judges no times: they are those of a machine that does other things too.  In CI
 it tries the same examples in every run, so that a change fails there only for its own faults."""
 
+import fcntl
 import functools
 import gc
 import importlib.metadata
 import os
 import shutil
+import sys
 import threading
+import unittest
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -57,6 +60,22 @@ def pytest_collection() -> Iterator[object]:
         gc.enable()
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector) -> Iterator[object]:
+    """Let one process of a parallel run compile a module, while the others wait for its bytecode.
+    In a fresh clone, all of them would otherwise compile all tests."""
+    if not isinstance(collector, pytest.Module):
+        return (yield)
+    with collector.path.open("rb") as source:
+        try:
+            fcntl.flock(source, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            fcntl.flock(source, fcntl.LOCK_SH)
+        except OSError:
+            pass  # NFS gives no exclusive lock to a reader.
+        return (yield)
+
+
 _folder: Path | None = None
 """That of the running test."""
 
@@ -71,6 +90,16 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
         named.clear()
     if found := missing(*_needs(item)):
         pytest.skip(f"needs {', '.join(found)}")
+    if issubclass(item.cls or object, unittest.TestCase):
+        _cancel_timers()
+
+
+def _cancel_timers() -> None:
+    """Cancel the timers of earlier tests that never ran the reactor. Twisted's trial would blame
+    its next test for those that are not due yet."""
+    if reactor := sys.modules.get("twisted.internet.reactor"):
+        for timer in reactor.getDelayedCalls():
+            timer.cancel()
 
 
 @pytest.hookimpl(wrapper=True)
