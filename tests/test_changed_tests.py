@@ -81,6 +81,19 @@ def test_code_without_a_selected_test_is_reported(name):
     assert list(select([Path(name), Path("tests/plates.py")]).untested) == [Path(name)]
 
 
+@pytest.mark.parametrize(
+    ("changed", "tests"),
+    [
+        ("features/key_values/actions.py", {"test_rights", "test_refusals", "test_model"}),
+        ("features/serving/verbs.py", {"test_json_session", "test_grammar", "test_lines"}),
+        ("config/acme_section.py", {"test_keys", "test_topics", "test_environment"}),
+    ],
+)
+def test_a_declaration_selects_the_tests_that_check_all_of_its_kind(monkeypatch, changed, tests):
+    monkeypatch.chdir(Path(__file__).parents[1])
+    assert tests <= selected(f"dns_node/{changed}")
+
+
 def test_a_document_selects_the_checks_of_documents():
     assert Path("tests/test_documents.py") in select([Path("docs/a.md")]).quick
     assert all((Path(__file__).parents[1] / test).exists() for test in RULES)

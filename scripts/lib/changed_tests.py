@@ -29,11 +29,22 @@ WHOLE_SYSTEM = tuple(
 """Suites with modules that take minutes. Their long tests run only if the module was edited."""
 PROJECT_RULES = {
     ".md": ("test_documents.py", "test_generated_files.py", "end_to_end/pages/test_pages.py"),
-    ".py": ("test_architecture.py", "test_generated_files.py"),
+    ".py": ("test_architecture.py", "test_generated_files.py", "test_messages.py"),
     ".rs": ("test_native_modules.py", "test_generated_files.py"),
     ".ts": ("test_generated_files.py",),
 }
 """The tests that check all files with a suffix."""
+DECLARATION_RULES = {
+    r"@action\(|@form\(|\b(Verb|Feature)\(|^FEATURES\b": (
+        r"\bimport (FEATURES|ACTIONS)\b|\bVERBS\.(forms|verbs|names_at|help_lines)|/openapi\.json"
+    ),
+    r"^@(guard|command_guard|rewrite|warning)\b": r"\bin FEATURES\b",
+    r"\b(setting|ClusterSetting)\(": (
+        r"shared_settings import .*\b(ALL|LIVE)\b|config\.environment import"
+    ),
+}
+"""A pattern for modules that declare verbs, routes, checks or settings, and one for the tests that
+go through all of those. Such tests are many imports away from a declaration."""
 
 _DOTTED_NAME = re.compile(r"\b(?:dns_node|scripts|tests)(?:\.\w+)+")
 _FROM_IMPORT = re.compile(r"from ([\w.]+) import (\([^)]*|.*)")
@@ -124,6 +135,19 @@ class Sources:
                 queue.append(importer)
         return distances
 
+    def tests_of_declarations(self, changed: list[Path]) -> list[Path]:
+        """Return the quick test modules that check all declarations of the kinds in the *changed*
+        files. A deleted module may have had any kind."""
+        modules = (path for path in changed if path.parts[0] == "dns_node" and path.suffix == ".py")
+        texts = [self._texts.get(path) for path in modules]
+        return [
+            test
+            for declares, checks in DECLARATION_RULES.items()
+            if any(text is None or re.search(declares, text, re.MULTILINE) for text in texts)
+            for test in self._tests
+            if re.search(checks, self._texts[test]) and not module_marks(test)
+        ]
+
     def tests_near(self, path: Path) -> list[Path]:
         """Return the test modules that depend on *path* or test its folder, the nearest first."""
         if _is_test(path):
@@ -187,6 +211,7 @@ def select(changed: list[Path]) -> Selection:
     untested = {p: tests for p, tests in near.items() if p.exists() and chosen.isdisjoint(tests)}
     rules = chain.from_iterable(PROJECT_RULES.get(path.suffix, ()) for path in changed)
     quick += [Path("tests", name) for name in rules]
+    quick += sources.tests_of_declarations(changed)
     return Selection(sorted(set(nearest)), sorted(set(quick) - set(nearest)), untested)
 
 
