@@ -9,6 +9,7 @@ from tests.integrations.shared_cache.servers import RedisClusterServers, RedisSe
 from tests.integrations.shared_cache.workers import (
     await_more_use,
     await_use,
+    await_writes,
     share,
     slowest,
     worker_at,
@@ -40,6 +41,7 @@ def test_a_failover_by_sentinels_delays_no_answer(tmp_path, places):
         first.stop()
         assert slowest(one, "during") < 1
         eventually(lambda: sentinel.master() == second.port, 30, "the failover")
+        await_writes(one, second)
         one.cache.await_problem("", 30)
         await_more_use(one)
         share(one, second, "after.example.")

@@ -1,6 +1,7 @@
 """Workers that share a Redis, and how to wait for what they share."""
 
 import contextlib
+import itertools
 import time
 
 import dns.rcode
@@ -79,6 +80,18 @@ def await_more_use(worker):
         return lookups(worker) > before
 
     until(is_used, "the shared cache is asked again")
+
+
+def await_writes(worker, redis):
+    """Wait until new answers of the worker reach *redis*. Lookups don't show that, because a failed
+    one counts as a miss."""
+    before, numbers = redis.client.dbsize(), itertools.count()
+
+    def has_grown():
+        ask(worker, f"written{next(numbers)}.example.")
+        return redis.client.dbsize() > before
+
+    until(has_grown, "the shared cache is written again")
 
 
 def slowest(worker, head):
