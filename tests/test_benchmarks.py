@@ -19,7 +19,7 @@ from scripts.benchmarks.browsing.resolvers import TRAFFIC_PEERS, WAITING_PEERS
 from scripts.benchmarks.browsing.runs import TrafficRun
 from scripts.benchmarks.commands.browsing import PROGRAMS
 from scripts.benchmarks.commands.encrypted import start_own
-from scripts.benchmarks.machine import HOME, start_stopwatch
+from scripts.benchmarks.machine import HOME, spent_s, start_stopwatch
 
 PAGES = ("docs/performance.md", "scripts/benchmarks/README.md")
 MANUAL = "".join((HOME / page).read_text() for page in PAGES)
@@ -87,9 +87,16 @@ def test_a_helper_that_ends_during_a_measurement_does_not_lower_the_processor_ti
     words = [sys.executable, "-uc", "print(sum(range(10**7))); input()"]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as helper:
         helper.stdout.readline()
-        spent_s = start_stopwatch(os.getpid())
+        stopwatch = start_stopwatch(os.getpid())
         helper.kill()
-    assert spent_s() > 0
+    assert stopwatch() > 0
+
+
+def test_the_processor_time_includes_a_helper_that_has_ended():
+    before_s = spent_s([os.getpid()])
+    work = "import time\nwhile time.process_time() < 0.2: pass"
+    subprocess.run([sys.executable, "-c", work], check=True)
+    assert spent_s([os.getpid()]) - before_s > 0.15
 
 
 def test_browsing_reports_ratios_within_rounds_and_fallbacks_as_shares_of_misses():

@@ -72,13 +72,20 @@ def processor_time(processes: list[int]) -> ProcessorTime:
 
 
 def spent_s(processes: list[int]) -> float:
-    """Return the processor time that *processes* and their descendants have spent so far."""
-    return processor_time([pid for process in processes for pid in family(process)]).all_s
+    """Return the processor time that *processes* and their descendants have spent so far.
+    Descendants that have ended count too, but only in whole clock ticks."""
+    running = [pid for process in processes for pid in family(process)]
+    ended_ticks = 0
+    for pid in running:
+        with contextlib.suppress(OSError):
+            fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+            ended_ticks += int(fields[13]) + int(fields[14])
+    return processor_time(running).all_s + ended_ticks * _TICK_S
 
 
 def start_stopwatch(process: int) -> Callable[[], float]:
     """Return a function that gives the processor seconds of *process* and its descendants from now
-    on. A descendant that ends meanwhile is left out, whereas `spent_s` falls by all of its time."""
+    on. It is for runs that are too short for clock ticks, so it leaves out descendants that end."""
     before_s = {pid: processor_time([pid]).all_s for pid in family(process)}
     return lambda: sum(
         max(0.0, processor_time([pid]).all_s - before_s.get(pid, 0.0)) for pid in family(process)

@@ -1,4 +1,4 @@
-"""What must hold at every moment, looked up on the disks themselves (raft.md's I1, I2, I4, I11).
+"""What must hold at every moment, looked up on the disks themselves.
 
 These are promises that a crash would turn into a loss later; here they are caught at once.
 """
