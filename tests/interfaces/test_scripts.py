@@ -284,3 +284,8 @@ class StandardInputTest(InterfaceTest):
         self.input.write(f"{ONE}\nQUIT\n".encode())
         await self.quits
         assert keys(self.node) == {"one": "1"}
+
+
+def test_abort_ends_a_transaction_that_is_a_dry_run(session, node):
+    assert run(session, "BEGIN dry-run", ONE, "ABORT", TWO) == [0] * 4
+    assert keys(node) == {"two": "2"}

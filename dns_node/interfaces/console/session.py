@@ -312,12 +312,13 @@ class Session:
         return await self._finish(request, transaction)
 
     async def _finish(self, request: Request, transaction: Transaction) -> VerbReply:
-        """Run COMMIT or ABORT, merging in the options of BEGIN."""
+        """Run ABORT, or COMMIT with the options of BEGIN merged in."""
         try:
             options = join_options(
                 transaction.options, transaction.given, request.options, request.given
             )
-            request = structs.replace(request, options=options)
+            if request.verb.name == "COMMIT":  # ABORT must also end a dry run.
+                request = structs.replace(request, options=options)
         except InputError as error:
             transaction.problems.append(_one_line(error))
         # Mark the transaction as failed in advance, because running it may raise.
