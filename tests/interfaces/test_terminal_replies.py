@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from dns_node.interfaces.console.ctl_words import with_options
 from dns_node.interfaces.console.final_semicolon import without_final_semicolon
 from dns_node.interfaces.console.layout import Terminal
 from dns_node.service.actions.replies import PARSE_ERROR
@@ -50,6 +51,12 @@ def test_a_final_semicolon_in_data_is_kept(line):
 )
 def test_a_dry_run_with_a_semicolon_is_a_dry_run(line):
     assert VERBS.parse(without_final_semicolon(VERBS, f"{line} dry-run;")).options.is_dry_run
+
+
+@pytest.mark.parametrize("line", ["status", "begin", "reload", "member list"])
+def test_a_final_semicolon_is_dropped_when_ctl_adds_options(line):
+    sent = with_options(f"{line};", ["--dry-run"], is_interactive=True)
+    assert without_final_semicolon(VERBS, sent) == with_options(line, ["--dry-run"]).rstrip()
 
 
 def said(session, line):

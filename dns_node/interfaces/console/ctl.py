@@ -155,7 +155,7 @@ class _Client:
         if (worst := self.ask({"protocol": PROTOCOL, "complete": "#"})) != DONE:
             return worst
         for line in script:
-            request = self._request_for(line.text.rstrip("\r\n")[:SENT_CHARACTERS_MAX], arguments)
+            request = self._request_for(line, arguments)
             if request is None:
                 return max(worst, REFUSED)
             request |= {"typed": line.is_typed, "interactive": line.confirm is not None}
@@ -208,19 +208,22 @@ class _Client:
         for line in self._failed.take_summary():
             self._output.notify(line)
 
-    def _request_for(self, line: str, arguments: Sequence[str]) -> dict[str, Any] | None:
+    def _request_for(self, line: _Line, arguments: Sequence[str]) -> dict[str, Any] | None:
         """Return the request for a line, or print why the node would misread it and return None."""
+        text = line.text.rstrip("\r\n")[:SENT_CHARACTERS_MAX]
         if self.last.protocol >= PROTOCOL:
             options = () if self.last.is_in_transaction else self.options
-            return {"line": with_options(line, options), "arguments": list(arguments)}
-        if flag := find_flag(line, (*self.options, *arguments)):
+            is_interactive = line.confirm is not None and not arguments
+            text = with_options(text, options, is_interactive=is_interactive)
+            return {"line": text, "arguments": list(arguments)}
+        if flag := find_flag(text, (*self.options, *arguments)):
             self._output.notify(
                 f"The running node is of an older release, which would take {flag} for data, so "
                 "ctl stops here. Upgrade the node, or write the option as its HELP shows: without "
                 "dashes, at the end of the line."
             )
             return None
-        return {"line": join_words([line, *arguments])}
+        return {"line": join_words([text, *arguments])}
 
     def _run(self, request: dict[str, Any]) -> int:
         session = {"cwd": os.getcwd(), "progress": True, "sends_files": True}

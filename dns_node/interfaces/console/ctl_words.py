@@ -44,13 +44,16 @@ def text_so_far(words: Sequence[str]) -> str | None:
     return line[before.end() :] if before else None
 
 
-def with_options(line: str, options: Sequence[str]) -> str:
+def with_options(line: str, options: Sequence[str], *, is_interactive: bool = False) -> str:
     """Return *line* with *options* directly behind its verb, where neither an open quote nor ``--``
     can turn them into data."""
     verb = _VERB.match(line)
     if verb is None or not options:
         return line
-    return " ".join((verb[0], *map(_typed_option, options), line[verb.end() :]))
+    end = verb.end()
+    if is_interactive and not line[end:].strip():
+        end = len(verb[0].rstrip(";")) or end  # The node drops a semicolon only at the very end.
+    return " ".join((line[:end], *map(_typed_option, options), line[end:]))
 
 
 def _typed_option(option: str) -> str:
