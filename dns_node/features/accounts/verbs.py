@@ -217,6 +217,10 @@ def add_account(name: NewName, rules: Rules) -> Invocation:
     writes=_KEY_OPTIONS,
 )
 def add_key(name: NewName, rules: Rules, secret: Secret = "") -> Invocation:
+    # RULES is required, so it gets a secret that ends the line.
+    if rules.lower().startswith("hmac-") and " " not in rules:
+        hint = "Add what the key may do, such as: allow transfer on example.com"
+        raise bad_line("the rules are missing after the secret.", hint)
     return _save(AccountActions.add_account, name, rules, secret)
 
 

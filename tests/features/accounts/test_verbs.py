@@ -38,6 +38,13 @@ def test_a_template_takes_a_zone_or_none(console, text):
         console.table.parse(f"ACCOUNT {text}")
 
 
+@pytest.mark.parametrize("secret", ["hmac-sha256:c2VjcmV0c2VjcmV0c2U=", "hmac-md5"])
+def test_a_new_key_without_rules_is_refused_with_an_example_of_a_rule(console, secret):
+    with pytest.raises(InputError, match="allow transfer") as raised:
+        console.table.parse(f"ACCOUNT add xfer tsig {secret}")
+    assert secret not in str(raised.value)
+
+
 def test_other_rules_make_no_token_for_an_account_that_has_only_a_key(console, node):
     node.store.keys = lambda: first_keyring()[1]
     assert ask(console, "ACCOUNT ns2 tsig allow transfer").exit_status == 0
