@@ -1,0 +1,52 @@
+"""Warns when the settings for transfers name a TSIG key that does not exist."""
+
+from collections.abc import Iterator
+
+from dns_node.cluster.operations.secrets import TSIG_SECRETS
+from dns_node.config.secondary_servers import parse_secondary
+from dns_node.config.shared_settings import read_shared
+from dns_node.diagnostics.messages import Hint, Message
+from dns_node.service.changes.consequences import ITEMS_NAMED
+from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.wire.key_names import canonical_key_name
+
+
+@warning(Occasion.SETTINGS_CHANGED)
+def warn_of_missing_keys(change: AcceptedChange) -> Iterator[Message]:
+    """Yield a warning for each key that *change* adds to a setting, and that no account has."""
+    for diff in change.history.settings if change.history else ():
+        added = _keys_in(diff.key, diff.after) - _keys_in(diff.key, diff.before)
+        missing = (key for key in added if not _has_key(change.snapshot, key))
+        for key in sorted(missing)[:ITEMS_NAMED]:
+            yield Message.warning(
+                "unknown_key",
+                "{setting:word} names the TSIG key {key:word}, which does not exist yet.",
+                Hint(
+                    "ACCOUNT add NAME tsig SECRET RULES stores a key.",
+                    page="Give an account of that name the key.",
+                ),
+                setting=diff.key,
+                key=key,
+            )
+
+
+@warning(Occasion.DRY_RUN)
+def preview_missing_keys(change: AcceptedChange) -> Iterator[Message]:
+    """Yield the warnings of `warn_of_missing_keys` for a dry run."""
+    yield from warn_of_missing_keys(change)
+
+
+def _keys_in(setting: str, stored: str | None) -> set[str]:
+    match setting:
+        case "transfers.secondaries":
+            entries = read_shared(setting, stored)
+        case "transfers.notify":
+            entries = map(parse_secondary, read_shared(setting, stored))
+        case _:
+            return set()
+    return {canonical_key_name(each.key) for each in entries if each and each.key}
+
+
+def _has_key(snapshot: LmdbSnapshot, name: str) -> bool:
+    return snapshot.account(name) is not None and snapshot.secret(TSIG_SECRETS + name) is not None
