@@ -1,4 +1,4 @@
-"""How managed delegations take part in other changes: deleting a zone, and editing the parent."""
+"""How managed delegations take part in other changes: deleting a zone, and editing records."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -18,6 +18,7 @@ from dns_node.dns.zone.owner import is_secondary
 from dns_node.features.delegations.plans import search_managed
 from dns_node.features.dnssec.hosted_parent import Cut, compute_due_ds, find_cut, find_managed_cut
 from dns_node.service.changes.answer import Refused
+from dns_node.service.changes.consequences import NewMistake
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.rights import authorize
@@ -25,12 +26,15 @@ from dns_node.service.changes.validation import (
     AcceptedChange,
     Occasion,
     PendingChange,
+    RecordChange,
     Stage,
     guard,
     only_for,
+    review,
     rewrite,
     warning,
 )
+from dns_node.store.history import RRsetDiff
 from dns_node.wire.codes import NOTZONE
 from dns_node.wire.names import ancestors, is_subdomain, name_text
 from dns_node.wire.rrset import WireName
@@ -125,6 +129,31 @@ def warn_of_lame_delegation(change: AcceptedChange) -> Iterator[Message]:
                     "zone to remove the delegation.",
                     zone=name_text(each.apex),
                 )
+
+
+@review
+def warn_of_outdated_delegation(change: RecordChange) -> Iterator[NewMistake]:
+    """Yield a warning for each zone whose edited name servers or glue now differ from its managed
+    delegation. A change that also edits the parent zone, as DELEGATE does, gets none."""
+    zones = change.history.zones
+    for zone in zones:
+        cut = find_cut(change.snapshot, zone.apex) if zone.diff else None
+        if cut is None or not cut.is_managed or any(each.apex == cut.above for each in zones):
+            continue
+        if any(_outdates(change, cut, diff) for diff in zone.diff):
+            name = name_text(zone.apex)
+            text = f"The delegation of {name} still has the old name servers or addresses."
+            yield NewMistake(zone.apex, text, Hint(f"DELEGATE {name} updates it."))
+
+
+def _outdates(change: RecordChange, cut: Cut, diff: RRsetDiff) -> bool:
+    """Return whether *diff* makes records of the child differ from their copy in the parent."""
+    is_servers = diff.rrtype == NS and diff.owner == cut.apex
+    is_glue = diff.rrtype in (A, AAAA) and diff.owner in cut.servers
+    if not (is_servers or is_glue) or diff.is_signer_generated:
+        return False
+    copy = (change.snapshot.node(cut.header.zone_id, diff.owner) or {}).get(diff.rrtype)
+    return (copy.rdatas if copy else ()) != (diff.after.rdatas if diff.after else ())
 
 
 @guard(Stage.EVERY_CHANGE)

@@ -142,6 +142,19 @@ def test_a_new_address_of_a_name_server_raises_an_alarm_about_the_glue(node):
     assert list(node.alarms.by_subject()) == [f"delegation {CHILD}."]
 
 
+@pytest.mark.parametrize("record", [f"{CHILD} NS ns.example.net.", f"ns.{CHILD} AAAA 2001:db8::1"])
+def test_the_reply_to_an_edit_that_outdates_the_delegation_names_the_command(node, record):
+    def is_named(line):
+        return DELEGATE in " ".join(node.do(line))
+
+    create(node, file=FILE, delegate=True)
+    assert is_named(f"ADD: {record} dry-run") and is_named(f"ADD: {record}")
+    assert not is_named(f"ADD: www.{CHILD} A 192.0.2.1")
+    assert not is_named(f"REMOVE: {record}")
+    node.do(f"{DELEGATE} manual")
+    assert not is_named(f"ADD: {record}")
+
+
 def test_new_name_servers_raise_an_alarm_until_the_command_is_repeated(node):
     create(node, file=FILE, delegate=True)
     node.do(
