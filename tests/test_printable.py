@@ -4,7 +4,7 @@ import io
 import json
 import os
 import termios
-from contextlib import redirect_stderr
+from contextlib import redirect_stderr, redirect_stdout
 
 import pytest
 from hypothesis import given
@@ -16,6 +16,8 @@ from dns_node.diagnostics.printable import (
     printable,
     printable_lines,
     say,
+    say_report,
+    to_copy,
     tolerate_encoding,
 )
 from dns_node.processes.supervisor.log import SupervisorLog
@@ -107,3 +109,18 @@ def test_an_error_breaks_between_words_on_a_terminal_but_not_in_a_pipe():
     with redirect_stderr(io.StringIO()) as pipe:
         say(message, pipe)
     assert pipe.getvalue() == f"{message}\n"
+
+
+def test_a_report_breaks_between_words_on_a_terminal_but_not_in_what_is_to_be_copied(capsys):
+    sentence = "  To allow this server to transfer zones, run:"
+    command, settings = "dns-node ctl SETTINGS a 'b  c'", '{\n  "rules": "allow transfer on a"\n}'
+    report = f"{sentence} {to_copy(command)}\n{to_copy(settings)}\n"
+    screen, terminal = os.openpty()
+    termios.tcsetwinsize(terminal, (24, 20))
+    with open(screen) as shown, open(terminal, "w") as stream, redirect_stdout(stream):
+        say_report(report)
+        before, after = "".join(iter(shown.readline, "\n")).split(command)
+    assert max(map(len, before.splitlines())) <= 20
+    assert (before.split(), after) == (sentence.split(), f"\n{settings}\n")
+    say_report(report)
+    assert capsys.readouterr().out == f"{sentence} {command}\n{settings}\n\n"

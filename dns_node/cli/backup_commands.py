@@ -13,7 +13,7 @@ from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.config.typed_values import for_node
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import warning_line
-from dns_node.diagnostics.printable import say
+from dns_node.diagnostics.printable import say, say_report
 from dns_node.interfaces.console.node_selection import (
     AmbiguousNodeError,
     select_data_dir,
@@ -56,7 +56,7 @@ def backup_command(words: list[str]) -> int:
             launch = prepare(member_arguments(with_running_node(options)))
             node, user = launch.node, launch.settings.user
             lines = backup.back_up(node.data_dir, node.id, file, options.unverified, user)
-    say("\n".join(lines))
+    say_report("\n".join(lines))
     return 0
 
 
@@ -88,7 +88,7 @@ def restore_command(words: list[str]) -> int:
         hint = "or --unverified to restore only zones and the key-value store."
         raise InputError([Problem("restore", what, hint)])
     first_node, keys = _first_node(options), _named_keys(options)
-    say("\n".join(restore.restore(options.file, first_node, options.as_of, keys)))
+    say_report("\n".join(restore.restore(options.file, first_node, options.as_of, keys)))
     return 0
 
 
@@ -136,7 +136,7 @@ def recover_command(words: list[str]) -> int:
     _add_serial_gap(parser)
     options = parser.parse_args(words)
     lines, is_done = restore.recover(_first_node(options), options.yes)
-    say("\n".join(lines))
+    say_report("\n".join(lines))
     return 0 if is_done else EXIT_NOT_CONFIRMED
 
 

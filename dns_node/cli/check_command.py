@@ -17,7 +17,7 @@ from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import InputError
-from dns_node.diagnostics.printable import counted, say
+from dns_node.diagnostics.printable import counted, say, say_report
 from dns_node.features.configuration.acceptance import accept_configuration
 from dns_node.transports.certificate import certificate_warnings
 
@@ -46,7 +46,7 @@ def check_command(words: list[str]) -> int:
     warnings += dict.fromkeys(step for each in data_dirs for step in _steps_for(settings, each))
     verdict = f"no mistakes, {counted(len(warnings), 'warning')}" if warnings else "good"
     for line in (*warnings, f"{verdict}, {counted(len(settings.nodes), 'node')}."):
-        say(f"{options.config}: {line}")
+        say_report(f"{options.config}: {line}")
     return 0
 
 

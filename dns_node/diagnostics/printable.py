@@ -32,6 +32,11 @@ _UNSAFE_ESCAPES: Final = {
 """The table for `str.translate`.  It avoids a Python call per character, because an attacker may
 choose the text."""
 
+# Unicode reserves these noncharacters for a program's internal use.
+_COPY_START: Final = "\ufdd0"
+_COPY_END: Final = "\ufdd1"
+_FIXED_SPACE: Final = "\ufdd2"
+_TO_COPY: Final = re.compile(f"{_COPY_START}([^{_COPY_START}{_COPY_END}]*){_COPY_END}")
 
 _ASCII_PUNCTUATION: Final = {"…": "...", "→": "->", "–": "-", "—": "-", "·": "-", "µ": "u"}
 
@@ -71,19 +76,19 @@ def printable_lines(text: str) -> str:
     return "\n".join(map(printable, text.split("\n")))
 
 
-def fit_to_terminal(text: str, stream: TextIO) -> str:
+def fit_to_terminal(text: str, stream: TextIO, *, may_break_indented: bool = False) -> str:
     """Return *text* broken at spaces to the width of *stream*; unchanged if that is not a terminal.
-    Indented lines, such as commands to copy, stay whole."""
+    Indented lines, such as commands to copy, stay whole unless *may_break_indented*."""
     try:
         columns = os.get_terminal_size(stream.fileno()).columns
-    except (OSError, ValueError):
+    except (AttributeError, OSError, ValueError):  # A closed standard stream is None.
         return text
-    wrapper = textwrap.TextWrapper(
-        columns, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
-    )
+    wrapper = textwrap.TextWrapper(columns, break_long_words=False, break_on_hyphens=False)
     lines = text.split("\n")
     for number, line in enumerate(lines):
-        if 0 < columns < len(line) and not line[0].isspace():
+        indent = line.removesuffix(line.lstrip())
+        if 0 < columns < len(line) and (may_break_indented or not indent):
+            wrapper.subsequent_indent = f"{indent}  "
             lines[number] = wrapper.fill(line)
     return "\n".join(lines)
 
@@ -97,9 +102,27 @@ def say(text: object, stream: TextIO | None = None) -> None:
     """
     lines = printable_lines(str(text))
     if stream is not None and stream is sys.stderr:
-        lines = fit_to_terminal(lines, stream)
+        lines = fit_to_terminal(without_copy_marks(lines), stream)
     with _ignoring_broken_pipe(stream or sys.stdout):
         print(lines, file=stream, flush=True)
+
+
+def to_copy(text: str) -> str:
+    """Mark *text*, a command or configuration in a report, so that `say_report` keeps it whole.
+    A report that is shown in any other way must pass through `without_copy_marks`."""
+    return f"{_COPY_START}{text}{_COPY_END}"
+
+
+def without_copy_marks(text: str) -> str:
+    """Return *text* without the marks of `to_copy`."""
+    return _TO_COPY.sub(r"\1", text)
+
+
+def say_report(text: str) -> None:
+    """Like `say`, for sentences on standard output. On a terminal, all lines break at spaces,
+    except in the parts that are marked with `to_copy`."""
+    text = _TO_COPY.sub(lambda part: part[1].replace(" ", _FIXED_SPACE), printable_lines(text))
+    say(fit_to_terminal(text, sys.stdout, may_break_indented=True).replace(_FIXED_SPACE, " "))
 
 
 def flush_output() -> None:

@@ -40,7 +40,7 @@ from dns_node.config.cached_settings import FILE_NAME as SETTINGS_COPY
 from dns_node.config.cluster_settings import QUIET
 from dns_node.config.shared_settings import LIVE
 from dns_node.diagnostics.errors import DamageError, InputError, Problem, StoreError, user_name
-from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.printable import counted, to_copy
 from dns_node.features.backups.backup import authenticate_backup, describe
 from dns_node.features.backups.restored_signatures import RestoredSignatures
 from dns_node.features.backups.restored_store import (
@@ -150,12 +150,12 @@ def _restore(
         f"{counted(done.records, 'record')}, as revision {done.fresh_revision} of the new cluster "
         f"{seed.cluster_uuid}, whose only member is {place.node}",
         *done.notes,
-        *([f"export the new cluster key: dns-node key export FILE{place.options}"] if keys else []),
+        *([_export_hint(place)] if keys else []),
         f"every serial was raised by at least {seed.serial_gap}, {BUT_SIGNED}",
         _join_hint(place),
         "QUIET: the new cluster sends nothing to other servers, since the old one may still run. "
         "When it replaces the old one, run while the node runs: "
-        f"dns-node ctl{place.options} SETTINGS {QUIET.name} false",
+        + to_copy(f"dns-node ctl{place.options} SETTINGS {QUIET.name} false"),
     ]
 
 
@@ -266,7 +266,7 @@ def _recover(
         f"{revision}; every serial was raised by at least {seed.serial_gap}, {BUT_SIGNED}",
         *notes,
         *([f"the old journal is kept in {aside}; remove it when all is well"] if aside else []),
-        f"export the new cluster key: dns-node key export FILE{place.options}",
+        _export_hint(place),
         _join_hint(place),
     ]
 
@@ -312,8 +312,12 @@ def _key_warning(directory: Path, keyring: Keyring | None) -> list[str]:
         return []
     return [
         "  The cluster key is missing here: secrets that only voters can open will be LOST. If it "
-        "was exported, run `dns-node key import FILE` first.",
+        f"was exported, run `{to_copy('dns-node key import FILE')}` first.",
     ]
+
+
+def _export_hint(place: FirstNode) -> str:
+    return "export the new cluster key: " + to_copy(f"dns-node key export FILE{place.options}")
 
 
 def _join_hint(place: FirstNode) -> str:

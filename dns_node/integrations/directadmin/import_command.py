@@ -19,7 +19,7 @@ from dns_node.config.address import Address
 from dns_node.config.load import read_yaml
 from dns_node.config.nodes import NodeSettings
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.printable import counted, to_copy
 from dns_node.integrations.directadmin.gateway import (
     Gateway,
     NameServer,
@@ -84,7 +84,7 @@ def _import_account(data_dir: str, gateway: Gateway) -> Iterator[str]:
     if not gateway.has_https:
         yield (
             "They may use plain HTTP, as before. Switch them to SSL, then revoke this: "
-            f'dns-node ctl ACCOUNT set {gateway.username} "{rules[0]}"'
+            + to_copy(f'dns-node ctl ACCOUNT set {gateway.username} "{rules[0]}"')
         )
 
 

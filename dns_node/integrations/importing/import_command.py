@@ -11,7 +11,7 @@ from dns_node.config.launch import prepare
 from dns_node.config.node_options import member_arguments
 from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.printable import say
+from dns_node.diagnostics.printable import say_report
 from dns_node.dns.zone.contents import read_text
 from dns_node.integrations.directadmin import import_command as directadmin
 from dns_node.integrations.importing.checklist import (
@@ -54,7 +54,7 @@ def import_command(words: list[str]) -> int:
     node = launch.node
     if options.directdnsonly is not None:
         told = "\n".join(directadmin.import_gateway(node, options.directdnsonly or None))
-        say(with_node(told, node_words(options)))
+        say_report(with_node(told, node_words(options)))
         return 0
     if options.source is None:
         raise InputError([Problem("import", "SOURCE is missing.", "See dns-node import --help.")])
@@ -80,12 +80,12 @@ def import_command(words: list[str]) -> int:
     with running.locked():
         for section in import_all(result, found, node.id, checklist):
             for line in section.lines:
-                say(with_node(line, node_words(options)))
+                say_report(with_node(line, node_words(options)))
     status = EXIT_NOT_ALL if result.problems else 0
     if there is not None:
         verification = Verification(there, here, running, found, source)
         for line in verification.run():
-            say(line)
+            say_report(line)
         if verification.differences:
             checklist.add(SwitchTask.DIFFERENCES)
             status = EXIT_NOT_ALL
@@ -94,9 +94,9 @@ def import_command(words: list[str]) -> int:
             status = status or (EXIT_NOT_VERIFIED if options.strict else 0)
     elif not source.resolver:
         checklist.add(SwitchTask.VERIFY)
-    say("Before you switch:")
+    say_report("Before you switch:")
     for line in checklist.lines():
-        say(f"  {line}")
+        say_report(f"  {line}")
     return status
 
 

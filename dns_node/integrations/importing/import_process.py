@@ -15,6 +15,7 @@ import msgspec
 
 from dns_node.config.address import parse_address
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.printable import without_copy_marks
 from dns_node.integrations.importing.checklist import (
     Checklist,
     SwitchTask,
@@ -110,7 +111,7 @@ def _import(request: ImportRequest, start: Start) -> ImportReport:
         checklist.add(SwitchTask.VERIFY)
     topics["before_switching"] = checklist.lines()
     sections = [
-        ImportSection(topic, list(map(start.shown, lines)))
+        ImportSection(topic, [start.shown(without_copy_marks(line)) for line in lines])
         for topic, lines in topics.items()
         if lines
     ]

@@ -9,6 +9,7 @@ from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message, warning_line
+from dns_node.diagnostics.printable import to_copy
 from dns_node.integrations.importing.checklist import (
     Checklist,
     LostRight,
@@ -54,7 +55,7 @@ def import_all(
 ) -> Iterator[ImportSection]:
     """Import the zones and rights in *found* through *run*, and yield the report as it grows. A
     section may be empty, or continue the previous one. The caller ends the report with
-    *checklist*. Raises InputError."""
+    *checklist*. Commands in the lines are marked with `to_copy`. Raises InputError."""
     resolver = ResolverImport(run, run.source.resolver) if run.source.resolver else None
     if resolver:
         found = resolver.plan()
@@ -210,11 +211,11 @@ def _describe(found: OtherConfiguration, node_id: str) -> Iterator[ImportSection
     if found.settings:
         advice = "To take over the settings too, add this to the configuration of the node:"
         settings = json.dumps(in_file(found.settings, node_id), indent=2)
-        yield ImportSection("settings", [advice, settings])
+        yield ImportSection("settings", [advice, to_copy(settings)])
     if notified := notify_entries(zone for zone in found.zones if zone.file):
         advice = "Once these servers copy the zones from the cluster, have it notify them:"
         command = f"dns-node ctl SETTINGS transfers.notify add {shlex.quote(json.dumps(notified))}"
-        yield ImportSection("notify", [advice, f"  {command}"])
+        yield ImportSection("notify", [advice, to_copy(f"  {command}")])
 
 
 def _take_secondaries(
@@ -237,7 +238,7 @@ def _take_secondaries(
         checklist.add(SwitchTask.SECONDARIES, (name_text(z.apex) for z in zones if z.primaries))
         value = json.dumps(with_others(before, entries))
         yield "To go on copying the secondary zones, make accounts with their keys, then run:"
-        yield f"  dns-node ctl SETTINGS {SECONDARIES} {shlex.quote(value)}"
+        yield to_copy(f"  dns-node ctl SETTINGS {SECONDARIES} {shlex.quote(value)}")
         yield (
             "Here a zone accepts NOTIFY from its primaries without a key, and with its key from "
             "anywhere."

@@ -15,7 +15,7 @@ from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.printable import counted, to_copy
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_state import (
     ImportedResolver,
@@ -144,7 +144,8 @@ class ResolverImport:
         zones = {name_text(zone.apex) for zone in configuration.zones}
         gone = (self._last.zones - zones) & self._node.zone_names()
         self._run.notes += (
-            f"the import no longer uses {name} To remove it: dns-node ctl ZONE remove {name}"
+            f"the import no longer uses {name} To remove it: "
+            + to_copy(f"dns-node ctl ZONE remove {name}")
             for name in sorted(gone)
         )
         self._last.zones = gone | (zones & (self._run.taken | self._last.zones))

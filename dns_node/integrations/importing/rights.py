@@ -16,6 +16,7 @@ from dns_node.config.spellings import unmatched_network_hint
 from dns_node.config.transfers_section import TRANSFER_RULE_OCTETS_MAX
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.messages import Message
+from dns_node.diagnostics.printable import to_copy
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX, check_account
 from dns_node.features.accounts.tsig_keys import parse_secret
 from dns_node.integrations.importing.checklist import LostRight
@@ -249,7 +250,8 @@ def _without_long_lists(
         command = f"ACCOUNT set {_word(name)} {shlex.quote('; '.join(wide))}"
         if not name:
             command = f"SETTINGS {SETTING} add {shlex.quote(json.dumps(wide))}"
-        lines.append(f"  To grant them for all zones, also for later ones: dns-node ctl {command}")
+        command = to_copy(f"dns-node ctl {command}")
+        lines.append(f"  To grant them for all zones, also for later ones: {command}")
     return (_NO_RIGHT,) if name and not present else (), lines
 
 
@@ -438,7 +440,8 @@ def _import_key(
         return _import_principals(node, name, rules, is_known=is_known)
     if is_known:
         why = "there is an account of this name with other rules; "
-        why += f"dns-node ctl ACCOUNT set {_word(name)} {_quoted(text)} adds the imported ones"
+        why += to_copy(f"dns-node ctl ACCOUNT set {_word(name)} {_quoted(text)}")
+        why += " adds the imported ones"
     elif key is None:
         why = "the configuration does not have its secret"
     elif _UNSAFE.search(f"{key.algorithm}{key.secret}"):
@@ -471,7 +474,7 @@ def _import_principals(
     """Create the account *name* with *rules* for principals; return a line about the result."""
     text, refused = "; ".join(rules), "Rules for Kerberos not taken over"
     if is_known:
-        command = f"dns-node ctl ACCOUNT set {_word(name)} {_quoted(text)}"
+        command = to_copy(f"dns-node ctl ACCOUNT set {_word(name)} {_quoted(text)}")
         return LostRight(
             f"{refused}: the account {name} has other rules; {command} adds the imported ones."
         )
@@ -496,4 +499,5 @@ def _import_address_rules(
     yield from (f"Without a key: {rule}" for rule in new)
     if updates := "; ".join(rule for rule in rules if rule not in wanted):
         yield LostRight(f"Not taken over, since it needs no key: {updates}")
-        yield f'  Give the client a key: dns-node ctl ACCOUNT add NAME tsig "{updates}"'
+        command = to_copy(f'dns-node ctl ACCOUNT add NAME tsig "{updates}"')
+        yield f"  Give the client a key: {command}"

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.printable import to_copy
 from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     Grant,
@@ -39,7 +40,8 @@ _ROWS: Final[Rows] = {
     "metrics.health_bind": "metrics_loc answers health checks too.",
     "admin.enabled": "", "admin.enable_tls": "",
     "admin.bind": ("http_loc", place),
-    "admin.auth_token": "make a token here: dns-node ctl ACCOUNT add admin administrator",
+    "admin.auth_token":
+        "make a token here: " + to_copy("dns-node ctl ACCOUNT add admin administrator"),
     "root_hints.file": ("recursion.root_hints", str),
     "cache._comments": "", "cache.enabled": "", "cache.eviction_policy": "",
     "cache.max_entries": "recursion.cache.rrsets_mib limits the cache by its size.",
@@ -51,7 +53,7 @@ _ROWS: Final[Rows] = {
     "ratelimit": "rate_limit does the same, and is on by default.",
     "axfr": "", "tuning": "", "limits": "", "amplification_mitigation": "",
     "dnssec.enabled": "", "dnssec.default_algo": "", "dnssec.kasp_file": "",
-    "dnssec.auto_sign": "to sign a zone: dns-node ctl DNSSEC ZONE on",
+    "dnssec.auto_sign": "to sign a zone: " + to_copy("dns-node ctl DNSSEC ZONE on"),
     "policy.deny_domains": "",
     "monitoring.enable_query_logging": "", "monitoring.log_query_qps": "",
     "monitoring.query_log_path": "logging.query_log does the same.",

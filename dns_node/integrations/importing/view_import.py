@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 from dns_node.config.spellings import unmatched_network_hint
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.printable import counted, to_copy
 from dns_node.integrations.importing.groups import Group, compose_entries
 from dns_node.integrations.importing.import_state import Remembered
 from dns_node.integrations.importing.node_client import RunningNode
@@ -117,10 +117,8 @@ class ViewsSetting:
 def _overlapping(overlaps: Mapping[str, Sequence[str]]) -> Problem:
     here = list(dict.fromkeys(name for names in overlaps.values() for name in names))
     what = f"clients of {', '.join(overlaps)} belong to the view {', '.join(here)} here already."
-    hint = (
-        "Give that view other networks, or remove it with "
-        f"`dns-node ctl SETTINGS views remove {','.join(here)}`. Then import again."
-    )
+    command = to_copy(f"dns-node ctl SETTINGS views remove {','.join(here)}")
+    hint = f"Give that view other networks, or remove it with `{command}`. Then import again."
     return Problem("", what, hint)
 
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from dns_node.config.load import merged
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.printable import counted, to_copy
 from dns_node.integrations.importing.bind.added_zones import with_added_zones
 from dns_node.integrations.importing.bind.key_directory import find_key_directory
 from dns_node.integrations.importing.bind.match_lists import MatchLists
@@ -61,8 +61,7 @@ _OPEN_TRANSFER: Final = (
     "allow-transfer is not set, and BIND before 9.20 lets everybody transfer then. Here nobody "
     "may: servers with a copy will be refused, and the copy expires."
 )
-_OPEN_TRANSFER_HINT: Final = (
-    "To allow such a server, use its address in: "
+_OPEN_TRANSFER_HINT: Final = "To allow such a server, use its address in: " + to_copy(
     """dns-node ctl SETTINGS transfers.rules add '"allow transfer from 192.0.2.53"'"""
 )
 

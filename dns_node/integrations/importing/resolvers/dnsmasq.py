@@ -9,6 +9,7 @@ from typing import Final
 
 from dns_node.config.devices_section import parse_mac
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.printable import to_copy
 from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadFiles
 from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.resolvers.dnsmasq_options import GAPS, OPTIONS
@@ -247,7 +248,8 @@ class DnsmasqReader:
     def _convert_short_names(self, where: str, option: str, target: str) -> None:
         if option == "address" or not target:
             what = "unknown names without a dot, such as printer, go to the upstreams."
-            self._found.leave(where, what, "To ask your router: ROUTE add @short-names ADDRESS")
+            command = to_copy("ROUTE add @short-names ADDRESS")
+            self._found.leave(where, what, f"To ask your router: {command}")
         elif target != "#":
             self._found.short_name_servers += self._server(where, target)
 
