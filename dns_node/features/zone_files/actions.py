@@ -199,6 +199,6 @@ def _fill_template(
     text = compose_zone_file(apex, templates[name], settings, chosen, serial=serial)
     if own or not may_ask:
         return text, []
-    servers = zone_template(apex, chosen).ns.rdatas
+    assigned = zone_template(apex, chosen).ns.rdatas
     with store.snapshot() as snapshot:
-        return text, [*evaluate_servers(snapshot, (apex,), servers, settings)]
+        return text, [*evaluate_servers(snapshot, (apex,), assigned, settings)]
