@@ -10,6 +10,7 @@ from dns_node.cluster.members.hello import Peer
 from dns_node.cluster.members.peer_connection import PeerConnection
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
 from dns_node.cluster.replication.peer_faults import PeerFaults
+from dns_node.diagnostics.errors import InputError
 
 CHANNELS_MAX = 32
 CHANNELS_OF_PEER_MAX = 4
@@ -80,7 +81,7 @@ class SideConnections:
 
     def _failed(self, failure: Failure, channel: SideChannel) -> None:
         channel.abort()
-        if failure.check(ChannelClosedError):
+        if failure.check(ChannelClosedError, InputError):
             who = f"node {channel.peer.node} at {channel.peer.address}"
             self._faults.report("requests_ended", who, f"({channel.kind}): {failure.value}")
         else:
