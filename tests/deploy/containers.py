@@ -36,6 +36,14 @@ IMAGE = {
 HOME = "/var/lib/dns-node"
 
 
+def _environment_of(service):
+    """Return the variables of the image and of *service*."""
+    variables = IMAGE | service.get("environment", {})
+    if variables["PYTHONPATH"] != IMAGE["PYTHONPATH"]:
+        del variables["DNS_NODE_IMAGE"]  # The images of releases before 1.3 don't set it.
+    return variables
+
+
 def read_project(path: Path) -> dict[str, Any]:
     """Return the Compose file *path* with the defaults of its variables, and its configs read."""
     text = re.sub(r"\$\{\w+:-([^}]*)\}", r"\1", path.read_text(encoding="utf-8"))
@@ -104,7 +112,7 @@ class Containers:
         words = [*service.get("entrypoint", ["dns-node"]), *service.get("command", [])]
         words = [word.replace("$$", "$") for word in words]
         script = "\n".join(("set -e", *self._mounts(service, root), *_become(root, words)))
-        variables = {**IMAGE, **service.get("environment", {}), **environment}
+        variables = _environment_of(service) | environment
         inside = self._network.inside(self._names.index(name))
         process = NodeProcess([*inside, "unshare", "--mount", "sh", "-c", script], root, variables)
         self._cleanup.later(process.end)
@@ -124,7 +132,7 @@ class Containers:
         service = self._project["services"][name.partition(".")[0]]
         words = ["nsenter", f"--target={pid}", "--mount", "--net", "--root", f"--wdns={HOME}",
                  "dns-node", "health"]  # fmt: skip
-        variables = {**IMAGE, **service.get("environment", {})}
+        variables = _environment_of(service)
         variables["PATH"] += ":/usr/sbin"
         done = subprocess.run(words, env=variables, capture_output=True, text=True)
         return done.stdout + done.stderr if done.returncode else ""

@@ -101,7 +101,8 @@ def test_no_resolver_fails_from_the_first_signature_to_the_last(tmp_path: Path) 
         cluster.done_with_keys(1, "DELEGATE", CHILD, "wait=all")
         assert life.ask() == {"insecure"}
 
-        life.order("on")
+        # A member that lacks the signatures when the clock jumps would restart the wait.
+        life.order("on", "wait=all")
         life.pass_time(SIGNING_S + STEP_S)
         seen = [eventually(life.ds, 60, "the first DS record")]
         life.pass_time(SIGNING_S)
