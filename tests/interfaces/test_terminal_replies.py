@@ -99,3 +99,11 @@ def test_only_a_word_that_is_wider_than_the_terminal_overflows(node, console, co
             assert len(row.split()[-1]) > columns, line
         if line != "STATUS":
             assert " ".join(rows).split() == said(console, line).split()
+
+
+@pytest.mark.parametrize("line", ["EXPORT example.com", "KV get a"])
+def test_stored_data_is_not_wrapped(node, console, line):
+    text = "a sentence that is much wider than this narrow terminal."
+    for change in (f'ADD: www.example.com TXT "{text}"', f"KV set a {text}"):
+        assert ask(console, change).exit_status == 0
+    assert said(session_at(node, terminal=Terminal(36, False)), line) == said(console, line)

@@ -9,6 +9,7 @@ from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, Remainder, form
 from dns_node.service.actions.options import NAMES, bad_line
+from dns_node.service.actions.replies import Verbatim
 from dns_node.service.actions.results import Change, submit_change
 from dns_node.service.actions.tokens import raw_text
 from dns_node.service.actions.verb import Invocation, Topic, Verb, if_missing
@@ -53,7 +54,7 @@ def get_key(key: Key) -> Invocation:
     return Invocation(
         show_key,
         {"key": key},
-        render=lambda found, call: (found.value,),
+        render=lambda found, call: (Verbatim(found.value),),
         explain=if_missing(f"there is no key {key}; KV SET {key} value makes it"),
     )
 

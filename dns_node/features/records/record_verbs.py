@@ -41,7 +41,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import bad_line
-from dns_node.service.actions.replies import DONE, REFUSED, Detail, VerbReply
+from dns_node.service.actions.replies import DONE, REFUSED, Detail, Verbatim, VerbReply
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.changes.zone_signing import is_ours
 from dns_node.service.known_views import check_view, find_sections, view_overlays
@@ -277,5 +277,5 @@ async def export(call: Call[ExportZone]) -> VerbReply:
         records = zone_file_lines(value.apex, rrsets, zone.comment_on)
         for line in chain(records, remark_on_disabled(zone)):
             await slices.rest()
-            lines.append(line)
+            lines.append(Verbatim(line))
     return VerbReply((*lines, *(() if value.view_name else remark_on_zone(header))))

@@ -9,7 +9,7 @@ from itertools import groupby, zip_longest
 from typing import Final
 
 from dns_node.diagnostics.printable import printable
-from dns_node.service.actions.replies import PARSE_ERROR
+from dns_node.service.actions.replies import PARSE_ERROR, Verbatim
 from dns_node.service.actions.tables import Row
 
 COLUMNS_MIN: Final = 20
@@ -95,6 +95,8 @@ def lay_out(lines: Iterable[str], terminal: Terminal | None) -> Iterator[str]:
 
 def _fit_line(line: str, columns: int) -> list[str]:
     text = printable(line)
+    if isinstance(line, Verbatim):
+        return [text]
     if text.startswith(PARSE_ERROR):
         text = f"error: {text.removeprefix(PARSE_ERROR)}"
     if len(text) <= columns:

@@ -34,7 +34,7 @@ _TERMS: Final = {
     "flushname flushtree": "See HELP FLUSH.",
     "querylog tail monitor": "QUERIES shows the query log; see also HELP logging.keep_queries.",
     "gravity": "To download the block lists again, write: LIST update",
-    "\\q q bye logout": "Ctrl-D closes the console.",
+    "\\q q bye logout": "To leave, type exit or press Ctrl-D.",
     "allow-transfer allow-axfr-ips": "See HELP transfers.rules, and for TSIG keys, HELP ACCOUNT.",
     "allow-update update-policy grant tsig-keygen": "For rights and keys, see HELP ACCOUNT.",
     "also-notify": "See HELP transfers.notify.",

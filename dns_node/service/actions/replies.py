@@ -32,6 +32,12 @@ class Detail(str):
     __slots__ = ()
 
 
+class Verbatim(str):
+    """A line of stored data, which a terminal gets whole so that it can be copied."""
+
+    __slots__ = ()
+
+
 class OkLine(str):
     """The last line of a change that was made. *head* ends with the revision, and *tail* begins
     with it."""
