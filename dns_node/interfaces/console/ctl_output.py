@@ -5,7 +5,7 @@ import re
 import sys
 from typing import TYPE_CHECKING, Any, Final, TextIO
 
-from dns_node.diagnostics.printable import fit_to_terminal, printable, say, tolerate_encoding
+from dns_node.diagnostics.printable import printable, say, tolerate_encoding
 
 if TYPE_CHECKING:
     from dns_node.service.actions.progress import ProgressLine
@@ -62,7 +62,7 @@ class Output:
 
     def notify(self, text: str) -> None:
         """Print *text* on standard error, fitted to its terminal."""
-        say(fit_to_terminal(text, self.err), self.err)
+        say(text, self.err)
 
     def end_reply(self, has_failed: bool) -> None:
         """Finish a reply, and repeat it on standard error if the user would miss the failure."""
