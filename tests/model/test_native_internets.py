@@ -131,6 +131,7 @@ def test_no_question_falls_back_in_healthy_internets(tree):
 @pytest.mark.parametrize(
     "seed",
     [
+        pytest.param(557, id="the lookup of the first name server has failed before"),
         pytest.param(970, id="a parallel forwarder times out as recursion takes over"),
         pytest.param(1194, id="a forwarder times out as recursion takes over"),
         pytest.param(1450, id="an address lookup falls back and fails"),

@@ -155,7 +155,8 @@ class ServerSearch:
         is_begun = (self._delegation.apex, name) in state.address_lookups
         is_unreachable = self._is_unreachable(question.qtype)
         prospects = (
-            state.resolver.history.rank(self._delegation.apex, name),
+            # The history never expires, so it has no say in the first lookup.
+            state.resolver.history.rank(self._delegation.apex, name) if known else 0.0,
             similarity(name, known),
         )
         return has_slow_hoster, not is_begun, is_unreachable, question.qtype != A, *prospects
