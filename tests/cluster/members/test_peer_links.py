@@ -1,7 +1,9 @@
 """The links between nodes, on real loopback sockets."""
 
+import os
 import random
 import socket
+from pathlib import Path
 
 import msgspec
 from twisted.internet import reactor
@@ -20,6 +22,7 @@ from dns_node.cluster.members.side_connections import CHANNELS_OF_PEER_MAX
 from dns_node.cluster.members.unauthenticated_peers import PLACES, SLOTS_PER_NETWORK
 from dns_node.cluster.operations.join_tokens import make_token, token_key
 from dns_node.diagnostics.errors import InputError
+from dns_node.store.private_files import save_file
 from tests.cluster.members.links import Link, LinkCase, coroutine, introduce, new_key, until
 
 
@@ -257,6 +260,21 @@ class TestTransport(LinkCase):
         else:
             raise AssertionError("the channel goes on after its end")
         assert not low.events
+
+    @coroutine
+    async def test_a_request_that_cannot_save_a_file_ends_without_an_internal_error(self):
+        low, high = await self.link("0"), await self.link("1")
+
+        async def serve(kind, channel):
+            save_file(Path(os.devnull, "keys"), await channel.receive())
+
+        high.on_request = serve
+        channel = await low.transport.request("snapshot", high.transport.location, "1")
+        await channel.send(b"keys")
+        with self.assertRaises(ChannelClosedError):
+            await channel.receive()
+        assert high.transport.counts["requests_ended"] == 1
+        assert not self.flushLoggedErrors()
 
     @coroutine
     async def test_side_connection_holds_the_sender_until_the_receiver_reads(self):
