@@ -24,13 +24,15 @@ _HTML: Final = "text/html; charset=utf-8"
 _SCRIPT: Final = "text/javascript; charset=utf-8"
 _HEADERS: Final = (("Referrer-Policy", "no-referrer"), ("Vary", "Accept-Encoding"))
 _FOR_EVER: Final = ("Cache-Control", "public, max-age=31536000, immutable")
-_NOT_YET: Final = b"""<!doctype html>
-<html lang="en"><meta charset="utf-8"><meta http-equiv="refresh" content="3"><title>dns-node</title>
+# <meta http-equiv="refresh"> does not reload a URL that has a fragment, such as a login link.
+_RELOAD: Final = "setTimeout(() => location.reload(), 3000)"
+_NOT_YET: Final = f"""<!doctype html>
+<html lang="en"><meta charset="utf-8"><title>dns-node</title><script>{_RELOAD}</script>
 <p>The web page is being built: this takes less than a minute. Everything else works already, such
 as the <a href="/v1/openapi.json">HTTP interface</a>. If this persists, see
 <code>.venv/page.log</code>.</p>
 </html>
-"""
+""".encode()
 _FAILED: Final = b"""<!doctype html>
 <html lang="en"><meta charset="utf-8"><title>dns-node</title>
 <p>The web page could not be built. <code>dns-node ctl STATUS</code> shows the cause and the remedy.
@@ -72,14 +74,17 @@ def compose(index: bytes, style: bytes, program: bytes) -> Page:
     front = index.replace(
         b'<link rel="stylesheet" href="/style.css">', b"<style>%s</style>" % style
     ).replace(b"/page.js", b"/page.js?build=%s" % build.encode())
-    digest = b64encode(sha256(style).digest()).decode()
-    return Page(gzip.compress(front), gzip.compress(program), build, f"'sha256-{digest}'")
+    return Page(gzip.compress(front), gzip.compress(program), build, _hash_source(style))
 
 
-def _policy(style: str) -> tuple[str, str]:
+def _hash_source(inline: bytes) -> str:
+    return f"'sha256-{b64encode(sha256(inline).digest()).decode()}'"
+
+
+def _policy(directive: str) -> tuple[str, str]:
     """Return a Content-Security-Policy header that allows only same-origin resources and the inline
-    style sheet with the hash *style*, and forbids framing."""
-    allowed = f"default-src 'self'; style-src {style}; img-src 'self' data:"
+    content that *directive* names, and forbids framing."""
+    allowed = f"default-src 'self'; {directive}; img-src 'self' data:"
     return "Content-Security-Policy", f"{allowed}; frame-ancestors 'none'; base-uri 'none'"
 
 
@@ -89,8 +94,9 @@ async def front_page(call: Call) -> WithHeaders:
     page = _find()
     if page is None:
         text = _FAILED if page_problem() else _NOT_YET
-        return WithHeaders(Text(text, _HTML), (*_HEADERS, _policy("'none'")))
-    return _as_accepted(call, page.front, _HTML, _policy(page.style))
+        policy = _policy(f"script-src {_hash_source(_RELOAD.encode())}")
+        return WithHeaders(Text(text, _HTML), (*_HEADERS, policy))
+    return _as_accepted(call, page.front, _HTML, _policy(f"style-src {page.style}"))
 
 
 @action("GET /page.js", Text, right=Access.ANYBODY, query=Build, content="text/javascript")
