@@ -22,6 +22,8 @@ def zone_text(names):
 class FileCase(TestCase):
     """`path` is loaded into `node` by `loader`."""
 
+    timeout = 30
+
     def setUp(self) -> None:
         """Make a node and room for a file."""
         self.folder = Path(tempfile.mkdtemp(prefix="dns-node-files-"))
