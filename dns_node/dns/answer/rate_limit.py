@@ -23,7 +23,7 @@ whole node.  The bits of a cell are:
 An account is identified by the SipHash-2-4, under the block's key, of the address size u8, the
 netblock, the kind u8 and the subject.  The low 15 bits select one of 32,768 rows of eight cells,
 and the high 20 bits are the tag.  If a row is full, the account with the fullest bucket is evicted.
-If two workers update a cell at the same moment, one answer is not counted.
+If two workers update a cell at the same moment, only the native data path counts both answers.
 
 The resolver's limit on questions that end without an answer (`service.admission`) keeps its
 accounts here too, with the kinds `FRUITLESS` and `FRUITLESS_KNOWN`.

@@ -17,10 +17,6 @@ const GOLDEN_RATIO: u64 = 0x9E37_79B9_7F4A_7C15;
 const TIME_BITS: u64 = (1 << 40) - 1;
 const IS_LIMITED: u64 = 1 << 43;
 
-/// How often a cell that others change at the same moment is tried; then the answer goes out
-/// uncounted.
-const ATTEMPTS: usize = 8;
-
 /// The kinds of answers that are counted apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
@@ -203,7 +199,8 @@ pub fn charge(
     let row = (account % ROWS) as usize * CELLS_PER_ROW;
     let row = &cells[row..row + CELLS_PER_ROW];
     let now_us = now_us & TIME_BITS;
-    for _ in 0..ATTEMPTS {
+    // An attempt fails only if that of another worker has succeeded.
+    loop {
         let (place, seen, cell, missing_us) = find(row, account >> 44, now_us);
         let (fresh, verdict, is_first) = decide(cell, missing_us, now_us, cost_us, slip);
         let order = Ordering::Relaxed;
@@ -211,7 +208,6 @@ pub fn charge(
             return (verdict, is_first);
         }
     }
-    (Verdict::Send, false)
 }
 
 /// Say whether the bucket of *account* has nothing left; nothing is taken from it.
@@ -228,7 +224,7 @@ pub fn debit(cells: &[AtomicU64], account: u64, now_us: u64, rate_per_s: u32) ->
     let row = (account % ROWS) as usize * CELLS_PER_ROW;
     let row = &cells[row..row + CELLS_PER_ROW];
     let (now_us, each_us) = (now_us & TIME_BITS, WINDOW_US / u64::from(rate_per_s));
-    for _ in 0..ATTEMPTS {
+    loop {
         let (place, seen, cell, missing_us) = find(row, account >> 44, now_us);
         let missing_us = (missing_us + each_us).min(OWED_US_MAX);
         let is_first = missing_us + each_us > WINDOW_US && cell & IS_LIMITED == 0;
@@ -241,7 +237,6 @@ pub fn debit(cells: &[AtomicU64], account: u64, now_us: u64, rate_per_s: u32) ->
             return is_first;
         }
     }
-    false
 }
 
 /// The place of the account, what stands there, the account's cell, and what its bucket lacks.
@@ -305,8 +300,7 @@ mod tests {
             let threads: Vec<_> = (0..4).map(|_| scope.spawn(sent_by_one)).collect();
             threads.into_iter().map(|thread| thread.join().unwrap()).sum()
         });
-        // Only one that loses eight races in a row goes out uncounted.
-        assert!((200..=202).contains(&sent), "{sent}");
+        assert_eq!(sent, 200);
     }
 
     #[test]
