@@ -243,7 +243,9 @@ def check(
         used, own = algorithm_text(tsig.algorithm), algorithm_text(key.algorithm)
         what = f"the message is signed with {used}, but the key's algorithm is {own}"
         raise TsigError(f"{what}; choose the same algorithm on both sides", BADKEY)
-    covered = _covered(unsigned + _before_signing(octets, tsig), tsig, earlier_mac, is_continuation)
+    covered = _covered(
+        unsigned + without_signature(octets, tsig), tsig, earlier_mac, is_continuation
+    )
     is_whole = key.check_mac(covered, tsig.mac)
     # Windows allows ten hours, far longer than a repeated update is recognized.
     fudge_s = min(tsig.fudge_s, FUDGE_S) if tsig.is_gss else tsig.fudge_s
@@ -256,10 +258,10 @@ def check(
 def signed_form(octets: bytes, tsig: Tsig) -> bytes:
     """Return the message *octets* with only what its signature *tsig* covers. All copies of a
     signed message have the same form, even if somebody has changed their id."""
-    return append_tsig(_before_signing(octets, tsig), msgspec.structs.replace(tsig, mac=b""))
+    return append_tsig(without_signature(octets, tsig), msgspec.structs.replace(tsig, mac=b""))
 
 
-def _before_signing(octets: bytes, tsig: Tsig) -> bytes:
+def without_signature(octets: bytes, tsig: Tsig) -> bytes:
     """Return the message *octets* with its original id, and without its record *tsig*."""
     records = int.from_bytes(octets[10:12], "big") - 1
     header = tsig.original_id.to_bytes(2, "big") + octets[2:10] + records.to_bytes(2, "big")

@@ -219,3 +219,35 @@ def test_catch_ups_for_unauthenticated_clients_have_a_limited_rate(tmp_path):
         limited.queue.hold(bool)
         clock.advance(INTERVAL_S / 100)
     assert BURST < len(rounds) <= BURST + 10
+
+
+def unsigned(octets):
+    message = dns.message.from_wire(octets, False)
+    message.tsig = None
+    return message.to_wire()
+
+
+@pytest.mark.parametrize(("present", "rcode"), [("www", "NOERROR"), ("nobody", "NXDOMAIN")])
+def test_an_unsigned_retry_gets_the_result_of_its_signed_original(site, present, rcode):
+    site.begin([KEY], OLD)
+    original = addition(OLD, present=present)
+    assert site.rcodes(original, unsigned(original)) == [rcode, rcode]
+    assert site.rcodes(unsigned(original)) == [rcode]
+
+
+def test_an_unsigned_retry_changes_nothing(site):
+    site.begin([KEY], OLD)
+    site.rcodes(original := addition(OLD))
+    site.do("REMOVE: pc.example.com A 192.0.2.7")
+    site.rcodes(unsigned(original))
+    assert not site.has_record()
+
+
+def test_only_the_same_message_from_the_same_address_is_a_retry(site):
+    site.begin([KEY], OLD)
+    site.rcodes(original := addition(OLD), forged := addition(NEW, "forged"))
+    retry = unsigned(original)
+    other_id, other_data = bytes([retry[0] ^ 1]) + retry[1:], retry[:-1] + b"\x08"
+    assert site.rcodes(other_id, other_data, unsigned(forged)) == ["REFUSED"] * 3
+    [reply] = site.exchange.answer(RelayedRequest("192.0.2.2", 5353, "udp", retry))
+    assert dns.message.from_wire(reply).rcode() == dns.rcode.REFUSED

@@ -8,6 +8,7 @@ import logging
 import time
 from collections import Counter
 from collections.abc import Callable
+from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -25,6 +26,7 @@ from dns_node.features.transfers.processes.exchange_control import UpdateResult
 from dns_node.features.transfers.processes.messages import ExchangeOutcome, RelayedRequest
 from dns_node.features.transfers.processes.node_requests import NodeRequests
 from dns_node.features.transfers.processes.replies import RefusalLog, compose_reply
+from dns_node.features.transfers.processes.unsigned_retries import SignedOriginals
 from dns_node.service.changes.read_set import OutdatedError
 from dns_node.store.shared_store import SharedStore
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
@@ -32,7 +34,7 @@ from dns_node.transports.relaying import WAITING_MAX
 from dns_node.wire.codes import FORMERR, REFUSED, SERVFAIL
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
-from dns_node.wire.tsig import Tsig, find_tsig, signed_form
+from dns_node.wire.tsig import Tsig, find_tsig, signed_form, without_signature
 
 ATTEMPTS_MAX: Final = 16
 ADMISSIONS_MAX: Final = 1000
@@ -46,7 +48,7 @@ _log = logging.getLogger("dns_node.exchange")
 @dataclass(slots=True)
 class _Update:
     """An update in progress. *has_caught_up*: the keys and the store have all changes that were
-    acknowledged before it arrived."""
+    acknowledged before it arrived. *rcode* passes the result on to unsigned retries."""
 
     request: RelayedRequest
     asked: query.Query
@@ -55,11 +57,18 @@ class _Update:
     signer: ReplySigner | None = None
     has_caught_up: bool = False
     attempts: int = 0
+    rcode: Future[int] | None = None
 
     @property
     def key_name(self) -> WireName | None:
         """The name of its key, if that belongs to an account."""
         return None if self.signature is None else self.signature.account_key
+
+    def reply(self, rcode: int, message: bytes) -> None:
+        """Send *message*, which has *rcode*."""
+        self.send(message)
+        if self.rcode is not None:
+            self.rcode.set_result(rcode)
 
 
 class UpdateResponder:
@@ -77,6 +86,7 @@ class UpdateResponder:
         """The admissions of the current second; rules can expire in the next. The leader verifies
         the reads of an admission each time that it is used."""
         self._admissions_s = 0
+        self._originals = SignedOriginals()
 
     def configure(self, access: KeysAndRules) -> None:
         """Use *access*, and the node's current configuration file, from now on."""
@@ -106,7 +116,7 @@ class UpdateResponder:
             self._finish(update, ExchangeOutcome(SERVFAIL, str(error)))
         except Exception:
             _log.exception("internal error")
-            update.send(b"")
+            update.reply(SERVFAIL, b"")
 
     def _evaluate(self, update: _Update, now_s: int) -> None:
         """Forward or refuse *update*. Raises OutdatedError if that needs a catch-up."""
@@ -116,13 +126,17 @@ class UpdateResponder:
             return
         if updater.principal and not update.has_caught_up:
             raise OutdatedError  # All accounts count, and the leader should not read them all.
-        decision = self._admit(updater, now_s)
+        decision, octets = self._admit(updater, now_s), update.request.octets
         if isinstance(decision, Admitted):
-            octets = update.request.octets
+            if update.signature and update.rcode is None:
+                unsigned = without_signature(octets, update.signature)
+                update.rcode = self._originals.add(updater.address, unsigned, now_s)
             if updater.principal and update.signature:
                 # The node recognizes a repeated update by its octets.
                 octets = signed_form(octets, update.signature)
             self._node.forward(octets, decision, partial(self._take_result, update, decision))
+        elif rcode := self._originals.find(updater.address, octets, now_s):
+            rcode.add_done_callback(lambda _: self._finish(update, ExchangeOutcome(rcode.result())))
         elif update.has_caught_up:
             self._refuse(update, decision)
         else:
@@ -176,7 +190,7 @@ class UpdateResponder:
             return
         self.counts["bad_signatures"] += 1
         self._refusals.add(update.request, bad.key_name, bad.reason)
-        update.send(bad.reply)
+        update.reply(REFUSED, bad.reply)
 
     def _refuse(self, update: _Update, refusal: NotAdmitted) -> None:
         if refusal.outcome.rcode == REFUSED:
@@ -193,4 +207,4 @@ class UpdateResponder:
         except Exception:  # The other updates of the batch still need their replies.
             _log.exception("internal error")
             signed = b""
-        update.send(signed)
+        update.reply(outcome.rcode, signed)
