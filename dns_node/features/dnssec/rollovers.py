@@ -5,6 +5,7 @@ delays the renewal of signatures. A second task checks the DS records of all zon
 """
 
 from collections.abc import Callable, Collection, Iterable
+from functools import partial
 from itertools import islice
 from typing import Final
 
@@ -24,7 +25,13 @@ from dns_node.features.dnssec.key_steps import (
     registrar_alarm,
 )
 from dns_node.features.dnssec.renewal import NAMED_MAX, ROUND_S, SignatureRenewer
-from dns_node.features.dnssec.server_lag import Lag, depends_on_servers, follow_servers
+from dns_node.features.dnssec.server_lag import (
+    Lag,
+    depends_on_servers,
+    find_step_serials,
+    follow_servers,
+    is_any_before,
+)
 from dns_node.features.dnssec.signing_plans import find_zone, plan_arrived
 from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings, StepFindings
 from dns_node.features.dnssec.validity_faults import describe_wrong_ds, fits_ds
@@ -193,11 +200,19 @@ class RolloverSteps:
             return {}
         if (answers := await self._secondary_serials.ask(list(waiting))) is None:
             return dict.fromkeys(waiting, RECHECK_S)
+        # A leader may not last until its second check, so the first one looks at the history.
+        since_ms = {
+            apex: keys.since_ms
+            for apex, (keys, serial) in waiting.items()
+            if apex not in self._lags and is_any_before(answers.get(apex, ()), serial)
+        }
+        find = partial(find_step_serials, since_ms=since_ms)
+        step_serials = await store.plan("key steps", find) if since_ms else {}
         members, held = find_outdated(self._api.members()), {}
         for apex, (keys, serial) in waiting.items():
             lag = self._lags[apex] = follow_servers(
                 self._lags.get(apex), keys, serial, members, answers.get(apex, ()),
-                now_s=self._seconds(), now_ms=store.now_ms(),
+                step_serial=step_serials.get(apex), now_s=self._seconds(), now_ms=store.now_ms(),
             )  # fmt: skip
             if lag.checks:
                 held[apex] = RECHECK_S if lag.checks == 1 else ROLLOVER_S

@@ -103,6 +103,24 @@ def test_a_new_leader_waits_too(node):
     assert node.count_keys() == 2
 
 
+@pytest.mark.parametrize(("has_step", "keys"), [(False, 2), (True, 3)])
+def test_one_check_of_a_new_leader_finds_out_whether_a_server_lacks_the_step(node, has_step, keys):
+    node.now_s += 1
+    before = node.current()
+    node.do(f"DNSSEC {ZONE} roll zsk")
+    node.answer = node.current() if has_step else before
+    node.now_s += 2 * DAY_S
+    node.do(f"ADD: new.{ZONE} 60 A 192.0.2.2")
+    node.restart_tasks()
+    node.wait()
+    node.answer = None
+    node.restart_tasks()
+    node.wait(60)
+    assert node.count_keys() == keys
+    node.wait(DAY_S + HOUR_S)
+    assert node.state(ZONE).since_ms == node.now_s * 1000
+
+
 @pytest.mark.parametrize(
     ("answer", "keys"),
     [
