@@ -48,7 +48,8 @@ from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import SOA
 
 NICENESS: Final = 10
-"""Signing runs at a lower priority than answering queries."""
+"""Signing runs at a lower priority than answering queries, unless the zone has only one part. On a
+busy machine, that priority would stretch a second of work to half a minute."""
 PART_NAMES: Final = 500
 PROCESSES_MAX: Final = 32
 PROCESS_MIB: Final = 128
@@ -191,7 +192,8 @@ def main() -> int:
     if order is None:
         return 1
     if start["store"]:
-        os.nice(NICENESS)
+        if order.names > PART_NAMES:
+            os.nice(NICENESS)
         read_zone(start["store"], order, sys.stdout.buffer)
         return 0
     signer = PartSigner(order)
