@@ -15,6 +15,7 @@ import dns.query
 import dns.rcode
 import pytest
 
+from dns_node.service.status import AWAY_S
 from tests.end_to_end import test_key_rollover
 from tests.end_to_end.test_key_rollover import NEAR_S, STEP_S, Scene
 from tests.end_to_end.waiting import eventually
@@ -65,11 +66,11 @@ class Life:
         shown = self.scene.cluster.say(self.scene.leader(), "SHOW", CHILD, "zone=z.example").lines
         return [line for line in shown if line.split()[3:4] == ["DS"]]
 
-    def pass_time(self, seconds: int) -> set[str]:
+    def pass_time(self, seconds: int, stride_s: int = 4 * STEP_S) -> set[str]:
         """Let *seconds* pass, and ask the resolvers on the way."""
         answers = set()
-        for left_s in range(seconds, 0, -4 * STEP_S):
-            self.scene.pass_time(min(left_s, 4 * STEP_S))
+        for left_s in range(seconds, 0, -stride_s):
+            self.scene.pass_time(min(left_s, stride_s))
             answers |= self.ask()
         return answers
 
@@ -101,9 +102,9 @@ def test_no_resolver_fails_from_the_first_signature_to_the_last(tmp_path: Path) 
         cluster.done_with_keys(1, "DELEGATE", CHILD, "wait=all")
         assert life.ask() == {"insecure"}
 
-        # A member that lacks the signatures when the clock jumps would restart the wait.
+        # After a longer stride, members seem to have been away, which may restart the wait.
         life.order("on", "wait=all")
-        life.pass_time(SIGNING_S + STEP_S)
+        life.pass_time(SIGNING_S + STEP_S, stride_s=int(AWAY_S / 2))
         seen = [eventually(life.ds, 60, "the first DS record")]
         life.pass_time(SIGNING_S)
         for words in (["roll"], ["roll", "ED25519", "separate"]):
