@@ -146,7 +146,7 @@ def _find_zone(snapshot: ZoneSnapshot, message: Message, view_name: str) -> Zone
     if asked is None or asked.qtype != SOA:
         _refuse(FORMERR, "the zone section holds no SOA")
     header = snapshot.zone(asked.qname) if asked.qclass == IN else None
-    if header is None:
+    if header is None or header.is_suspended:
         _refuse(NOTAUTH, f"there is no zone {name_text(asked.qname)} here")
     if isinstance(owner := owner_of(header), Secondary):
         name = name_text(asked.qname)

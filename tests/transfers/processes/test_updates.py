@@ -100,6 +100,7 @@ SCENARIOS = {
     "new rule": ([], [RULE], None, "NOERROR"),
     "deleted rule": ([RULE], [NO_RULE], None, "REFUSED"),
     "new access list": ([], [LIST], None, "NOERROR"),
+    "suspended zone": ([KEY], ["ZONE suspend example.com"], OLD, "NOTAUTH"),
     "private zone": ([KEY], [office(zones=["example.com"])], OLD, "NOTAUTH"),
     "public zone": ([KEY, office(zones=["example.com"])], [office()], OLD, "NOERROR"),
 }
