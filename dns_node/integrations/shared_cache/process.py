@@ -22,6 +22,7 @@ from itertools import islice
 from typing import Any, Final
 
 import msgspec
+from redis.asyncio.sentinel import MasterNotFoundError
 
 from dns_node.config.shared_cache_section import SharedCacheSection
 from dns_node.diagnostics import logs
@@ -233,6 +234,9 @@ class SharedCache:
                     self._report("write", "")
                 except FAILURES as error:
                     self._report("write", _text(error))
+                    if isinstance(error, MasterNotFoundError):  # A failover has not ended yet.
+                        self._unwritten.extendleft(reversed(batch))
+                        await asyncio.sleep(PROBE_S)
 
     def _compose(self, seal: Seal, entries: Iterable[Entry]) -> list[tuple[bytes, bytes, int]]:
         """Convert the unexpired *entries* to the (key, value, lifetime in ms) tuples for
