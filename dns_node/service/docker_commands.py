@@ -10,7 +10,8 @@ CONTAINER: Final = "CONTAINER"
 """Placeholder for the name of the container, which the node cannot know."""
 EXEC: Final = f"docker exec -it {CONTAINER} dns-node"
 
-_DNS_PORTS: Final = "-p 53:53/udp -p 53:53/tcp"
+_DNS_PORTS: Final = "-p 0.0.0.0:53:53/udp -p 0.0.0.0:53:53/tcp"
+"""Without an address, Docker's proxy would pass on IPv6 clients from a private address."""
 
 
 def on_stopped_node(*options: str) -> str:

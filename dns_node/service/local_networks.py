@@ -16,6 +16,9 @@ LINK_LOCAL: Final = "fe80::/64"
 _PRIVATE: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7")
 _VIRTUAL: Final = ("docker", "br-", "virbr", "podman", "cni", "lxc", "lxd", "wg", "tun", "tails")
 """Prefixes of the interfaces of containers and tunnels, which a router can't reach."""
+_ENGINE_KINDS: Final = ("veth", "netkit")
+"""The kinds of interfaces that connect a container to a network of its engine."""
+_CONTAINER_KINDS: Final = (*_ENGINE_KINDS, "tun", "macvlan", "ipvlan")
 
 
 def is_within(network: str, others: Collection[str]) -> bool:
@@ -53,17 +56,32 @@ class Lan:
         return list(dict.fromkeys(each.network for each in found))
 
     @property
+    def physical_addresses(self) -> list[str]:
+        """The machine's private addresses, without those of containers and tunnels."""
+        found = (each for each in self.private if not each.interface.startswith(_VIRTUAL))
+        return list(dict.fromkeys(each.address for each in found if each.address))
+
+    @property
     def addresses(self) -> list[str]:
         """The machine's private addresses that other machines most likely reach."""
-        found = [each for each in self.private if each.address]
-        physical = [each for each in found if not each.interface.startswith(_VIRTUAL)]
-        return list(dict.fromkeys(each.address for each in physical or found))
+        every = dict.fromkeys(each.address for each in self.private if each.address)
+        return self.physical_addresses or list(every)
 
     @property
     def is_behind_host(self) -> bool:
         """Whether these are the inner networks of a container, and not those of its clients."""
-        is_virtual = all(each.kind in ("veth", "netkit", "tun") for each in self.connected)
+        is_virtual = all(each.kind in (*_ENGINE_KINDS, "tun") for each in self.connected)
         return is_virtual and bool(image_name())
+
+    @property
+    def proxied(self) -> list[str]:
+        """The networks that connect this container to its engine. If the engine forwards a
+        published port with a proxy or with NAT, any client can appear to be in them. Docker does so
+        for all IPv6 clients, unless the network has IPv6."""
+        if not image_name() or any(each.kind not in _CONTAINER_KINDS for each in self.connected):
+            return []
+        found = (each.network for each in self.connected if each.kind in _ENGINE_KINDS)
+        return [each for each in dict.fromkeys(found) if each != LINK_LOCAL]
 
     def is_own(self, address: str) -> bool:
         """Return whether *address* belongs to the machine itself."""

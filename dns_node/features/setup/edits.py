@@ -62,7 +62,8 @@ def suggested_networks(launch: Launch, lan: Lan) -> list[str]:
         return [each for each in networks if is_private(each) and lan.includes(access.query, each)]
     # Link-local clients are too rare to make somebody edit a file for them.
     is_fixed = any(find_override(launch, find_setting(name)) for name in (QUERY, RECURSION))
-    return [n for n in lan.local if is_private(n) and not (is_fixed and n == LINK_LOCAL)]
+    left_out = [*lan.proxied, LINK_LOCAL] if is_fixed else lan.proxied
+    return [each for each in lan.local if is_private(each) and each not in left_out]
 
 
 class SetupEditor:

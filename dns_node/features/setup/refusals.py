@@ -18,6 +18,7 @@ from dns_node.config.devices_section import Devices
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.dns.answer.views import Views, unknown_place
 from dns_node.features.setup.instructions import describe_override
+from dns_node.features.setup.proxied_networks import PROXIED_ADVICE
 from dns_node.features.statistics.cluster_statistics import MemberStatistics
 from dns_node.features.statistics.messages import parse_message
 from dns_node.service.local_networks import Lan, NetworkReader, is_private
@@ -38,18 +39,19 @@ _log = logging.getLogger("dns_node")
 
 class RefusedNetwork(Struct, frozen=True):
     """A *network* of *node* with refused clients. *clients* are the latest ones, unless the
-    settings say not to keep them. *allow* is the item of an access list that admits them.
-    *override* says what to change instead, if the node's own configuration has that list."""
+    settings say not to keep them. *allow* is the item of an access list that admits them, or
+    empty if that would be unsafe. *override* says what to do instead in that case, and if the
+    node's own configuration has that list."""
 
     node: _Word
     network: _Word
     clients: list[_Word]
-    allow: _Word
+    allow: Annotated[str, Meta(pattern=r"^[\w.:/-]{0,64}$")]
     override: Annotated[str, Meta(max_length=2000)] = ""
 
     def __post_init__(self) -> None:
         # Another member's report must not lead an administrator to open the resolver.
-        if self.allow != CONNECTED and not is_private(self.allow):
+        if self.allow not in ("", CONNECTED) and not is_private(self.allow):
             raise ValueError(f"{self.allow} is not a private network")
 
     def describe(self) -> str:
@@ -145,6 +147,11 @@ class RefusalWatch:
 
     def _describe(self, network: str, clients: list[str], shows_clients: bool) -> RefusedNetwork:
         api, settings = self._api, self._api.settings
+        ignored = Ignored(settings.logging, settings.devices)
+        shown = [each for each in clients if not ignored.has_client(each)][-CLIENTS_SHOWN:]
+        shown = shown if shows_clients and settings.logging.top_lists else []
+        if network in self._lan.proxied:
+            return RefusedNetwork(api.node_id, network, shown, "", PROXIED_ADVICE)
         # A global IPv6 prefix changes, and then belongs to somebody else.
         item = network if is_private(network) else CONNECTED
         overrides = (
@@ -152,9 +159,6 @@ class RefusalWatch:
             for key in ("query", "recursion")
             if not self._lan.includes(getattr(settings.access, key), network)
         )
-        ignored = Ignored(settings.logging, settings.devices)
-        shown = [each for each in clients if not ignored.has_client(each)][-CLIENTS_SHOWN:]
-        shown = shown if shows_clients and settings.logging.top_lists else []
         return RefusedNetwork(api.node_id, network, shown, item, " ".join(overrides).strip())
 
     def _answer(self, node: str, _question: bytes) -> bytes:

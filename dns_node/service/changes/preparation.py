@@ -333,7 +333,7 @@ def _simulate(change: PendingChange, command: Command, validation: Validation) -
         return answer
     shown = change.actor.read_filter(change.now_ms)
     accepted = AcceptedChange(
-        snapshot, command, snapshot.with_whole_settings(history), change.settings
+        snapshot, command, snapshot.with_whole_settings(history), change.settings, change.host
     )
     reviewed = RecordChange(snapshot, history, change.settings, is_thorough=True, effects=effects)
     return structs.replace(

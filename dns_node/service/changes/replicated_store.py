@@ -110,7 +110,9 @@ class ReplicatedStore:
         self._awaits_keys, self._find_known = awaits_keys, find_known
         self._replica, self._machine, self._settings = replica, machine, settings
         self._validation = validation
-        self._reports = Reports(self.open_machine, settings, self.now_ms, validation)
+        self._reports = Reports(
+            self.open_machine, settings, self.now_ms, validation, lambda: self.host
+        )
         self._visibility = VisibilityWaits(
             replica, is_mute, lambda: settings().cluster.command_timeout_s, reactor.seconds
         )

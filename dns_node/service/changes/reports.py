@@ -40,6 +40,7 @@ from dns_node.service.changes.consequences import (
 from dns_node.service.changes.domain_guard import may_make_zones
 from dns_node.service.changes.extent import Extent, compute_extent
 from dns_node.service.changes.hiding_warnings import describe_hiding
+from dns_node.service.changes.host import Host
 from dns_node.service.changes.large_signing import SIGNER
 from dns_node.service.changes.replaced import as_in_force, find_replaced
 from dns_node.service.changes.request import Actor, Options
@@ -88,9 +89,10 @@ class Reports:
         settings: Callable[[], Settings],
         now_ms: Callable[[], int],
         validation: Validation,
+        host: Callable[[], Host],
     ):
         self._machine, self._settings, self._now_ms = machine, settings, now_ms
-        self._validation = validation
+        self._validation, self._host = validation, host
         self.recent = RecentHistory()
         self._routed: _RoutedDomains | None = None
 
@@ -216,7 +218,7 @@ class Reports:
             if not options.is_name_only:
                 found += check_default_servers(snapshot, command, done, settings)
             found += find_unseen(snapshot, command, settings)
-            accepted = AcceptedChange(snapshot, command, None, settings)
+            accepted = AcceptedChange(snapshot, command, None, settings, self._host())
             return (*found, *self._validation.warnings(Occasion.ZONES_CHANGED, accepted))
         return ()
 
@@ -229,7 +231,7 @@ class Reports:
             changes = row.setting_changes() if row else ()
             gone = find_items_gone([as_in_force(each, settings) for each in changes])
             whole = row and snapshot.with_whole_settings(row)
-            accepted = AcceptedChange(snapshot, command, whole, settings)
+            accepted = AcceptedChange(snapshot, command, whole, settings, self._host())
             declared = self._validation.warnings(Occasion.SETTINGS_CHANGED, accepted)
             return (*gone, *declared, *find_missing_upstreams(command, recursion))
 

@@ -71,6 +71,7 @@ class AcceptedChange(msgspec.Struct, frozen=True):
     command: Command
     history: HistoryRow | None
     settings: Settings
+    host: Host
 
 
 class RecordChange(msgspec.Struct, frozen=True):

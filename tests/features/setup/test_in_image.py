@@ -1,6 +1,7 @@
 """The console and the API of a node in the container image."""
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
@@ -13,6 +14,7 @@ from dns_node.features.settings.cache_writer import CacheWriter
 from dns_node.service.changes.host import Host
 from dns_node.system.lan import ConnectedNetwork
 from tests.features.setup.conftest import DEPLOY, start_with, state, stored
+from tests.features.setup.test_setup import refuse
 
 CONFIG = str(DEPLOY / "docker/dns-config.json")
 FAMILY, GUEST, VPN = "192.168.1.20", "10.9.0.5", "100.64.0.5"
@@ -24,7 +26,8 @@ LAN = ConnectedNetwork("192.168.1.0/24", "192.168.1.2", "eth0", 2, True)
 def in_image(node, monkeypatch):
     monkeypatch.setenv("DNS_NODE_IMAGE", "dns-node")
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
-    node.store.host, node.networks = Host(is_container=True), [BRIDGE]
+    node.store.host = Host(is_container=True, proxied_networks=(BRIDGE.network,))
+    node.networks = [BRIDGE]
     start_with(node, config=CONFIG)
 
 
@@ -105,6 +108,40 @@ def test_setup_on_a_bridge_hides_the_bridge_and_admits_no_new_client(node, clien
     assert state(client)["networks"] == [LAN.network]
     assert "172.18." not in run("SETUP ads") + run("SETUP") + run("LOGIN")
     assert admitted(node.launch) == {FAMILY}
+
+
+@pytest.mark.parametrize("others", [[], [replace(LAN, interface="eth1", kind="macvlan")]])
+def test_nothing_advises_allowing_the_network_of_dockers_proxy(node, client, run, others):
+    node.networks += others
+    run("SETTINGS access.recursion 192.168.1.0/24")
+    refuse(node, "172.18.0.1")
+    found = state(client)
+    assert [(each["network"], each["allow"]) for each in found["refused"]] == [(BRIDGE.network, "")]
+    assert found["refused"][0]["override"] and BRIDGE.network not in found["networks"]
+    assert "SETUP allow" not in run("SETUP") + run("STATUS")
+    run(f"SETUP ignore {BRIDGE.network}")
+    assert not state(client)["refused"]
+
+
+def test_on_the_hosts_network_its_containers_can_be_allowed(node, client, run):
+    node.networks = [LAN, replace(BRIDGE, address="172.18.0.1", interface="br-1", kind="bridge")]
+    run("SETTINGS access.recursion 192.168.1.0/24")
+    refuse(node, "172.18.0.5")
+    assert state(client)["refused"][0]["allow"] == BRIDGE.network
+
+
+@pytest.mark.parametrize(("line", "is_warned"), [
+    (f"SETUP allow {BRIDGE.network}", True),
+    ("SETUP allow connected", True),
+    ("SETTINGS access.recursion add 172.16.0.0/12", True),
+    ("SETTINGS access.recursion 172.18.0.1", True),
+    ("SETUP allow 172.18.0.5", False),
+    ("SETUP allow 10.0.0.0/8", False),
+])  # fmt: skip
+def test_allowing_the_gateway_of_the_container_gets_a_warning(run, line, is_warned):
+    run("SETTINGS access.recursion 192.168.1.0/24")
+    warnings = [each for each in run(line).splitlines() if each.startswith("warning")]
+    assert any("172.18.0.1" in each for each in warnings) == is_warned
 
 
 def test_on_the_hosts_network_setup_and_login_name_the_host(node, run):
