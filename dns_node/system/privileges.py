@@ -98,11 +98,25 @@ def acting_as(user: User | None) -> Iterator[None]:
         return
     before = os.geteuid(), os.getegid(), os.getgroups()
     with _explained(user):
-        _act(user.uid, user.gid, user.groups())
+        act_as(user.uid, user.gid, user.groups())
     try:
         yield
     finally:
-        _act(*before)
+        act_as(*before)
+
+
+def acted_user() -> tuple[int, int, list[int]] | None:
+    """Return the user id, group id and groups that root has taken with `acting_as`, or None."""
+    if os.getuid() != 0 or os.geteuid() == 0:
+        return None
+    return os.geteuid(), os.getegid(), os.getgroups()
+
+
+def give_up_root(uid: int, gid: int, groups: list[int]) -> None:
+    """Switch from root to this user and these groups permanently."""
+    os.setgroups(groups)
+    os.setresgid(gid, gid, gid)
+    os.setresuid(uid, uid, uid)
 
 
 @contextmanager
@@ -115,7 +129,11 @@ def _explained(user: User) -> Iterator[None]:
         raise InputError([Problem("user", what, f"Start dns-node as {name}.")]) from None
 
 
-def _act(uid: int, gid: int, groups: list[int]) -> None:
+def act_as(uid: int, gid: int, groups: list[int]) -> None:
+    """Take the rights of this user and these groups, except for imports."""
+    from dns_node.system.root_imports import import_as_root  # Few processes need its imports.
+
+    import_as_root()
     os.seteuid(0)  # only root can change its groups
     os.setgroups(groups)
     os.setegid(gid)
@@ -132,9 +150,7 @@ def become(user: User) -> None:
     _drop_bounding_set()
     _libc.prctl(_PR_SET_KEEPCAPS, 1, 0, 0, 0)
     with _explained(user):
-        os.setgroups(user.groups())
-        os.setresgid(user.gid, user.gid, user.gid)
-        os.setresuid(user.uid, user.uid, user.uid)
+        give_up_root(user.uid, user.gid, user.groups())
     # Without root's capabilities (in a container) there is nothing to keep; binding a low port
     # fails later, with its own message.
     for kept in (_FOR_SOCKETS, 1 << CAP_NET_BIND_SERVICE, 0):

@@ -17,6 +17,7 @@ from typing import Any
 from dns_node.diagnostics.errors import InputError, Problem, this_user
 from dns_node.system.helper_process import HelperProcess
 from dns_node.system.launch import START_VARIABLE, module_command, passed_start, read_start
+from dns_node.system.privileges import act_as, acted_user
 
 PR_SET_PDEATHSIG = 1
 PR_SET_DUMPABLE = 4
@@ -93,6 +94,9 @@ def start_helper(
     The helper inherits *descriptors* under the same numbers. Its call of `init_helper` returns the
     parameters in *start*. It has its own process group, so signals from the terminal don't reach
     it. The kernel kills it when the calling thread ends.
+
+    If root is acting as another user, who may be unable to read this Python, the helper starts as
+    root. `init_helper` then makes it act as that user too.
     """
     # This process has threads, so it can't safely call `die_with` between fork and exec.
     command = (*module_command("dns_node.system.helper_start"), module, str(os.getpid()))
@@ -100,13 +104,13 @@ def start_helper(
     environment = {
         name: text for name, text in os.environ.items() if not name.startswith(ADMIN_VARIABLES)
     }
-    value, more = passed_start({**start, "parent": os.getpid()})
+    value, more = passed_start({**start, "parent": os.getpid(), "user": acted_user()})
     try:
         return HelperProcess(
             module, command,
             env=environment | {START_VARIABLE: value, "PYTHONPATH": python_path()},
             pass_fds=(*descriptors, *more), process_group=0,
-            stdin=stdin, stdout=stdout, stderr=stderr,
+            stdin=stdin, stdout=stdout, stderr=stderr, **_real_user(),
         )  # fmt: skip
     finally:
         for descriptor in more:
@@ -116,6 +120,8 @@ def start_helper(
 def init_helper(title: str) -> dict[str, Any]:
     """Set up a helper process to die with its parent, and return its start parameters."""
     start = read_start(os.environ)  # type: ignore[arg-type]
+    if user := start.get("user"):
+        act_as(*user)
     die_with(start["parent"])  # During an upgrade, an older parent may not use `helper_start`.
     set_title(title)
     return start
@@ -125,7 +131,8 @@ def start_isolated(module: str, descriptor: int, *words: str) -> "subprocess.Pop
     """Run *module* with the arguments *descriptor* and *words*; raises OSError.
 
     The process inherits only *descriptor*, and writes to a pipe.  It gets none of this process's
-    environment variables, since they may contain passphrases.
+    environment variables, since they may contain passphrases.  If root is acting as another user,
+    the process starts as root, and must drop that itself.
     """
     return subprocess.Popen(
         (*module_command(module), str(descriptor), *words),
@@ -135,7 +142,13 @@ def start_isolated(module: str, descriptor: int, *words: str) -> "subprocess.Pop
         stdout=subprocess.PIPE,
         stderr=subprocess.DEVNULL,
         pass_fds=(descriptor,),
+        **_real_user(),
     )
+
+
+def _real_user() -> dict[str, Any]:
+    """Return the options of Popen with which a child does not inherit `acting_as`."""
+    return {"user": os.getuid(), "group": os.getgid()} if acted_user() else {}
 
 
 def python_path() -> str:

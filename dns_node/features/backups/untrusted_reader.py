@@ -43,7 +43,7 @@ from dns_node.store.rewind import earliest_revision, rewind
 from dns_node.store.schema import check_schema
 from dns_node.store.transaction import WriteTransaction
 from dns_node.store.write_buffer import WriteBuffer
-from dns_node.system.privileges import confine
+from dns_node.system.privileges import confine, give_up_root
 from dns_node.system.process import die_with
 from dns_node.wire.rrset import RRset, WireName
 
@@ -100,11 +100,8 @@ def give_up_rights(size_octets: int) -> None:
         (resource.RLIMIT_NOFILE, 0),
     ):
         resource.setrlimit(limit, (value, value))
-    if 0 in os.getresuid():  # root may be acting as another user
-        os.seteuid(0)
-        os.setgroups([])
-        os.setresgid(NOBODY, NOBODY, NOBODY)
-        os.setresuid(NOBODY, NOBODY, NOBODY)
+    if os.geteuid() == 0:
+        give_up_root(NOBODY, NOBODY, [])
     confine()
 
 

@@ -1,7 +1,9 @@
 """`recover` starts a new cluster from the data of one stopped node, which then is never in both."""
 
+import importlib
 import json
 import os
+import shutil
 
 import lmdb
 import msgspec
@@ -19,6 +21,7 @@ from dns_node.features.backups.restore import recover
 from dns_node.store.damaged_files import kept_versions
 from dns_node.store.writer import StoreWriter
 from dns_node.system import data_directory
+from dns_node.system.privileges import acting_as
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from tests.cluster.operations.commands import add, candidates, command
@@ -34,6 +37,7 @@ from tests.features.backups.places import (
     store_in,
 )
 from tests.fork_server import run
+from tests.other_user import hide_python, nobody, reachable_folder
 
 APEX = parse_name("example.com")
 EXAMPLE = candidates("example.com")
@@ -209,3 +213,20 @@ def test_the_command_line_wants_both_words(node):
     done = run("recover", "--force-new-cluster", "--yes", "--data-dir", node)
     assert done.returncode == 0 and "the new cluster" in done.stdout, done
     assert json.loads((node / "node.json").read_text())["cluster_uuid"] in done.stdout
+
+
+@pytest.mark.needs("root")
+def test_root_needs_no_python_that_the_owner_of_the_node_can_read(node, tmp_path, monkeypatch):
+    hide_python(monkeypatch, tmp_path)
+    (tmp_path / "private/late_module.py").write_text("")
+    monkeypatch.syspath_prepend(tmp_path / "private")
+    with acting_as(nobody()):
+        importlib.import_module("late_module")
+        with pytest.raises(PermissionError):
+            (tmp_path / "private/late_module.py").read_text()
+    with reachable_folder() as folder:
+        directory = shutil.copytree(node, folder / "node")
+        for path in (directory, *directory.rglob("*")):
+            os.chown(path, nobody().uid, nobody().gid)
+        assert recover(place(directory), True)[1]
+        assert {path.stat().st_uid for path in directory.rglob("*")} == {nobody().uid}
