@@ -1,12 +1,13 @@
-"""Looks names up for the node itself: ALIAS targets, parent zones and name servers.
+"""Looks names up for the node itself: ALIAS targets, parent zones, name servers and web servers.
 
 A worker answers as for a client in no view, without block lists, and even if no client may use the
 resolver (`resolver.pipeline.own_queries`). It sends no name of a private zone to other servers.
 """
 
+from concurrent.futures import Future
 from dataclasses import dataclass
 from ipaddress import ip_address
-from typing import Final
+from typing import Any, Final
 
 import dns.exception
 import dns.message
@@ -14,10 +15,12 @@ import dns.rcode
 import dns.rdatatype
 from twisted.internet.defer import ensureDeferred, gatherResults
 
+from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
+from dns_node.transports.host_lookup import FallbackResolver
 from dns_node.transports.worker_requests import AnswerQuery
-from dns_node.wire.names import ancestors, name_text
+from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, NS, A
 
@@ -73,6 +76,23 @@ async def find_addresses(api: NodeApi, name: WireName, *, is_published: bool = F
             found = await look_up(api, name, rrtype, is_published=is_published)
             addresses += [str(ip_address(rdata)) for rdata in found.rdatas]
     return addresses
+
+
+def fallback_resolver(reactor: Any, api: NodeApi) -> FallbackResolver:
+    """Return the node's own resolver in the form that the HTTP client uses."""
+
+    async def resolve(host: str, result: Future[list[str]]) -> None:
+        try:
+            result.set_result(await find_addresses(api, parse_name(host)))
+        except (DnsNodeError, ValueError):  # A URL can have a host that is not a domain name.
+            result.set_result([])
+
+    def start(host: str) -> Future[list[str]]:
+        result: Future[list[str]] = Future()
+        reactor.callFromThread(ensureDeferred, resolve(host, result))
+        return result
+
+    return start
 
 
 async def find_parent_servers(api: NodeApi, apex: WireName) -> dict[str, list[str]]:

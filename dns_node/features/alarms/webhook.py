@@ -13,6 +13,7 @@ from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.features.alarms.quiet import QUIET_MODE
 from dns_node.service.alarms import Alarm, Place, failure_of
 from dns_node.service.node import NodeApi
+from dns_node.service.own_lookups import fallback_resolver
 from dns_node.service.scheduler import task
 
 TASK: Final = "sending alarms to the webhook"
@@ -112,6 +113,7 @@ class AlarmWebhook:
             timeout_s=ANSWER_S,
             total_s=ANSWER_S,
             size_octets_max=0,
+            fallback=fallback_resolver(self._reactor, self._api),
         )
         return ensureDeferred(sent).addCallback(lambda response: response.status)
 

@@ -20,6 +20,7 @@ from dns_node.service.alarms import (
 from dns_node.service.changes.sealed_settings import find_list_password
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
+from dns_node.service.own_lookups import fallback_resolver
 from dns_node.service.scheduler import task
 from dns_node.wire.rrset import WireName
 
@@ -37,8 +38,9 @@ class PolicyFeeds:
 
     def __init__(self, reactor: Any, api: NodeApi):
         self._api = api
+        data_dir, resolver = api.launch.node.data_dir, fallback_resolver(reactor, api)
         self._process = PolicyProcess(
-            reactor, api.launch.node.data_dir, api.node_id, self._zone_version, api.sources
+            reactor, data_dir, api.node_id, self._zone_version, resolver, api.sources
         )
         self._lacks_password = False
 

@@ -18,6 +18,8 @@ from dns_node.features.certificates.state import (
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.request import Edits
 from dns_node.service.changes.sealed_settings import find_password
+from dns_node.service.node import NodeApi
+from dns_node.service.own_lookups import fallback_resolver
 from dns_node.store.rows import StoreSnapshot
 from dns_node.system.daemon_threads import run_in_thread
 
@@ -35,13 +37,13 @@ async def in_thread(work: Callable[..., _Result], *arguments: Any) -> _Result:
     return await run_in_thread(reactor, lambda: work(*arguments))
 
 
-async def connect(section: AcmeSection) -> "Authority":
+async def connect(section: AcmeSection, api: NodeApi) -> "Authority":
     """Return a session with the authority of *section*, without an account. Raises OrderError."""
 
     def work() -> "Authority":
         from dns_node.features.certificates.authority import Authority  # Slow to load.
 
-        return Authority(section)
+        return Authority(section, fallback_resolver(reactor, api))
 
     return await in_thread(work)
 
@@ -62,10 +64,10 @@ async def log_in(
     return None if key == stored else write_key(key, section, store)
 
 
-async def replace_key(section: AcmeSection, store: ReplicatedStore) -> Edits:
+async def replace_key(section: AcmeSection, api: NodeApi) -> Edits:
     """Replace the account's key at the authority, and return the change that stores the new key.
     If the stored key does not work, register a new account. Raises OrderError or StoreError."""
-    authority = await connect(section)
+    authority, store = await connect(section, api), api.store
     if registered := await log_in(authority, section, store):
         note = Message.warning(
             "new_acme_account",

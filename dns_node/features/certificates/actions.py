@@ -136,7 +136,7 @@ async def put_certificate(call: Call[ChangeOptions, CertificateSettings]) -> Ans
     if not isinstance(answer := await _try(call, edits), Done):
         return answer
     try:
-        authority = await connect(section)
+        authority = await connect(section, call.api)
         authority.check_profile()
         account = None if options.is_dry_run else await log_in(authority, section, api.store)
     except OrderError as error:
@@ -237,7 +237,7 @@ async def replace_account_key(call: Call[ChangeOptions]) -> Answer:
     if not isinstance(answer, Done) or options.is_dry_run:
         return answer
     try:
-        edits = replace(await replace_key(section, store), reason="ACME account key replaced")
+        edits = replace(await replace_key(section, call.api), reason="ACME account key replaced")
     except OrderError as error:
         why = Message.private(str(error), "the certificate authority has not replaced the key.")
         return Refused.because(Code.CONFLICT, why)

@@ -27,6 +27,7 @@ from dns_node.config.acme_section import AcmeSection
 from dns_node.config.openid_section import is_on_this_machine
 from dns_node.diagnostics.printable import printable
 from dns_node.features.certificates.state import Order, OrderError
+from dns_node.transports.host_lookup import FallbackResolver
 from dns_node.transports.http.client import USER_AGENT, FetchError, fetch
 
 TIMEOUT_S: Final = 30.0
@@ -92,8 +93,9 @@ class _Transport(BaseAdapter):
     """Sends the library's requests with our HTTP client, which limits their time and size and
     trusts the machine's authorities. Keeps the last reply, which the library's errors omit."""
 
-    def __init__(self) -> None:
+    def __init__(self, fallback: FallbackResolver | None):
         super().__init__()
+        self._fallback = fallback
         self.last = requests.Response()
 
     def send(self, request: requests.PreparedRequest, *_: Any, **__: Any) -> requests.Response:
@@ -112,6 +114,7 @@ class _Transport(BaseAdapter):
             total_s=TIMEOUT_S,
             size_octets_max=REPLY_OCTETS_MAX,
             uses_proxy=not is_on_this_machine(url),
+            fallback=self._fallback,
         )
         if found.is_cut or len(found.body) > REPLY_OCTETS_MAX:
             raise FetchError("its reply is incomplete or too large")
@@ -128,8 +131,8 @@ class _Transport(BaseAdapter):
 class Authority:
     """A session with the authority of *section*. The constructor fetches its directory."""
 
-    def __init__(self, section: AcmeSection):
-        self._section, self._transport = section, _Transport()
+    def __init__(self, section: AcmeSection, fallback: FallbackResolver | None = None):
+        self._section, self._transport = section, _Transport(fallback)
         self._name = f"the certificate authority at {urlsplit(section.directory or '').netloc}"
         self._net = client.ClientNetwork(alg=jose.ES256, user_agent=USER_AGENT)
         self._due_s: dict[str, float] = {}

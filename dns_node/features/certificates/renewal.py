@@ -136,7 +136,7 @@ class Renewal:
         # Fail before any request.
         self._place_challenges([(name, "") for name in section.ordered_names])
         self._require_current()
-        authority = await connect(section)
+        authority = await connect(section, self._api)
         if account := await log_in(authority, section, self._store):
             account = replace_fields(account, reason="account at the certificate authority")
             _require_done(await self._store.change(self._actor, account))
@@ -239,7 +239,7 @@ class Renewal:
         issued = self._state.issued
         assert issued is not None
         try:
-            authority = await connect(self._section)
+            authority = await connect(self._section, self._api)
             window = await in_thread(authority.find_window, issued.certificate())
             wait_s = authority.wait_s
         except OrderError as error:

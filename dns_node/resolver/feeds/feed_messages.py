@@ -34,3 +34,17 @@ class Refreshed(msgspec.Struct, frozen=True, tag=True):
     wait_s: float | None
     has_failed: bool
     checksum: int | None
+
+
+class LookUpHost(msgspec.Struct, frozen=True, tag=True):
+    """Asks the node to look up *host* with its own resolver. The reply repeats *number*."""
+
+    number: int
+    host: str
+
+
+class HostAddresses(msgspec.Struct, frozen=True, tag=True):
+    """The reply to `LookUpHost`. *addresses* is empty if the lookup has failed."""
+
+    number: int
+    addresses: list[str]

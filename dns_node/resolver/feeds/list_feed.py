@@ -26,6 +26,7 @@ from dns_node.resolver.feeds.policy_tables import check_path, table_path
 from dns_node.resolver.policy.rpz_rules import SkippedRules
 from dns_node.resolver.policy.rpz_table import EDITION
 from dns_node.system.systemd_service import describe_file_error
+from dns_node.transports.host_lookup import FallbackResolver
 
 LIST_RETRY_S: Final = 300.0
 
@@ -67,13 +68,13 @@ class ListFeed(Feed):
     def __init__(
         self, directory: Path, name: str, url: str, refresh_s: float, loss_percent: int = 100, *,
         is_allow_list: bool = False, password: str | None = None, update_request: str = "",
-        mirror: str | None = None,
+        mirror: str | None = None, fallback: FallbackResolver | None = None,
     ):  # fmt: skip
         super().__init__(directory, name)
         self.url, self.refresh_s, self._loss_percent = url, refresh_s, loss_percent
         self._is_allow_list, self.is_local = is_allow_list, url.startswith("file:")
         self._password, self._update_request = password, update_request
-        self._mirror = mirror
+        self._mirror, self._fallback = mirror, fallback
         self._rejected: Validators | None = None
         """The version of a local file that was read in vain."""
 
@@ -135,7 +136,7 @@ class ListFeed(Feed):
     def _load(self, url: str, last: _Check) -> tuple[Validators, str]:
         """Install the list at *url* if it has changed; return its validators and its digest."""
         with temporary_file(self.directory) as file:
-            found = download(url, self._password or "", last.validators, file)
+            found = download(url, self._password or "", last.validators, file, self._fallback)
             digest = last.digest if found is None else self._install(file, last.digest)
         return found or last.validators, digest
 

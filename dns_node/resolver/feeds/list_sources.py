@@ -15,11 +15,13 @@ from urllib.parse import unquote, urlsplit
 
 import msgspec
 
+from dns_node.transports.host_lookup import FallbackResolver
+
 TIMEOUT_S: Final = 30.0
 SECONDS_MAX: Final = 300.0
 OCTETS_MAX: Final = 256 << 20
 CUT_OFF: Final = "the connection ended before the download was complete"
-NO_ADDRESS: Final = "the resolver in this machine's /etc/resolv.conf gave no address for the server"
+NO_ADDRESS: Final = "neither this machine's resolver nor the node found the address of the server"
 
 _GZIP_MAGIC: Final = b"\x1f\x8b"
 _LAYERS_MAX: Final = 2
@@ -78,7 +80,9 @@ def unpacked(file: BinaryIO, directory: Path, octets_max: int = OCTETS_MAX) -> I
         yield file
 
 
-def download(url: str, password: str, known: Validators, target: BinaryIO) -> Validators | None:
+def download(
+    url: str, password: str, known: Validators, target: BinaryIO, fallback: FallbackResolver | None
+) -> Validators | None:
     """Write the list at *url* into *target* and return its validators, or None if it is still
     the *known* version. *password* is for the user in *url*, percent-encoded.
 
@@ -97,11 +101,12 @@ def download(url: str, password: str, known: Validators, target: BinaryIO) -> Va
         reply = fetch(
             url, {"User-Agent": "dns-node", "Accept-Encoding": "gzip", **conditions},
             timeout_s=TIMEOUT_S, total_s=SECONDS_MAX, size_octets_max=OCTETS_MAX, uses_proxy=True,
-            follows_redirects=True, login=login, target=target,
+            follows_redirects=True, login=login, target=target, fallback=fallback,
         )  # fmt: skip
     except FetchError as error:
         if isinstance(error.cause, socket.gaierror):
-            raise OSError(f"{NO_ADDRESS} ({error.cause.strerror})") from None
+            hint = f"Check the URL. WHY {parts.hostname} shows what the node's resolver finds"
+            raise OSError(f"{NO_ADDRESS} ({error.cause.strerror}). {hint}") from None
         raise
     if reply.status == HTTPStatus.NOT_MODIFIED and conditions:
         return None

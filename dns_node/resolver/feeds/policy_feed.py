@@ -15,26 +15,57 @@ The process gets its start description as JSON in the environment (see `system.p
      "loss_percent": 50}, …]}
 """
 
+import itertools
 import json
 import os
 import socket
 import sys
 import threading
+from concurrent.futures import Future
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from dns_node.diagnostics import logs
-from dns_node.resolver.feeds.feed_messages import EXIT_NO_MEMORY, Compiling, Refresh
+from dns_node.resolver.feeds.feed_messages import (
+    EXIT_NO_MEMORY,
+    Compiling,
+    HostAddresses,
+    LookUpHost,
+    Refresh,
+)
 from dns_node.resolver.feeds.feeds import Feed
 from dns_node.resolver.feeds.list_feed import ListFeed
 from dns_node.resolver.feeds.service_feed import DefinitionsFeed, ServiceFeed
 from dns_node.system import out_of_memory, pipe
 from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
+from dns_node.transports.host_lookup import FallbackResolver
 
 
-def make_list_feed(directory: Path, entry: dict[str, Any], passwords: dict[str, str]) -> Feed:
+class _NodeResolver:
+    """Looks up host names through the node at the other end of *channel*."""
+
+    def __init__(self, channel: socket.socket):
+        self._channel, self._numbers = channel, itertools.count()
+        self._waiting: dict[int, Future[list[str]]] = {}
+
+    def __call__(self, host: str) -> Future[list[str]]:
+        number = next(self._numbers)
+        result = self._waiting[number] = Future()
+        send_message(self._channel, LookUpHost(number, host))
+        return result
+
+    def on_reply(self, reply: HostAddresses) -> None:
+        self._waiting.pop(reply.number).set_result(reply.addresses)
+
+
+def make_list_feed(
+    directory: Path,
+    entry: dict[str, Any],
+    passwords: dict[str, str],
+    fallback: FallbackResolver | None = None,
+) -> Feed:
     """Return the feed for an *entry* of the start description that has a URL or a service."""
     if "service" in entry:
         return ServiceFeed(directory, entry["name"], entry["service"], entry["source"])
@@ -48,15 +79,16 @@ def make_list_feed(directory: Path, entry: dict[str, Any], passwords: dict[str, 
         password=passwords.get(entry["url"]),
         update_request=entry.get("update_request", ""),
         mirror=entry.get("mirror"),
+        fallback=fallback,
     )
 
 
-def _make_feeds(start: dict[str, Any]) -> dict[str, Feed]:
+def _make_feeds(start: dict[str, Any], fallback: FallbackResolver) -> dict[str, Feed]:
     directory = Path(start["directory"])
     with open(start["passwords"], "rb") as file:
         passwords = json.load(file)
     lists = [each for each in start["zones"] if "url" in each or "service" in each]
-    feeds = [make_list_feed(directory, each, passwords) for each in lists]
+    feeds = [make_list_feed(directory, each, passwords, fallback) for each in lists]
     if zones := [each for each in start["zones"] if each not in lists]:
         # Slow to load, and lists don't need it.
         from dns_node.resolver.feeds.zone_feeds import make_zone_feeds
@@ -81,9 +113,14 @@ def main() -> int:
     logs.begin_helper_logging(start, "policy")
     channel = socket.socket(fileno=start["channel"])
     channel.setblocking(True)
-    feeds = _make_feeds(start)
+    resolver = _NodeResolver(channel)
+    feeds = _make_feeds(start, resolver)
     used: set[str] = set()
-    while isinstance(request := parse_message(pipe.receive(channel) or {}, Refresh), Refresh):
+    while request := parse_message(pipe.receive(channel) or {}, HostAddresses | Refresh):
+        if isinstance(request, HostAddresses):
+            resolver.on_reply(request)
+            continue
+        assert isinstance(request, Refresh)
         feed = feeds[request.name]
         if feed.name not in used:
             used.add(feed.name)

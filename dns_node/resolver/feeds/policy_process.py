@@ -3,12 +3,21 @@
 import json
 import logging
 import signal
+from concurrent.futures import Future
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.resolver.feeds.feed_messages import EXIT_NO_MEMORY, Compiling, Refresh, Refreshed
+from dns_node.resolver.feeds.feed_messages import (
+    EXIT_NO_MEMORY,
+    Compiling,
+    HostAddresses,
+    LookUpHost,
+    Refresh,
+    Refreshed,
+)
 from dns_node.resolver.feeds.feed_schedule import FeedSchedule, ZoneVersion
 from dns_node.resolver.feeds.policy_tables import (
     FeedProblem,
@@ -24,6 +33,7 @@ from dns_node.system.idle_timeout import IdleTimeout
 from dns_node.system.memory_file import create_memory_file
 from dns_node.system.process import exit_reason, start_helper
 from dns_node.system.typed_messages import parse_message, send_message
+from dns_node.transports.host_lookup import FallbackResolver
 from dns_node.transports.source_addresses import Sources
 
 LOOK_S: Final = 1.0
@@ -53,9 +63,15 @@ class _Helper:
         self.compiling = ""
         """The name of the feed that is building its table, if any."""
 
+    def send_addresses(self, number: int, lookup: Future[list[str]]) -> None:
+        """Answer the `LookUpHost` with *number*, unless the process has been ended."""
+        if self.process.returncode is None:
+            send_message(self.channel, HostAddresses(number, lookup.result()))
+
 
 class PolicyProcess:
-    """Has the `policy_feed` process refresh the policy zones, by the monotonic *clock*."""
+    """Has the `policy_feed` process refresh the policy zones, by the monotonic *clock*.
+    *resolver* finds the servers of lists if the machine's resolver fails."""
 
     def __init__(
         self,
@@ -63,9 +79,10 @@ class PolicyProcess:
         data_directory: str,
         node: str,
         zone_version: ZoneVersion,
+        resolver: FallbackResolver,
         sources: Sources | None = None,
     ):
-        self._zone_version = zone_version
+        self._zone_version, self._resolver = zone_version, resolver
         self._clock, self._sources = clock, sources or Sources()
         self._data_directory = Path(data_directory)
         self._directory = policy_directory(self._data_directory)
@@ -211,7 +228,9 @@ class PolicyProcess:
     def _poll(self, helper: _Helper, now_s: float) -> None:
         returncode = helper.process.poll()
         while (message := pipe.receive(helper.channel)) is not None:
-            match parse_message(message, Compiling | Refreshed):
+            match parse_message(message, Compiling | Refreshed | LookUpHost):
+                case LookUpHost(number, host):
+                    self._resolver(host).add_done_callback(partial(helper.send_addresses, number))
                 case Compiling(name):
                     helper.compiling = name
                 case Refreshed(name) as result:

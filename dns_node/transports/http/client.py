@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
+from functools import partial
 from http.client import HTTPConnection, HTTPException, HTTPMessage, HTTPResponse, HTTPSConnection
 from typing import IO, Any, Final
 from urllib.error import HTTPError, URLError
@@ -29,6 +30,7 @@ from urllib.request import (
 from dns_node import __version__
 from dns_node.system.daemon_threads import run_in_thread
 from dns_node.transports.client_tls import client_context
+from dns_node.transports.host_lookup import FallbackResolver, look_up_host
 
 USER_AGENT: Final = f"dns-node/{__version__}"
 _READ_OCTETS: Final = 1 << 16
@@ -75,6 +77,7 @@ def fetch(
     verifies_certificate: bool = True,
     login: str | None = None,
     target: IO[bytes] | None = None,
+    fallback: FallbackResolver | None = None,
 ) -> Response:
     """Send a request; raises FetchError. The default *method* is GET, or POST with a *body*.
 
@@ -86,12 +89,13 @@ def fetch(
 
     *login* is ``user:password``, percent-encoded, for basic authentication; it follows redirects
     only within the origin of *url*.  With a *target*, the body is written there and not returned.
+    *fallback* looks up the names for which the machine's resolver fails.
     """
     with _Deadline(total_s) as deadline:
         opener = build_opener(
             _Redirects(follows_redirects),
             ProxyHandler(None if uses_proxy else {}),
-            _Connector(deadline, is_public, verifies_certificate),
+            _Connector(deadline, is_public, verifies_certificate, fallback),
         )
         try:
             fields = {"User-Agent": USER_AGENT, **headers}
@@ -185,11 +189,16 @@ class _Connector(HTTPHandler, HTTPSHandler):
     """
 
     def __init__(
-        self, deadline: _Deadline, is_public: Callable[[str], bool], verifies_certificate: bool
+        self,
+        deadline: _Deadline,
+        is_public: Callable[[str], bool],
+        verifies_certificate: bool,
+        fallback: FallbackResolver | None,
     ):
         HTTPHandler.__init__(self)  # HTTPSHandler would load certificates even for plain HTTP.
         self._verifies_certificate = verifies_certificate
         self._deadline, self._is_public = deadline, is_public
+        self._resolve = partial(look_up_host, fallback=fallback)
         self._previous: str | None = None
         """The address of the previous server, or its name if a proxy connected to it."""
 
@@ -221,7 +230,7 @@ class _Connector(HTTPHandler, HTTPSHandler):
         return Connection
 
     def _connect(self, host: str, port: int, timeout_s: float) -> socket.socket:
-        addresses = _resolve(host)
+        addresses = self._resolve(host)
         if self._was_public():
             self._require_public(addresses)
         connection = _connect_to_any(addresses, port, timeout_s)
@@ -233,7 +242,7 @@ class _Connector(HTTPHandler, HTTPSHandler):
     def _check_proxied(self, host: str) -> None:
         if self._was_public():
             try:
-                self._require_public(_resolve(host))
+                self._require_public(self._resolve(host))
             except socket.gaierror:
                 # Only the proxy can resolve the name, so the name is all that can be checked.
                 name = host.rstrip(".")
@@ -245,19 +254,13 @@ class _Connector(HTTPHandler, HTTPSHandler):
         if self._previous is None:
             return False
         try:
-            return any(map(self._is_public, _resolve(self._previous)))
+            return any(map(self._is_public, self._resolve(self._previous)))
         except socket.gaierror:  # Behind a proxy, a machine often can't resolve public names.
             return True
 
     def _require_public(self, addresses: list[str]) -> None:
         if not all(map(self._is_public, addresses)):
             raise PermissionError("it redirects to an address of this network")
-
-
-def _resolve(host: str) -> list[str]:
-    found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
-    # `getnameinfo` keeps the interface of a link-local address.
-    return [socket.getnameinfo(each[4], socket.NI_NUMERICHOST)[0] for each in found]
 
 
 def _connect_to_any(addresses: list[str], port: int, timeout_s: float) -> socket.socket:

@@ -37,7 +37,7 @@ def versions():
 
 @pytest.fixture
 def process(tmp_path, clock, versions):
-    made = PolicyProcess(clock, str(tmp_path), "0", versions.get)
+    made = PolicyProcess(clock, str(tmp_path), "0", versions.get, pytest.fail)
     yield made
     made.stop()
 

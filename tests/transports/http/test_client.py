@@ -3,6 +3,7 @@
 import socket
 import ssl
 import threading
+from concurrent.futures import Future
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
@@ -207,3 +208,50 @@ def test_redirects_are_followed_if_only_the_proxy_resolves_names(url, monkeypatc
         with pytest.raises(FetchError) as raised:
             blocking(start + private, **options)
         assert isinstance(raised.value.cause, PermissionError)
+
+
+@pytest.fixture(params=["refuses", "knows no name", "hangs"])
+def failing_system_resolver(request, monkeypatch):
+    resolve, test_ended = socket.getaddrinfo, threading.Event()
+
+    def getaddrinfo(host, *rest, **named):
+        if not host.endswith(".test"):
+            return resolve(host, *rest, **named)
+        if request.param == "hangs":
+            test_ended.wait()
+        code = socket.EAI_NONAME if request.param == "knows no name" else socket.EAI_AGAIN
+        raise socket.gaierror(code, "failed")
+
+    monkeypatch.setattr(socket, "getaddrinfo", getaddrinfo)
+    yield
+    test_ended.set()
+
+
+def resolver_of(addresses):
+    def look_up(host):
+        result = Future()
+        result.set_result(addresses.get(host, []))
+        return result
+
+    return look_up
+
+
+def test_the_fallback_finds_servers_and_redirects_keep_their_guard(failing_system_resolver):
+    fallback = resolver_of({"list.test": [PUBLIC], "nas.test": [PRIVATE]})
+    options = {"follows_redirects": True, "is_public": PUBLIC.__eq__, "fallback": fallback}
+    with serving() as port, serving(address=(PUBLIC, port)):
+        assert blocking(f"http://list.test:{port}/a", **options).body == b"/a"
+        with pytest.raises(FetchError) as raised:
+            blocking(f"http://list.test:{port}/?to=http://nas.test:{port}/", **options)
+    assert isinstance(raised.value.cause, PermissionError)
+
+
+@pytest.mark.parametrize("failing_system_resolver", ["refuses"], indirect=True)
+def test_a_name_that_neither_resolver_finds_fails_as_a_lookup(failing_system_resolver):
+    with pytest.raises(FetchError) as raised:
+        blocking("http://list.test/", fallback=resolver_of({}))
+    assert isinstance(raised.value.cause, socket.gaierror)
+
+
+def test_the_fallback_is_not_asked_for_what_the_machine_resolves(url):
+    assert blocking(url, fallback=pytest.fail).status == 200
