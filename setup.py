@@ -13,10 +13,12 @@ from pathlib import Path
 from setuptools import setup
 from setuptools.command.build_py import build_py
 from setuptools.command.sdist import sdist
+from setuptools_rust import build_rust
 
 HERE = Path(__file__).resolve().parent
 WEB = HERE / "web"
 PAGE = HERE / "dns_node" / "page" / "page.js"
+NATIVE_MODULE = HERE / "dns_node" / "_native.abi3.so"
 INSTALL_AGAIN = "then run `pip install -v .` again and restart the node"
 
 
@@ -87,7 +89,16 @@ def native_problem() -> str:
     """Return why setuptools-rust has left the native module out, with the remedy."""
     if shutil.which(os.environ.get("CARGO", "cargo")):
         return "cargo failed; it needs Rust 1.85 or later, a C compiler and access to its registry"
-    return "pip found no cargo; put cargo 1.85 or later on the PATH"
+    return "pip found no cargo; run scripts/build-native in the checkout, which downloads it"
+
+
+def has_current_native_module() -> bool:
+    """Return whether scripts/build-native has built a module that a node here would accept."""
+    code = "from dns_node.native_module import load_module; load_module('')"
+    command = sys.executable, "-BSc", code
+    if not NATIVE_MODULE.exists():
+        return False
+    return subprocess.run(command, cwd=HERE, env={}, capture_output=True).returncode == 0
 
 
 def write_notes(package: Path, page_problem: str) -> None:
@@ -111,6 +122,19 @@ def write_commit(package: Path) -> None:
         file = package / version["COMMIT_FILE"]
         file.unlink(missing_ok=True)  # It may be a hard link to the file of the checkout.
         file.write_text(f"{commit.id} {commit.time_s} {commit.subject}\n", encoding="utf-8")
+
+
+class BuildNative(build_rust):
+    """Takes the checkout's native module if it is current, and compiles one otherwise."""
+
+    def run(self) -> None:
+        """Put the module into the package."""
+        if self.inplace or not has_current_native_module():
+            super().run()
+            return
+        package = Path(self.get_finalized_command("build_ext").build_lib) / "dns_node"
+        package.mkdir(parents=True, exist_ok=True)
+        shutil.copy(NATIVE_MODULE, package)
 
 
 class BuildPackage(build_py):
@@ -149,7 +173,7 @@ class BuildArchive(sdist):
 # setuptools packs whatever an earlier build has left in build/, so each build gets a new folder.
 with tempfile.TemporaryDirectory(prefix="dns-node-build-") as build_folder:
     setup(
-        cmdclass={"build_py": BuildPackage, "sdist": BuildArchive},
+        cmdclass={"build_py": BuildPackage, "build_rust": BuildNative, "sdist": BuildArchive},
         options={"build": {"build_base": build_folder}},
         setup_requires=build_requirements(),
     )

@@ -9,6 +9,7 @@ import zipfile
 import pytest
 
 from dns_node.build_notes import checksum
+from dns_node.transports.native_core import BUILT
 from scripts.lib.lock_files import ROOT
 
 pytestmark = pytest.mark.long
@@ -94,6 +95,18 @@ def test_only_a_native_module_of_the_same_sources_is_used(checkout, tools):
         for module in own, "SOURCES = '12345678'", "":
             write(package / "_native.py", module)
             assert evaluate(package, "bool(native_module.find_module())") == str(module == own)
+
+
+@pytest.mark.needs("native")
+def test_the_package_takes_the_current_native_module_of_the_checkout(checkout, tools):
+    shutil.rmtree(checkout / "native")
+    for part in "binding/src", "core/src":
+        shutil.copytree(ROOT / "native" / part, checkout / "native" / part)
+    shutil.copy(ROOT / "native/binding/Cargo.toml", checkout / "native/binding")
+    shutil.copy(BUILT, checkout / "dns_node")
+    assert evaluate(install(checkout, tools), "bool(native_module.find_module())") == "True"
+    write(checkout / "native/core/src/lib.rs", "// changed")
+    assert not list(install(checkout, tools).glob("*.so"))
 
 
 @pytest.mark.parametrize(("failing", "cause"), [("install.js", "npm"), ("build.js", "Node.js")])

@@ -158,6 +158,10 @@ case "$*" in
 *"-m ensurepip"*)
     [ -z "${NO_ENSUREPIP:-}" ] && mkdir "${0%/*}/../lib/python3/site-packages/pip" ;;
 *"-m uv "*) exit 1 ;;
+*"toolchain.py plan "*) echo "${TOO_SMALL:-tools}"; [ -z "${TOO_SMALL:-}" ] ;;
+*"toolchain.py install "*)
+    echo download >>"$LOG-tools"
+    [ -z "${NO_DOWNLOAD:-}" ] && mkdir "$4/bin" && cp "${LOG%/*}/bin/cargo" "$4/bin" ;;
 *" pip "*"install "*)
     echo "$*" >>"$LOG"
     [ -z "${NO_NETWORK:-}" ] || { echo 'Connection refused'; exit 1; } ;;
@@ -169,12 +173,13 @@ esac
 
 FAKE_CARGO = """#!/bin/sh
 # Stands for cargo: builds once the file that GO names is there; without GO it fails.
+[ "$1" != --version ] || exec echo "cargo ${CARGO_VERSION:-1.85.0}"
 echo build >>"$LOG-cargo"
 [ -n "${GO:-}" ] || exit 1
 for _ in $(seq 1000); do [ -e "$GO" ] && break; sleep 0.02; done
 while [ "$1" != --profile ]; do shift; done
-mkdir -p "target/$2"
-printf %s "$2" >"target/$2/lib_native.so"
+mkdir -p "$CARGO_TARGET_DIR/$2"
+printf %s "$2" >"$CARGO_TARGET_DIR/$2/lib_native.so"
 """
 
 PRINT_PROFILE = """
@@ -197,14 +202,15 @@ class Checkout:
         shutil.copytree(ROOT / "deploy/requirements", folder / "deploy/requirements")
         for name in "dns-node", "dns_node/__init__.py", *scripts:
             shutil.copy(ROOT / name, folder / name)
-        for name, text in ("fake-python", FAKE_PYTHON), ("bin/cargo", FAKE_CARGO):
+        programs = {"fake-python": FAKE_PYTHON, "bin/cargo": FAKE_CARGO, "bin/cc": "#!/bin/sh\n"}
+        for name, text in programs.items():
             (folder / name).write_text(text)
             (folder / name).chmod(0o755)
         self.core = folder / "dns_node" / "_native.abi3.so"
 
-    def start(self, *words, **environment):
+    def start(self, *words, program="dns-node", **environment):
         return subprocess.Popen(
-            [self.folder / "dns-node", *words],
+            [self.folder / program, *words],
             env={**os.environ, "DNS_NODE_PYTHON": str(self.folder / "fake-python"),
                  "PATH": f"{self.folder / 'bin'}:{os.environ['PATH']}", "TEST_NATIVE_BUILD": "",
                  "CARGO_TARGET_DIR": "target", "LOG": str(self.log), **environment},
@@ -232,6 +238,11 @@ class Checkout:
     @property
     def builds(self) -> int:
         log = self.folder / "log-cargo"
+        return len(log.read_text().splitlines()) if log.exists() else 0
+
+    @property
+    def downloads(self) -> int:
+        log = self.folder / "log-tools"
         return len(log.read_text().splitlines()) if log.exists() else 0
 
     @property
@@ -367,6 +378,62 @@ def test_a_failed_build_stops_no_node_and_says_where_to_read_why(checkout):
     eventually(lambda: "native.log" in checkout.why_no_core, 20)
     status, _, err = checkout.run(DNS_NODE_PREPARE="test")
     assert status == 0 and "native.log" in err
+
+
+OLD_RUST = {"CARGO_VERSION": "1.65.0"}
+
+
+def wait_for_background_build(checkout):
+    """Tests wait for it, and download nothing themselves."""
+    assert checkout.run(DNS_NODE_PREPARE="test", **OLD_RUST, **IN_TESTS)[0] == 0
+
+
+def test_missing_tools_are_announced_and_downloaded_once_and_then_deleted(checkout):
+    checkout.run("--version")
+    go, tools = checkout.folder / "go", checkout.folder / ".venv/toolchain"
+    _, out, err = checkout.run("-n", "0", GO=str(go), **OLD_RUST)
+    assert out.startswith("node") and len(err.splitlines()) == 1 and "--decline" in err
+    assert checkout.run("-n", "1", GO=str(go), **OLD_RUST)[2] == ""
+    eventually(lambda: checkout.builds == 1, 20)
+    assert tools.exists()
+    go.touch()
+    wait_for_background_build(checkout)
+    assert checkout.core.exists() and not checkout.why_no_core
+    assert checkout.downloads == 1 and not tools.exists()
+    assert not (checkout.folder / "native/target").exists()
+
+
+def test_declining_stops_the_build_and_lasts_until_somebody_asks_for_one(checkout):
+    script = checkout.folder / "scripts/build-native"
+    checkout.run(GO=str(checkout.folder / "never"), **OLD_RUST)
+    eventually(lambda: checkout.builds == 1, 20)
+    assert checkout.run("--decline", program=script, **OLD_RUST)[0] == 0
+    assert not (checkout.folder / ".venv/toolchain").exists()
+    assert checkout.run(GO=str(checkout.folder), **OLD_RUST)[2] == ""
+    wait_for_background_build(checkout)
+    assert checkout.downloads == 1 and not checkout.core.exists()
+    checkout.run(program=script, GO=str(checkout.folder), **OLD_RUST)
+    assert checkout.core.exists()
+
+
+@pytest.mark.parametrize(
+    "variables", [{"DNS_NODE_DATA_PATH": "python"}, {"TOO_SMALL": "too small"}, IN_TESTS]
+)
+def test_nothing_is_downloaded_for_python_a_small_machine_or_tests(checkout, variables):
+    status, _, err = checkout.run(**OLD_RUST, **variables)
+    wait_for_background_build(checkout)
+    assert (status, checkout.downloads) == (0, 0)
+    reason = variables.get("TOO_SMALL", "")
+    assert reason in err and reason in checkout.why_no_core
+
+
+@pytest.mark.parametrize(("variables", "downloads"), [({"NO_DOWNLOAD": "1"}, 2), ({}, 1)])
+def test_a_failed_download_is_repeated_but_not_a_failed_build(checkout, variables, downloads):
+    for _ in range(2):
+        assert checkout.run(**OLD_RUST, **variables)[0] == 0
+        wait_for_background_build(checkout)
+    assert checkout.downloads == downloads and "native.log" in checkout.why_no_core
+    assert not (checkout.folder / ".venv/toolchain").exists()
 
 
 def test_a_launcher_without_network_says_so_and_tries_again_next_time(checkout):

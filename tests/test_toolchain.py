@@ -1,0 +1,50 @@
+"""Which machines get the compilers that scripts/build-native downloads, and what is unpacked."""
+
+import asyncio
+import hashlib
+import io
+import sys
+import tarfile
+
+import pytest
+
+from scripts.lib import toolchain
+from scripts.lib.toolchain import GIB, Machine, find_obstacle, locked_packages
+
+ROOMY = Machine("x86_64", has_glibc=True, memory_octets=2 * GIB, free_disk_octets=4 * GIB)
+
+
+@pytest.mark.parametrize(
+    "lack",
+    [
+        {"processor": "riscv64"},
+        {"has_glibc": False},
+        {"memory_octets": GIB},
+        {"free_disk_octets": GIB},
+    ],
+)
+def test_a_machine_that_could_not_build_gets_no_download(lack):
+    assert find_obstacle(ROOMY) is None
+    assert find_obstacle(ROOMY._replace(**lack))
+
+
+def test_only_the_packages_of_missing_tools_are_downloaded():
+    rust, cc = (locked_packages("x86_64", [tool]) for tool in ("rust", "cc"))
+    assert rust and cc and not set(rust) & set(cc)
+    assert all("/rust-" in each.file for each in rust)
+
+
+@pytest.mark.long
+def test_an_archive_is_unpacked_only_with_its_checksum_and_without_manuals(tmp_path, monkeypatch):
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    toolchain.install_rattler(tmp_path / "python")
+    archive, folder = tmp_path / "tool-1-0.tar.bz2", tmp_path / "tools"
+    with tarfile.open(archive, "w:bz2") as tar:
+        for name in "bin/cargo", "share/doc/index.html":
+            tar.addfile(tarfile.TarInfo(name), io.BytesIO())
+
+    with pytest.raises(ValueError, match=archive.name):
+        asyncio.run(toolchain.unpack(archive, "0" * 64, folder))
+    assert not folder.exists()
+    asyncio.run(toolchain.unpack(archive, hashlib.sha256(archive.read_bytes()).hexdigest(), folder))
+    assert [path.name for path in folder.rglob("*")] == ["bin", "cargo"]
