@@ -72,10 +72,9 @@ build_debian_package() (
     install -m755 deploy/debian/dns-node "$opt/bin/"
     ln -s /opt/dns-node/bin/dns-node "$root/usr/bin/dns-node"
     install -m644 deploy/dns-node.service deploy/dns-node@.service "$root/usr/lib/systemd/system/"
-    install -m644 deploy/debian/dns-config.json "$root/etc/dns-node/"
     install -m600 deploy/debian/node.env "$root/etc/dns-node/" # it may get a join token
     mkdir -p "$root/usr/share/dns-node"
-    cp -r deploy/failover "$root/usr/share/dns-node/"
+    cp -r deploy/failover deploy/debian/dns-config.json "$root/usr/share/dns-node/"
     chmod -R u=rwX,go=rX "$root/usr/share/dns-node"
     install -m644 LICENSE "$root/usr/share/doc/dns-node/copyright"
     install -m755 deploy/debian/pre* deploy/debian/post* "$root/DEBIAN/"

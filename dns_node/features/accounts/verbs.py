@@ -15,7 +15,6 @@ from dns_node.config.address import Address
 from dns_node.config.durations import parse_duration
 from dns_node.config.image import is_in_docker
 from dns_node.config.nodes import NodeSettings
-from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.printable import counted
@@ -486,19 +485,8 @@ class LoginLinks:
     @action(right=Need("accounts"))
     async def login(self, call: Call[LinkOptions]) -> VerbReply:
         """Print a link with which one browser can log in."""
-        places = call.api.launch.node.http_loc
-        if not places:
-            why = (
-                "this node has no HTTP interface; set http_loc in its configuration. Add "
-                '"http_loc": "127.0.0.1:8080" beside "query_loc" in '
-                f"{config_path(call.api.launch) or 'its file'}, and restart it. For a browser on "
-                "another machine, write this machine's address instead of 127.0.0.1"
-            )
-            if is_in_docker():
-                why = (
-                    "this node has no HTTP interface. Create its container again with "
-                    "-e DNS_NODE_HTTP_LOC=0.0.0.0:8080 -p 8080:8080"
-                )
+        if not call.api.launch.node.http_loc:
+            why = "this node has no HTTP interface (http_loc). SETUP page shows how to turn it on"
             return refused("LOGIN", why)
         name, is_reset = call.path["name"], call.query.reset_password
         shown = _shown(name)

@@ -11,7 +11,12 @@ from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.setup.edits import EDITED, QUERY, AdBlocking, SetupEditor, suggested_networks
 from dns_node.features.setup.first_run import is_first_run
-from dns_node.features.setup.instructions import Instruction, listening_steps, router_steps
+from dns_node.features.setup.instructions import (
+    Instruction,
+    listening_steps,
+    page_steps,
+    router_steps,
+)
 from dns_node.features.setup.refusals import (
     CLIENTS_SHOWN,
     RefusalWatch,
@@ -43,6 +48,7 @@ class Setup(Struct):
     - *router* sends their queries to it.
     - *clients* are some other machines that asked it within the last hour, and may; null if the
       statistics keep no clients, or the account may not see them.
+    - *page* lets browsers on other machines reach the web page, and is empty if they can.
     """
 
     is_first_run: bool
@@ -52,6 +58,7 @@ class Setup(Struct):
     router: list[Instruction]
     clients: list[str] | None
     refused: list[RefusedNetwork]
+    page: list[Instruction]
 
 
 class ClientNetworks(Struct, forbid_unknown_fields=True):
@@ -80,6 +87,7 @@ class SetupActions:
             list(router_steps(api, lan)),
             await self._clients(call, lan),
             (await self.show_refused(call)).networks,
+            list(page_steps(api, lan)),
         )
 
     async def _clients(self, call: Call, lan: Lan) -> list[str] | None:

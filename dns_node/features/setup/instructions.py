@@ -18,7 +18,9 @@ from dns_node.service.local_networks import LINK_LOCAL, Lan
 from dns_node.service.node import NodeApi
 
 DNS_PORT: Final = 53
-_VARIABLE: Final = "DNS_NODE_QUERY_LOC"
+LAN_PAGE_PORT: Final = 8443
+_LOCAL_PAGE: Final = Address("127.0.0.1", 8080)
+_QUERY_VARIABLE, _HTTP_VARIABLE = "DNS_NODE_QUERY_LOC", "DNS_NODE_HTTP_LOC"
 
 
 class Instruction(Struct, frozen=True):
@@ -54,20 +56,59 @@ def listening_steps(api: NodeApi, lan: Lan) -> Iterator[Instruction]:
     )
     hosts = [] if api.store.host.is_container else lan.addresses
     wanted = list(map(str, _proposed_addresses(node.query_loc, hosts, lan)))
-    uses_variable = launch.arguments.environment.get(_VARIABLE) or image_name()
-    if uses_variable and not launch.arguments.query_loc:
-        yield Instruction("Set this environment variable:", f"{_VARIABLE}={','.join(wanted)}")
-    elif launch.arguments.config and not launch.arguments.query_loc:
-        text = f'In {config_path(launch)}, replace "query_loc" of node "{node.id}" with this'
-        code = f'"query_loc": {json.dumps(wanted)}'
-        if hosts and not node.http_loc:
-            text += ", which also turns on the web page"
-            code += f', "http_loc": "{Address(hosts[0], 8443)}"'
-        yield Instruction(f"{text}:", code)
-    else:
+    has_variable = launch.arguments.environment.get(_QUERY_VARIABLE) or image_name()
+    if launch.arguments.query_loc or not (has_variable or launch.arguments.config):
         options = " ".join(f"--query-loc '{each}'" for each in wanted)
         yield Instruction("Give dns-node these options, and no other --query-loc:", options)
-    yield _restart(api)
+    elif has_variable or _environment_file(launch):
+        yield _set_variable(launch, _QUERY_VARIABLE, wanted)
+    else:
+        text = f'In {config_path(launch)}, replace "query_loc" of node "{node.id}" with this:'
+        yield Instruction(text, f'"query_loc": {json.dumps(wanted)}')
+    yield _restart(api) or Instruction(
+        "Then restart the node. Port 53 needs root; this allows it for all users until the next "
+        "boot:",
+        "sudo sysctl net.ipv4.ip_unprivileged_port_start=53",
+    )
+
+
+def page_steps(api: NodeApi, lan: Lan) -> Iterator[Instruction]:
+    """Yield the steps that let a browser on another machine reach the web page, unless it can.
+    They open the page only at a private address."""
+    launch, now = api.launch, api.launch.node.http_loc
+    if not all(place.is_loopback for place in now):
+        return
+    if api.store.host.is_container and (lan.is_behind_host or not image_name()):
+        yield _set_variable(launch, _HTTP_VARIABLE, [f"0.0.0.0:{_LOCAL_PAGE.port}"])
+        yield Instruction(
+            "Then create the container again, with the same volume. Publish the port at the "
+            "host's address in your network:",
+            f"-p ADDRESS:{_LOCAL_PAGE.port}:{_LOCAL_PAGE.port}",
+        )
+        return
+    hosts = lan.physical_addresses[:1]
+    local = now or (_LOCAL_PAGE,)
+    if hosts or not now:
+        wanted = [*(Address(host, LAN_PAGE_PORT) for host in hosts), *local]
+        yield _set_variable(launch, _HTTP_VARIABLE, list(map(str, wanted)))
+        yield _restart(api) or Instruction("Then restart the node.")
+    if hosts:
+        yield Instruction(f"If this machine has a firewall, open TCP port {LAN_PAGE_PORT} in it.")
+    else:
+        yield Instruction(
+            "This machine is in no private network. To reach its page from your computer without "
+            "opening it to the Internet, run this there:",
+            f"ssh -N -L '{local[0]}:{local[0]}' USER@THIS-MACHINE",
+        )
+
+
+def _set_variable(launch: Launch, name: str, items: Sequence[str]) -> Instruction:
+    assignment = f"{name}={','.join(items)}"
+    if file := _environment_file(launch):
+        # The file may lack its last line end.
+        command = f"printf '\\n%s\\n' '{assignment}' | sudo tee -a {file}"
+        return Instruction("Give the service these addresses:", command)
+    return Instruction("Set this environment variable:", assignment)
 
 
 def _proposed_addresses(now: Sequence[Address], hosts: Sequence[str], lan: Lan) -> list[Address]:
@@ -80,16 +121,21 @@ def _proposed_addresses(now: Sequence[Address], hosts: Sequence[str], lan: Lan) 
     return [*others, Address("::", DNS_PORT)]
 
 
-def _restart(api: NodeApi) -> Instruction:
+def _restart(api: NodeApi) -> Instruction | None:
+    """Return how to restart the node, or None if it was started by hand."""
     if api.store.host.is_container:
         return Instruction("Then create the container again, with the same volume.")
     if unit := _service_unit(api.launch):
         return Instruction("Then restart the node:", f"sudo systemctl restart {unit}")
-    return Instruction(
-        "Then restart the node. Port 53 needs root; this allows it for all users until the next "
-        "boot:",
-        "sudo sysctl net.ipv4.ip_unprivileged_port_start=53",
-    )
+    return None
+
+
+def _environment_file(launch: Launch) -> str:
+    """Return the file with the variables of the node's systemd unit, if that is one of ours."""
+    name, _, instance = ("" if image_name() else _service_unit(launch)).partition("@")
+    if name != "dns-node":
+        return ""
+    return f"/etc/dns-node/node-{instance}.env" if instance else "/etc/dns-node/node.env"
 
 
 def _service_unit(launch: Launch) -> str:

@@ -76,6 +76,11 @@ def import_server() -> Invocation:
     return _show_steps((preview, run))
 
 
+@form(SETUP, "page", "show how to open the web page to your network", example="SETUP page")
+def open_page() -> Invocation:
+    return Invocation(SetupActions.show_setup, render=_render_page, is_text_only=True)
+
+
 @form(
     SETUP, "allow NETWORK...", "resolve names for the clients of a network",
     example="SETUP allow 192.168.1.0/24", writes=NAMES,
@@ -117,6 +122,8 @@ def _render_setup(found: Setup, call: Call) -> Iterator[str]:
         yield f"  {ads:<19} block ads for {', '.join(found.networks) or 'a network'}"
         yield "  SETUP zones         host zones"
         yield "  SETUP import        move from Pi-hole, AdGuard Home, BIND or another server"
+        if found.page:
+            yield "  SETUP page          use the web page from another machine"
         yield "Add query-log to SETUP ads to record the queries. HELP SETUP has its defaults."
     elif found.listening:
         yield from _lines(found.listening)
@@ -128,9 +135,16 @@ def _render_setup(found: Setup, call: Call) -> Iterator[str]:
         elif found.clients is not None:
             yield "No other device has asked yet. SETUP shows the first one within 10 seconds."
         yield from (f"alarm: {text}" for text in call.api.alarms.texts())
-        if call.api.launch.node.http_loc:
-            yield "LOGIN prints a link to the web page."
-            yield "Your browser will warn you if the page's certificate is self-signed."
+        if found.page:
+            yield "SETUP page shows how to use the web page from another machine."
+        else:
+            yield from _render_page(found, call)
+
+
+def _render_page(found: Setup, call: Call) -> Iterator[str]:
+    yield from _lines(found.page)
+    yield "LOGIN prints a link to the web page."
+    yield "Your browser will warn you if the page's certificate is self-signed."
 
 
 def _lines(steps: Iterable[Instruction]) -> Iterator[str]:

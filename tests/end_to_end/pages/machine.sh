@@ -41,6 +41,8 @@ tests_python() { PYTHONPATH=$CHECKOUT $PYTHON -P "$@"; }
 # configure FILTER: changes the node's configuration with jq.
 configure() { jq "$1" $DNS_NODE_CONFIG >/run/configured && cat /run/configured >$DNS_NODE_CONFIG; }
 
+sudo() { "$@"; }
+
 # There is no systemd here.  Like it, this starts a service with mounts of its own, and returns when
 # the service is ready; `run_NAME` and `is_ready_NAME` say how.
 systemctl() {
@@ -70,7 +72,7 @@ start_services() {
 
 run_dns-node() {
     unset DNS_NODE_ID DNS_NODE_CONFIG
-    while read -r line; do export "$line"; done </etc/dns-node/node.env
+    while read -r line; do [ -z "$line" ] || export "$line"; done </etc/dns-node/node.env
     [ $1 = dns-node ] || NODE_ID=${1#*@}
     NOTIFY_SOCKET=/run/notify-$1 exec dns-node -s -n $NODE_ID -c /etc/dns-node/dns-config.json $OPTIONS --workers 1
 }

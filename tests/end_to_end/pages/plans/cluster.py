@@ -42,6 +42,7 @@ PLANS = {
         left_out={"apt install": "scripts/try-release installs the package, which takes minutes"},
         checked={
             "/opt/dns-node/bin/pip": Check("the package index can't be reached", "check_program"),
+            "./scripts/build-native": Check("it takes minutes", "check_script"),
             "systemctl restart systemd-resolved": Check("there is no systemd"),
         },
     ),
@@ -69,6 +70,7 @@ PLANS = {
         checked={
             "/opt/dns-node/bin/pip": Check("the package index can't be reached"),
             "/usr/bin/python3 -m venv": Check("pip can't fill it again", "check_program"),
+            "./scripts/build-native": Check("it takes minutes", "check_script"),
             "git pull": Check("there is no other repository"),
         },
     ),
@@ -88,7 +90,10 @@ PLANS = {
             "unalias": "exit_in_all_terminals",
             '    "0": {': "systemctl restart dns-node",
             "install -m600": "come_back",
-            "$ ctl LOGIN": "soon curl -fk --fail-early https://192.0.2.{1,2}:8443/health/ready",
+            "$ ctl LOGIN": """
+                ctl SETUP page | grep 'ssh .*127.0.0.1:8080'
+                soon curl -f http://127.0.0.1:8080/health/ready
+            """,
         },
         files={'    "0": {': "/etc/dns-node/dns-config.json"},
         own_words={"./dns-node -n": "in_a_terminal ./dns-node -n"},

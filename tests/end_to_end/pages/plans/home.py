@@ -8,17 +8,17 @@ PLANS = {
         before={
             "./dns-node -n": "go_to_a_clone; mock_the_defaults_of_setup",
             "rm -r": "exit_in_all_terminals",
-            '  "data_dir"': "join_a_home_network; install_the_service 192.168.1.2",
+            "$ ctl SETUP ads query-log": "join_a_home_network; install_the_service 192.168.1.2",
         },
         after={
             "./dns-node -n": "wait_for_terminals Ready",
             "rm -r": "rmdir data",
-            "$ systemctl restart": """
+            "$ ctl SETUP page": """
+                eval "$(ctl SETUP page | grep '^  ')"
                 ctl LOGIN | grep https://192.168.1.2:8443/
                 soon answers 192.168.1.2 github.com
             """,
         },
-        files={'  "data_dir"': "/etc/dns-node/dns-config.json"},
         own_words={"./dns-node -n": "in_a_terminal ./dns-node -n"},
     ),
     "guides/dhcp.md": Plan(

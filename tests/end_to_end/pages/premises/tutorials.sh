@@ -46,7 +46,7 @@ install_the_service() {
     export DNS_NODE_ID=0 DNS_NODE_CONFIG=/etc/dns-node/dns-config.json
     alias ctl='dns-node ctl'
     install -D -m644 deploy/debian/dns-config.json $DNS_NODE_CONFIG
-    configure ".nodes.\"0\" = {raft_loc: \"$1:4321\", query_loc: \"$1:53\"}"
+    configure ".nodes.\"0\" += {raft_loc: \"$1:4321\", query_loc: \"$1:53\"}"
     echo NODE_ID=0 >/etc/dns-node/node.env
     systemctl start dns-node
 }
