@@ -40,7 +40,7 @@ jobs:
       - run: |
           mkdir -p dist
           tar -czf "dist/dns-node-${GITHUB_REF_NAME#v}-coverage.tar.gz" -C .venv htmlcov
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with: {name: coverage, path: dist/*-coverage.tar.gz, if-no-files-found: error}
 
   build:
@@ -69,7 +69,7 @@ jobs:
       # Both jobs make these two.  scripts/publish writes the checksums of all files.
       - if: matrix.architecture != 'amd64'
         run: rm dist/dns_node-*.tar.gz dist/SHA256SUMS
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.architecture }}
           path: dist/
@@ -89,7 +89,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {persist-credentials: false}
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with: {path: dist, merge-multiple: true}
       - run: echo "$GH_TOKEN" | buildah login --username "$GITHUB_ACTOR" --password-stdin ghcr.io
       - run: scripts/publish "$GITHUB_REF_NAME" "ghcr.io/$GH_REPO"

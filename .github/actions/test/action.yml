@@ -12,7 +12,7 @@ runs:
     - uses: actions/setup-node@v5
       with: {node-version: 22, package-manager-cache: false}
     # For Kubernetes and the other versions of Python.
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with: {init-shell: none, generate-run-shell: false, post-cleanup: none}
     - shell: bash
       env:
