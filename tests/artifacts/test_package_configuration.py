@@ -1,0 +1,57 @@
+"""What dpkg does with the configuration file. The packages here have no program, to be quick."""
+
+import json
+import shutil
+
+import pytest
+
+from tests.artifacts.installations import find_python
+from tests.artifacts.system import System, run
+from tests.end_to_end.cluster import ROOT
+
+pytestmark = [pytest.mark.long, pytest.mark.needs("root", "mounts", "pythons", "adduser", "dpkg")]
+
+CONFIG = "/etc/dns-node/dns-config.json"
+CONTROL = "Package: dns-node\nVersion: {}\nArchitecture: all\nMaintainer: none\nDescription: none\n"
+DEBIAN = ROOT / "deploy/debian"
+
+
+def install(system, version, files):
+    for name, text in {"/DEBIAN/control": CONTROL.format(version), **files}.items():
+        system.write(f"/root/{version}{name}", text).chmod(0o755)
+    system.path(f"/root/{version}/DEBIAN").chmod(0o755)
+    run("dpkg-deb", "--build", system.path(f"/root/{version}"))
+    system.build(f"dpkg --install /root/{version}.deb")
+
+
+def install_this_release(system):
+    names = "conffiles", "preinst", "postinst", "prerm", "postrm"
+    places = {f"/DEBIAN/{name}": name for name in names} | {
+        "/etc/dns-node/node.env": "node.env",
+        "/usr/share/dns-node/dns-config.json": "dns-config.json",
+    }
+    install(system, "2", {place: (DEBIAN / name).read_text() for place, name in places.items()})
+
+
+@pytest.fixture
+def system(tmp_path):
+    made = System(tmp_path / "root", find_python("oldest"))
+    made.install(["adduser"])
+    made.path("/opt/dns-node").mkdir(parents=True)
+    yield made
+    shutil.rmtree(made.root)
+
+
+def test_a_new_installation_has_its_page_on_loopback_until_it_is_purged(system):
+    install_this_release(system)
+    assert json.loads(system.path(CONFIG).read_text())["nodes"]["0"]["http_loc"] == "127.0.0.1:8080"
+    system.build("dpkg --remove dns-node")
+    assert system.path(CONFIG).exists()
+    system.build("dpkg --purge dns-node")
+    assert not system.path(CONFIG).exists()
+
+
+def test_an_upgrade_leaves_the_unedited_conffile_of_an_earlier_release_alone(system):
+    install(system, "1", {"/DEBIAN/conffiles": f"{CONFIG}\n", CONFIG: "{}"})
+    install_this_release(system)
+    assert system.path(CONFIG).read_text() == "{}"
