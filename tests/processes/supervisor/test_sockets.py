@@ -133,6 +133,7 @@ def test_a_worker_that_ended_several_times_leaves_a_tcp_socket_that_works():
     worker.close()
 
 
+@pytest.mark.needs("root")
 def test_replies_that_a_client_has_not_taken_do_not_keep_the_next_run_from_the_port():
     # Linux before 6.17 takes such connections for root's; here they are another user's than ours.
     (address,) = reserved("127.0.0.1")
