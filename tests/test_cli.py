@@ -412,7 +412,12 @@ def test_declining_stops_the_build_and_lasts_until_somebody_asks_for_one(checkou
     assert checkout.run(GO=str(checkout.folder), **OLD_RUST)[2] == ""
     wait_for_background_build(checkout)
     assert checkout.downloads == 1 and not checkout.core.exists()
-    checkout.run(program=script, GO=str(checkout.folder), **OLD_RUST)
+    declined, go = checkout.why_no_core, checkout.folder / "go"
+    build = checkout.start(program=script, GO=str(go), **OLD_RUST)
+    eventually(lambda: checkout.builds == 2, 20)
+    assert checkout.why_no_core not in ("", declined)
+    go.touch()
+    build.communicate(timeout=30)
     assert checkout.core.exists()
 
 

@@ -25,7 +25,7 @@ TOOL_NAMES = {"rust": "Rust", "cc": "a C compiler"}
 MIB, GIB = 1 << 20, 1 << 30
 
 MEMORY_OCTETS_MIN = 1800 * MIB
-"""A machine that is sold with 2 GB has this much. The compiler takes up to 700 MiB."""
+"""A machine that is sold with 2 GiB has this much. The compiler takes up to 700 MiB."""
 FREE_DISK_OCTETS_MIN = 2 * GIB
 """The build takes 1.2 GiB. The nodes refuse changes if their disk is nearly full."""
 OTHER_DOWNLOADS_OCTETS = 30 * MIB
@@ -85,7 +85,7 @@ def find_obstacle(machine: Machine) -> str | None:
     if not machine.has_glibc:
         return "there is no download for systems without glibc"
     if machine.memory_octets < MEMORY_OCTETS_MIN:
-        return f"the build needs 2 GB of memory, and there are {machine.memory_octets // MIB} MiB"
+        return f"the build needs 2 GiB of memory, and there are {machine.memory_octets // MIB} MiB"
     if machine.free_disk_octets < FREE_DISK_OCTETS_MIN:
         needed, free = FREE_DISK_OCTETS_MIN // GIB, machine.free_disk_octets // MIB
         return f"the build needs {needed} GiB of free disk space, and there are {free} MiB"

@@ -92,8 +92,11 @@ class Listeners:
         }
 
     def _make_http_listener(self, ports: Ports) -> HttpListener:
-        places = self._node.http_loc
-        self._say(f"HTTP at {', '.join(f'http://{place}' for place in places)}")
+        urls = (
+            f"{'http' if place.is_loopback or place.is_wildcard else 'https'}://{place}"
+            for place in self._node.http_loc
+        )
+        self._say(f"HTTP at {', '.join(urls)}")
         router = Interfaces(self._api, self._files, self._features)
         return HttpListener(router, ports, self._make_certificate(), self._proxies)
 
