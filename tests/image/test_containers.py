@@ -3,7 +3,6 @@
 These tests are one module, so that only one part of the soak builds the images.
 """
 
-import re
 import shlex
 from pathlib import Path
 
@@ -21,6 +20,7 @@ from tests.image.user import (
     expect,
     manual,
     on_host_network,
+    printed_command,
     recreate,
     start,
     wait_until_healthy,
@@ -123,11 +123,6 @@ def test_an_upgraded_home_resolver_keeps_its_data_and_admits_no_new_client(image
 
 def three_hosts(lan, image):
     return [lan.add_host(number, image, is_behind_nat=number == 3) for number in (1, 2, 3)]
-
-
-def printed_command(reply, host):
-    (command,) = re.findall(r"^\s*(docker run .*)", reply, re.MULTILINE)
-    return command.replace("ADDRESS", host.address)
 
 
 def wait_for_members(host, roles):

@@ -28,6 +28,12 @@ def on_host_network(command: str) -> str:
     return with_options(re.sub(r" -p \S+", "", command), "--network host --user root")
 
 
+def printed_command(reply: str, host: Machine) -> str:
+    """Return the `docker run` command in a *reply* to JOIN-TOKEN, filled in for *host*."""
+    (command,) = re.findall(r"^\s*(docker run .*)", reply, re.MULTILINE)
+    return command.replace("ADDRESS", host.address)
+
+
 def inspect(host: Machine) -> dict:
     """Return the description of the container."""
     return json.loads(host.shell("docker inspect dns"))[0]
