@@ -16,7 +16,7 @@ networks:
   balancing:
     internal: true
     ipam:
-      config: [{subnet: 172.16.213.0/24, ip_range: 172.16.213.0/25}]
+      config: [{subnet: &balancing-subnet 172.16.213.0/24, ip_range: 172.16.213.0/25}]
 
 # Only one service of each profile builds the image: parallel builds of one name can fail.
 x-build: &build {context: ../.., dockerfile: deploy/docker/Dockerfile, target: dns-node}
@@ -103,6 +103,7 @@ services:
     sysctls: {net.ipv4.ip_unprivileged_port_start: 0}
     ports: ["${ADDRESS:-127.0.0.1}:53:53/udp", "${ADDRESS:-127.0.0.1}:53:53/tcp"]
     networks: {default: {}, balancing: {ipv4_address: *balancer-address}}
+    environment: {EDGES_SUBNET: *balancing-subnet}
     init: true # as process 1, dnsdist would ignore SIGTERM
     entrypoint: [dnsdist, --supervised, --disable-syslog, --config, /etc/dnsdist.lua]
     configs: [{source: balancer, target: /etc/dnsdist.lua}]

@@ -60,6 +60,7 @@ def test_edges_trust_only_an_address_that_is_reserved_for_the_balancer(name):
     assert ip_address(trusted) in ip_network(pool["subnet"])
     assert ip_address(trusted) not in ip_network(pool["ip_range"])
     assert network["internal"]
+    assert services["balancer"]["environment"]["EDGES_SUBNET"] == pool["subnet"]
 
 
 def ask_as(client, server, qname):

@@ -156,6 +156,8 @@ def test_compose_distributed_answers_through_the_balancer(host, client):
     port = compose("port --protocol udp --index 1 dns-worker 53").split(":")[-1].strip()
     assert ask(host, "127.0.0.1", f"www.example.com -p {port}") == "192.0.2.7"
     assert ask(client, host.address, "www.example.com") == ""
+    # The balancer starts before the edges, and the host's resolver answers for every name.
+    assert RESOLVED not in compose("logs balancer")
     compose.check_health_and_stop()
 
 
