@@ -4,6 +4,7 @@ import os
 from collections.abc import Iterable
 from typing import Final
 
+from dns_node.config.image import image_name
 from dns_node.config.launch import Launch
 from dns_node.config.setting_origin import config_path
 from dns_node.features.setup.first_run import is_first_run
@@ -18,11 +19,12 @@ IN_BACKGROUND: Final = "Closing this terminal stops the node. To keep it running
 
 def start_hint(launch: Launch, missing: Iterable[str]) -> str:
     """Return how to start the first of the *missing* nodes that is configured and does not run on
-    this machine; '' if there is none, or if systemd or Kubernetes starts the nodes."""
+    this machine; '' if there is none, or if systemd or a container engine starts the nodes."""
     nodes = launch.settings.nodes
     running = {each.id for each in running_nodes() if each.config == config_path(launch)}
     node = next((each for each in missing if each in nodes and each not in running), None)
-    if node is None or launch.arguments.found_or_join or "NOTIFY_SOCKET" in os.environ:
+    is_managed = launch.arguments.found_or_join or "NOTIFY_SOCKET" in os.environ or image_name()
+    if node is None or is_managed:
         return ""
     address = nodes[node].raft_loc
     where = f"on {address.host}, with the paths of that machine"

@@ -29,6 +29,11 @@ def test_it_names_a_configured_node_and_its_machine(config):
     assert not start_hint(launch, ["joined"])
 
 
+def test_a_container_gets_no_command_for_a_shell(config, monkeypatch):
+    monkeypatch.setenv("DNS_NODE_IMAGE", "dns-node")
+    assert not start_hint(prepare(Arguments(node_id="a", config=config)), ["b"])
+
+
 @pytest.mark.parametrize(("own", "other"), [("dns-a", "dns-b"), ("first", "node-b")])
 def test_a_given_data_directory_gets_a_sibling(config, tmp_path, own, other):
     launch = prepare(Arguments(node_id="a", config=config, data_dir=str(tmp_path / own)))
