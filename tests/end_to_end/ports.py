@@ -1,10 +1,11 @@
-"""Free ports on 127.0.0.1 that no other test process is given at the same time.
+"""Free ports on 127.0.0.1 that no other test process of this user is given at the same time.
 
 Each test process owns one block of ports below the ephemeral range, held by a file lock for as
 long as it lives; inside its block every port is tried by binding before it is handed out.
 """
 
 import fcntl
+import os
 import socket
 import tempfile
 from pathlib import Path
@@ -50,8 +51,8 @@ def is_free(port: int) -> bool:
 
 
 def _own_a_block() -> tuple[IO[str], int]:
-    folder = Path(tempfile.gettempdir()) / "dns-node-test-ports"
-    folder.mkdir(mode=0o777, exist_ok=True)
+    folder = Path(tempfile.gettempdir()) / f"dns-node-test-ports-{os.getuid()}"
+    folder.mkdir(mode=0o700, exist_ok=True)
     for number in range(_BLOCKS):
         lock = (folder / str(number)).open("w")
         try:
