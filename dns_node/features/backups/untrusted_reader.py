@@ -100,7 +100,8 @@ def give_up_rights(size_octets: int) -> None:
         (resource.RLIMIT_NOFILE, 0),
     ):
         resource.setrlimit(limit, (value, value))
-    if os.geteuid() == 0:
+    if 0 in os.getresuid():  # root may be acting as another user
+        os.seteuid(0)
         give_up_root(NOBODY, NOBODY, [])
     confine()
 
