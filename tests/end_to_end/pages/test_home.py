@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.end_to_end.pages.machine import NEEDS, ROOT
+from tests.end_to_end.pages.machine import NEEDS
 from tests.end_to_end.pages.reader import Reader
 
 pytestmark = [pytest.mark.long, pytest.mark.needs(*NEEDS, "dhclient", "dig", "dnsmasq", "ipv6")]
@@ -38,11 +38,8 @@ ip netns exec pc dhclient -1 -cf pc.conf -lf $PWD/pc.leases -pf $PWD/pc.pid -sf 
 def test_a_client_of_dnsmasq_has_a_name_and_gets_no_ads() -> None:
     with Reader("guides/dhcp.md") as reader:
         reader.do(PACKAGE)
-        said = reader.do("ctl SETUP ads query-log; ctl SETUP")
-        (line,) = re.findall(r'"query_loc": .*', said)
-        shipped = (ROOT / "deploy/debian/dns-config.json").read_text()
-        reader.save(re.sub(r'"query_loc": .*\]', line, shipped), *re.findall(r"/\S+\.json", said))
-        reader.do(*re.findall(r"systemctl .*", said))
+        for line in "ctl SETUP ads query-log; ctl SETUP", "ctl SETUP page":
+            reader.do("\n".join(re.findall(r"^  (.*sudo .*)", reader.do(line), re.MULTILINE)))
         assert "https://192.168.1.2:" in reader.do("ctl LOGIN")
         reader.do("echo ads.example.net >/etc/ads; ctl SETUP ads list=file:///etc/ads")
 
