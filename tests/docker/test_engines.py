@@ -231,3 +231,15 @@ def test_rootless_podman_serves_the_lan_and_keeps_its_data(anna, client):
     anna.shell(f"podman rm dns; {run}")
     expect(client, anna.address, "www.example.com -p 1053", "192.0.2.7")
     expect(anna, "127.0.0.1", "www.example.com -p 1053", "192.0.2.7")
+
+
+def test_clients_behind_dockers_proxy_are_refused_and_not_recommended(host, client):
+    host.shell(
+        "docker run -d --name dns -p 53:53/udp -p 53:53/tcp "
+        "-e DNS_NODE_ACCESS_RECURSION_DEFAULT=127.0.0.1,192.168.1.0/24 dns-node"
+    )
+    expect(client, host.address, "news.example.net", RESOLVED)
+    assert "REFUSED" in client.shell("dig @2001:db8::2 news.example.net")
+    advice = wait_for(lambda: ctl(host, "SETUP | grep 172.17.0.0/16"), "the refused network")
+    assert "SETUP allow" not in advice
+    assert "172.17.0.1" in ctl(host, "SETUP allow 172.17.0.0/16")
