@@ -131,7 +131,7 @@ def _restart(api: NodeApi) -> Instruction | None:
 
 
 def _environment_file(launch: Launch) -> str:
-    """Return the file with the variables of the node's systemd unit, if that is one of ours."""
+    """Return the EnvironmentFile of the shipped systemd unit that runs the node, or ''."""
     name, _, instance = ("" if image_name() else _service_unit(launch)).partition("@")
     if name != "dns-node":
         return ""
