@@ -222,7 +222,7 @@ def _adopt(request: Mapping[str, Any]) -> None:
 def _main(near: int, far: int) -> None:
     global _requests
     gc.disable()
-    from dns_node.transports.monotonic_reactor import reactor
+    from dns_node.system.monotonic_reactor import reactor
 
     # The process that reads a large zone starts the signers itself.
     setattr(import_module(SIGNING_HELPER[0]), SIGNING_HELPER[1], fork_helper)

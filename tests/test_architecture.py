@@ -16,8 +16,8 @@ MODULES = sorted(PACKAGE.rglob("*.py"))
 
 ORDER = (
     "version", "diagnostics", "build_notes", "_native", "native_module", "wire", "config", "system",
-    "dns", "store", "cluster", "transports", "transfers", "resolver", "service", "features",
-    "interfaces", "integrations", "processes", "cli", "__main__",
+    "dns", "store", "cluster", "query_log", "control", "transports", "transfers", "resolver",
+    "service", "features", "interfaces", "integrations", "processes", "cli", "__main__",
 )  # fmt: skip
 """A module may import its own package and those before it."""
 
@@ -156,6 +156,7 @@ def test_the_documented_orders_list_all_folders():
         folders.setdefault(package, set()).add(folder)
     documented = {package: set(order) for package, order in documented_orders().items()}
     expected = {package: names for package, names in folders.items() if len(names) > 1}
+    del expected["features"]
     assert documented == expected, "Update the table of folders in ARCHITECTURE.md."
 
 
@@ -171,6 +172,27 @@ def test_a_folder_imports_only_the_folders_before_it():
     ]
     hint = "Move what both need into the earlier folder, or change the order in ARCHITECTURE.md."
     assert not broken, "\n".join([*broken, hint])
+
+
+def test_the_documented_levels_are_those_that_the_features_need():
+    documented, level = {}, 0
+    text = (ROOT / "ARCHITECTURE.md").read_text(encoding="utf-8").partition("```\nlevel\n")[2]
+    for number, feature in re.findall(r"^(\d*) +(\w+)/", text.partition("```")[0], re.MULTILINE):
+        documented[feature] = level = int(number or level)
+    needs = {
+        folder.parent.name: {
+            imported.split(".")[2]
+            for path in folder.parent.rglob("*.py")
+            for _, imported in imports_of(path)
+            if imported.startswith("dns_node.features.")
+        }
+        - {folder.parent.name}
+        for folder in PACKAGE.glob("features/*/__init__.py")
+    }
+    levels: dict[str, int] = {}
+    for feature in TopologicalSorter(needs).static_order():
+        levels[feature] = 1 + max((levels[each] for each in needs[feature]), default=0)
+    assert documented == levels, "Update the levels of the features in ARCHITECTURE.md."
 
 
 def test_no_modules_import_each_other_in_a_circle():

@@ -28,9 +28,9 @@ from dns_node.interfaces.kv_requests import (
     refuse_record,
 )
 from dns_node.interfaces.listening import Ports
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.transports.clients import LOOPBACK, parse_proxies
 from dns_node.transports.proxy import ProxyHeaderError, read_header
 from dns_node.transports.proxy_log import log_problem

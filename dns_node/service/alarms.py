@@ -16,8 +16,8 @@ from msgspec import Struct
 from dns_node.cluster.event import Event
 from dns_node.diagnostics.alarm_text import AlarmText, summary_of
 from dns_node.diagnostics.errors import DamageError, DnsNodeError, StoreError
-from dns_node.service.changes.answer import Refused, Unknown
 from dns_node.service.features import Features, Function, declare
+from dns_node.service.reports.answer import Refused, Unknown
 
 PlaceKind = Literal[
     "accounts", "alias", "backups", "block_lists", "cluster", "dnssec", "history", "pool",

@@ -16,11 +16,16 @@ from dns_node.cluster.replication.status import ReplicaStatus
 from dns_node.config.cluster_settings import QUIET
 from dns_node.config.launch import Launch
 from dns_node.config.schema import Settings
+from dns_node.control.worker_requests import WorkerRequest
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.refusals import Refusals
 from dns_node.service.alarms import KEYS_LOST, Alarms
-from dns_node.service.changes.answer import (
+from dns_node.service.changes.known_domains import KnownDomains
+from dns_node.service.changes.replicated_store import ReplicatedStore
+from dns_node.service.changes.validation import Validation
+from dns_node.service.jobs import Jobs
+from dns_node.service.reports.answer import (
     TOKEN_ALREADY_SHOWN,
     Answer,
     Done,
@@ -28,12 +33,8 @@ from dns_node.service.changes.answer import (
     Refused,
     answer_to,
 )
-from dns_node.service.changes.host import Host
-from dns_node.service.changes.known_domains import KnownDomains
-from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import Actor, Edits, Options
-from dns_node.service.changes.validation import Validation
-from dns_node.service.jobs import Jobs
+from dns_node.service.requests.host import Host
+from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.service.status import (
     MemberStatus,
     NodeStatus,
@@ -46,7 +47,6 @@ from dns_node.service.status import (
 from dns_node.service.workers import Workers
 from dns_node.store.zone_totals import count_zones
 from dns_node.transports.source_addresses import Sources
-from dns_node.transports.worker_requests import WorkerRequest
 
 NO_LEADER_YET = (
     "This node has no leader at the moment: changes wait for one; DNS is still answered. "

@@ -15,11 +15,11 @@ import dns.rcode
 import dns.rdatatype
 from twisted.internet.defer import ensureDeferred, gatherResults
 
+from dns_node.control.worker_requests import AnswerQuery
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
 from dns_node.transports.host_lookup import FallbackResolver
-from dns_node.transports.worker_requests import AnswerQuery
 from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, NS, A

@@ -11,11 +11,8 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from dns_node.cluster.event import Event
 from dns_node.config.live_changes import find_changes
 from dns_node.config.worker_settings import WorkerSettings
-from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, GAUGES, INDEX, NAMES, Counters
-from dns_node.service.status import WorkerStatus
-from dns_node.system.typed_messages import parse_message
-from dns_node.transports.control_channel import Channel
-from dns_node.transports.worker_control import (
+from dns_node.control.control_channel import Channel
+from dns_node.control.worker_control import (
     ApplySettings,
     ChangeSettings,
     Command,
@@ -26,7 +23,10 @@ from dns_node.transports.worker_control import (
     Response,
     RunRequest,
 )
-from dns_node.transports.worker_requests import WorkerRequest
+from dns_node.control.worker_requests import WorkerRequest
+from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, GAUGES, INDEX, NAMES, Counters
+from dns_node.service.status import WorkerStatus
+from dns_node.system.typed_messages import parse_message
 
 MISSED_CHECKS_MAX: Final = 5
 """A worker counts as hanging after this many calls of `Workers.count_silence` with an unanswered

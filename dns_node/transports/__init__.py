@@ -1,2 +1,2 @@
 """The listeners through which queries reach a worker (UDP, TCP, TLS, HTTPS and QUIC), with the
-PROXY protocol, query logs, and the interface to the native core."""
+PROXY protocol and the interface to the native core."""

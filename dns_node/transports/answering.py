@@ -37,11 +37,12 @@ from dns_node.dns.answer.respond import (
 )
 from dns_node.dns.answer.shared_block import SharedBlock, changes_s, secrets_at
 from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.query_log.events import Event, EventRing, Lines, Sink, Source, count_queries
+from dns_node.query_log.ignored_queries import ClientSet, Ignored
+from dns_node.query_log.top_sample import Sampler, compute_top
 from dns_node.store.entry_lists import MARK
 from dns_node.store.item_edits import complete_edits, read_id, renames
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
-from dns_node.transports.events import Event, EventRing, Lines, Sink, Source, count_queries
-from dns_node.transports.ignored_queries import ClientSet, Ignored
 from dns_node.transports.native import (
     NativeFaultError,
     configure_core,
@@ -52,7 +53,6 @@ from dns_node.transports.native import (
 from dns_node.transports.refused_clients import RefusedClients
 from dns_node.transports.relaying import SIZE_OCTETS, Relaying, RelayLink
 from dns_node.transports.reply_counts import count_block, count_reply
-from dns_node.transports.top_sample import Sampler, compute_top
 from dns_node.wire.codes import FORMERR, NOTAUTH, REFUSED, SERVFAIL, UPDATE
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import TCP, UDP, Transport

@@ -16,9 +16,9 @@ from dns_node.config.devices_section import Devices
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.respond import AnswerSettings
+from dns_node.query_log.ignored_queries import ClientSet, Ignored
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.lmdb_snapshot import TABLES, LmdbSnapshot
-from dns_node.transports.ignored_queries import ClientSet, Ignored
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrtypes import CAA
 

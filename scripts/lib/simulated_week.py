@@ -11,10 +11,10 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from dns_node.control.worker_requests import TakeTop, WorkerRequest
 from dns_node.diagnostics.metrics import NAMES
 from dns_node.features.statistics.files import TrafficFiles
 from dns_node.features.statistics.recorder import Recorder
-from dns_node.transports.worker_requests import TakeTop, WorkerRequest
 
 DAY_S = 86_400
 AWAY_S = (3 * DAY_S, 2 * DAY_S)

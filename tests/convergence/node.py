@@ -21,6 +21,7 @@ from dns_node.config.launch import Arguments, Launch, with_shared
 from dns_node.config.load import parse_settings
 from dns_node.config.shared_settings import LIVE
 from dns_node.config.worker_settings import WorkerSettings
+from dns_node.control.worker_requests import AnswerQuery, Explain
 from dns_node.dns.answer.respond import answer_settings
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.members.clocks import MemberClocks
@@ -30,13 +31,12 @@ from dns_node.integrations.powerdns import metadata
 from dns_node.interfaces.http.router import Router, endpoints_of
 from dns_node.processes.node.features import FEATURES
 from dns_node.resolver.pipeline.control_requests import answer_request
-from dns_node.service.changes.host import Host
 from dns_node.service.features import Feature, Features
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.host import Host
 from dns_node.service.scheduler import BackgroundTasks, Scheduler
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.rows import Member
-from dns_node.transports.worker_requests import AnswerQuery, Explain
 from tests.convergence.oracle import address_type
 from tests.interfaces.fake_node import VALIDATION, FakeMember, FakeReplica, FakeWorkers
 

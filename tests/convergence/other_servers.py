@@ -6,7 +6,7 @@ Zones are given as {apex: {owner: {type: RRset}}}, with names in wire format.
 from dns.rdatatype import CDS, DS, SOA
 
 from dns_node.features.transfers.processes.exchange_control import ServerSerial
-from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.keys.parent_ds import ParentDs
 from dns_node.wire.names import ancestors
 from tests.convergence import signatures
 from tests.convergence.oracle import PUBLIC

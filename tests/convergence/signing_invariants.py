@@ -2,9 +2,9 @@
 
 from dns.rdatatype import CDS, DNSKEY, DS, SOA
 
-from dns_node.service.changes.zone_signing import find_keys
+from dns_node.service.keys.zone_keys import ENDING, waits_for_parent
 from dns_node.service.known_views import find_visibility
-from dns_node.service.signing.zone_keys import ENDING, waits_for_parent
+from dns_node.service.signing.zone_signing import find_keys
 from dns_node.wire.names import name_text, parse_name
 from tests.convergence import oracle, signatures
 from tests.convergence.names import PARENTS

@@ -11,7 +11,7 @@ import re
 import dns.update
 
 from dns_node.features.transfers.dynamic_update import update
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from dns_node.wire.messages import parse
 from tests.convergence import oracle
 from tests.convergence.names import (

@@ -12,7 +12,7 @@ import dns.query
 import dns.rcode
 import pytest
 
-from dns_node.service.changes.zone_signing import SIGNED_AT_ONCE
+from dns_node.service.signing.zone_signing import SIGNED_AT_ONCE
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually

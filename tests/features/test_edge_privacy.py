@@ -11,9 +11,9 @@ from dns_node.features.setup.refusals import RefusalWatch
 from dns_node.features.statistics.cluster_log import ClusterLog
 from dns_node.features.statistics.messages import Question
 from dns_node.features.statistics.traffic import TrafficStatistics
+from dns_node.query_log.query_filter import QueryFilter
+from dns_node.query_log.query_search import Search
 from dns_node.system.lan import ConnectedNetwork
-from dns_node.transports.query_filter import QueryFilter
-from dns_node.transports.query_search import Search
 from tests.features.statistics.test_traffic import Node
 from tests.interfaces.fake_node import NOW_MS, FakeNode
 

@@ -16,8 +16,8 @@ from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.dns.zone.owner import Secondary
 from dns_node.service.access.rules import known_rules
 from dns_node.service.access.zone_access import access_name
-from dns_node.service.changes.request import Actor
-from dns_node.service.changes.rights import authorize
+from dns_node.service.requests.request import Actor
+from dns_node.service.requests.rights import authorize
 from dns_node.wire.names import parse_name
 from tests.features.request_lines import POWERDNS, LineNode, send
 from tests.features.test_preconditions import (

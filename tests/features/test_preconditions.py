@@ -37,8 +37,8 @@ from dns_node.features.transfers.view_serials import ViewSerials
 from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.features.zone_files.loader import Loader
 from dns_node.integrations.directadmin.comparison import PanelComparison
-from dns_node.service.changes.request import Edits, principal_actor
-from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.requests.request import Edits, principal_actor
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.features.aliases.conftest import Leader

@@ -14,7 +14,7 @@ from dns_node.service.access.rules import known_rules
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client
 

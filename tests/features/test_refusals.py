@@ -32,7 +32,7 @@ from dns_node.service.access.rules import Need, known_rules
 from dns_node.service.actions.action import Access
 from dns_node.service.actions.errors import ActionError, from_exception
 from dns_node.service.actions.results import document_of
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from dns_node.store.rows import Member
 from dns_node.wire.messages import parse
 from dns_node.wire.names import parse_name

@@ -26,8 +26,8 @@ from dns_node.service.access.rules import TEMPLATES, VERBS, known_rules
 from dns_node.service.actions.action import Access, Action
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.results import document_of
-from dns_node.service.changes.request import Actor
 from dns_node.service.features import declarations
+from dns_node.service.requests.request import Actor
 from dns_node.transfers.secondary_zone_state import CopyState
 from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client

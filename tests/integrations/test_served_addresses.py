@@ -7,7 +7,7 @@ import pytest
 
 from dns_node.diagnostics.messages import WARNING_PREFIX
 from dns_node.features.transfers.dynamic_update import update
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from dns_node.wire.codes import NOERROR, REFUSED
 from dns_node.wire.messages import parse
 from tests.integrations.test_dyndns import HomeRouter

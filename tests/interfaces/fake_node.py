@@ -33,6 +33,7 @@ from dns_node.config.budget import Budget
 from dns_node.config.launch import Arguments, Launch
 from dns_node.config.load import parse_settings
 from dns_node.config.schema import Settings
+from dns_node.control.worker_requests import CheckExistence, WorkerRequest
 from dns_node.diagnostics.metrics import NAMES
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
@@ -47,20 +48,19 @@ from dns_node.interfaces.console.session import Session
 from dns_node.interfaces.console.verb_table import verb_table
 from dns_node.interfaces.http.router import Router, endpoints_of
 from dns_node.processes.node.features import FEATURES
-from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.host import Host
-from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.changes.validation import Validation
 from dns_node.service.features import Features
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.host import Host
+from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.status import NodeStatus, ReportedFields, WorkerStatus
 from dns_node.store.generation import store_directory
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.private_files import make_directory
 from dns_node.store.rows import Member
 from dns_node.store.writer import StoreWriter
-from dns_node.transports.worker_requests import CheckExistence, WorkerRequest
 from tests.cluster.operations.keyrings import first_keyring, first_keys
 
 NOW_MS = 1_795_219_200_000  # 2026-11-21 00:00 UTC

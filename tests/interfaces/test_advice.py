@@ -8,8 +8,8 @@ from dns_node.cluster.operations.command import Applied
 from dns_node.features.history.wording import TEXT_MAX
 from dns_node.interfaces.console.session import Session
 from dns_node.service.actions.replies import reply_to
-from dns_node.service.changes.answer import answer_to
-from dns_node.service.changes.consequences import find_inheriting_zones
+from dns_node.service.reports.answer import answer_to
+from dns_node.service.reports.consequences import find_inheriting_zones
 from dns_node.wire.names import name_text
 from tests.interfaces.fake_node import FakeNode, ask, dialog, made
 

@@ -10,7 +10,7 @@ from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.interfaces.fake_node import ME, FakeNode, ask, session_at

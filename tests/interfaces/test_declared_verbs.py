@@ -19,8 +19,8 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.replies import REFUSED
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.request import Actor
 from dns_node.service.features import Feature, Features
+from dns_node.service.requests.request import Actor
 from tests.interfaces.fake_node import FakeNode, ask
 
 

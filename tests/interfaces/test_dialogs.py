@@ -8,8 +8,8 @@ from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.history.wording import history_lines
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.interfaces.console.session import LINE_SIZE_OCTETS_MAX, Session
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.compose import serial_floor
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.compose import serial_floor
 from dns_node.store.history import FileEvent, HistoryRow, ZoneDiff
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.keyrings import first_keyring

@@ -13,10 +13,10 @@ from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.accounts.accounts import SECRET_OCTETS, NewAccount, make_account
 from dns_node.features.transfers.dynamic_update import update
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.operation_ids import UPDATE_PERIOD_MS
-from dns_node.service.changes.request import Edits, Undo, actor_of
 from dns_node.service.changes.update_message import read_update
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.operation_ids import UPDATE_PERIOD_MS
+from dns_node.service.requests.request import Edits, Undo, actor_of
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.wire.codes import (
     FORMERR,

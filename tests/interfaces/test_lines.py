@@ -14,7 +14,7 @@ from dns_node.features.zone_files.verbs import Load
 from dns_node.interfaces.console.verb_table import Request
 from dns_node.interfaces.kv_requests import Get, Set, parse_request, refuse_record
 from dns_node.service.actions.results import Change
-from dns_node.service.changes.request import Undo
+from dns_node.service.requests.request import Undo
 from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import VERBS
 

@@ -12,9 +12,9 @@ from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.interfaces.console.session import Session
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.mass_removal import Loss, check_mass_removal
-from dns_node.service.changes.request import Edits, Options, Undo
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.mass_removal import Loss, check_mass_removal
+from dns_node.service.requests.request import Edits, Options, Undo
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import ANY, CNAME, PTR, TXT, A

@@ -38,8 +38,8 @@ from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.session import Session
 from dns_node.interfaces.http.router import HttpRequest
 from dns_node.processes.node.interfaces import Interfaces
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Actor, Edits, Undo
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Edits, Undo
 from dns_node.wire.codes import NOERROR
 from dns_node.wire.messages import BULK_LIMITS, parse
 from dns_node.wire.names import parse_name

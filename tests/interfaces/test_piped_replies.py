@@ -12,7 +12,7 @@ from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.json_session import JsonSession
 from dns_node.interfaces.console.session import Session
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from dns_node.store.generation import store_directory
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import FakeNode, ask, session_at

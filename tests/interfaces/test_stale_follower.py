@@ -8,8 +8,8 @@ from twisted.internet.defer import Deferred
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.service.changes.leader_messages import CHANGE, LOCK
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.resources import Resource
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.resources import Resource
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.keyrings import first_keyring
 from tests.features.accounts.test_sessions import PASSWORD, Browser, at_once

@@ -9,8 +9,8 @@ import pytest
 from dns_node.config.shared_settings import read_shared
 from dns_node.dns.answer.views import Views
 from dns_node.features.transfers.dynamic_update import update
-from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.update_message import read_update
+from dns_node.service.reports.answer import Done, Refused
 from dns_node.transfers.client_views import choose_updated_view
 from dns_node.wire.codes import NOERROR, NXDOMAIN, NXRRSET, YXDOMAIN
 from dns_node.wire.messages import BULK_LIMITS, parse

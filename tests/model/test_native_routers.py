@@ -16,11 +16,11 @@ from dns_node.config.worker_settings import Access, Logging, WorkerSettings
 from dns_node.diagnostics.metrics import Counters
 from dns_node.dns.answer.neighbours import Neighbours
 from dns_node.dns.answer.respond import Client, answer_settings, identify
+from dns_node.query_log.events import Lines
+from dns_node.query_log.lines import line_of
 from dns_node.transports.answering import Answering
-from dns_node.transports.events import Lines
 from dns_node.transports.framing import frame
 from dns_node.transports.native import NativeReader
-from dns_node.transports.query_log import line_of
 from dns_node.wire.transport import TCP, TLS
 from tests.dns.answer.dict_view import wire, zone_from_text
 from tests.dns.answer.example_zones import EXAMPLE, OTHER

@@ -17,19 +17,19 @@ PRODUCT = Path("dns_node")
 CORE_MODULES = {
     "rights": """
         service/access/rules.py service/access/*_filter.py service/access/zone_access.py
-        service/access/principals.py service/changes/rights.py service/changes/request.py
-        service/changes/readable_answer.py service/changes/zone_grants.py
+        service/access/principals.py service/requests/rights.py service/requests/request.py
+        service/reports/readable_answer.py service/requests/zone_grants.py
         cluster/operations/needs.py cluster/operations/rights.py
         features/references/access_rules.py features/devices/tenants.py
     """,
     "preconditions": """
-        cluster/operations/conditions.py service/changes/read_set.py service/changes/entry_edits.py
+        cluster/operations/conditions.py service/requests/read_set.py service/changes/entry_edits.py
         service/changes/update_message.py service/actions/settings_draft.py
     """,
     "validation": """
         resolver/validator/signature.py resolver/validator/*proofs.py
         resolver/validator/claim_validation.py resolver/validator/chain_of_trust.py wire/tsig.py
-        cluster/operations/well_formed.py service/changes/mass_removal.py
+        cluster/operations/well_formed.py service/requests/mass_removal.py
     """,
 }
 

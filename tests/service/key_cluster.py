@@ -10,8 +10,8 @@ from dns_node.cluster.operations.command import Unknown
 from dns_node.cluster.operations.members import FormCluster, PutMember
 from dns_node.features.members.cluster_keys import ClusterKeyManager
 from dns_node.features.serving.cookie_secrets import CookieSecretManager, rewrites
-from dns_node.service.changes.answer import Done, answer_to
-from dns_node.service.changes.request import NO_OPTIONS
+from dns_node.service.reports.answer import Done, answer_to
+from dns_node.service.requests.request import NO_OPTIONS
 from dns_node.store.rows import Member
 from tests.cluster.operations.commands import Store
 

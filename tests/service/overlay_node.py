@@ -12,10 +12,10 @@ from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.pool_choices import POOL, POOLS, parse_choices
 from dns_node.dns.zone.zone_text import zone_file_lines
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Edits, Options
-from dns_node.service.changes.zone_signing import find_keys
 from dns_node.service.reading import rrsets_of
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Edits, Options
+from dns_node.service.signing.zone_signing import find_keys
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import DNSKEY, RRSIG

@@ -12,11 +12,11 @@ from dns_node.dns.zone.zone_text import zone_file_lines
 from dns_node.features.dnssec import commands as signing_orders
 from dns_node.features.dnssec.signal_updates import SignalPublisher
 from dns_node.features.dnssec.signing_state import describe_signing
-from dns_node.service.changes.answer import Done
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import Actor, Edits, Options
+from dns_node.service.keys.parent_ds import ParentDs
 from dns_node.service.reading import rrsets_of
-from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import parse_type
 from tests.cluster.operations.keyrings import first_keyring

@@ -25,7 +25,7 @@ from dns_node.features.transfers.processes.signed_copies import TransferError, n
 from dns_node.features.transfers.secondary_zone_list import CATALOG
 from dns_node.features.zone_files.report import Findings
 from dns_node.service.alarms import Alarms, Place, failure_of, recognize, refusal_text
-from dns_node.service.changes.answer import Refused
+from dns_node.service.reports.answer import Refused
 from dns_node.system.typed_messages import parse_message
 from dns_node.wire.rdata import spell_rdata
 from dns_node.wire.rrset import RRset

@@ -7,9 +7,9 @@ from twisted.internet.defer import Deferred
 
 from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.service.changes import leader_messages as messages
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Actor, Options
-from dns_node.service.changes.resources import Resource
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Options
+from dns_node.service.requests.resources import Resource
 from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import ME, session_at
 from tests.service.signed_node import SignedNode

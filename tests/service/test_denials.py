@@ -8,7 +8,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.openid.people import rules_of
 from dns_node.service.access.rule_warnings import check_new_rules
 from dns_node.service.access.rules import Need, expand_role, known_rules
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from dns_node.store.rows import AccountRow
 from dns_node.wire.rrtypes import AAAA, A
 

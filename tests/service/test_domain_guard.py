@@ -13,8 +13,8 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.consequences import (
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.reports.consequences import (
     HiddenRecords,
     NamesBelowHidden,
     NamesHidden,
@@ -22,7 +22,7 @@ from dns_node.service.changes.consequences import (
     RecordsHidden,
     RecordsUnanswered,
 )
-from dns_node.service.changes.request import FORCE, NAME_ONLY, Actor, Edits, Options, Undo
+from dns_node.service.requests.request import FORCE, NAME_ONLY, Actor, Edits, Options, Undo
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import make_rrset
 from dns_node.wire.rrtypes import CNAME, MX, NS, SOA, A

@@ -12,9 +12,9 @@ from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.dns.zone.node_row import rows_digest
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.actions.results import Change
-from dns_node.service.changes.answer import Answer, Done
-from dns_node.service.changes.extent import FIRST_MAX, Extent
-from dns_node.service.changes.request import Actor, BringBack, Edits, Options, Request, Undo
+from dns_node.service.reports.answer import Answer, Done
+from dns_node.service.reports.extent import FIRST_MAX, Extent
+from dns_node.service.requests.request import Actor, BringBack, Edits, Options, Request, Undo
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrset import RRset, WireName

@@ -21,9 +21,10 @@ from dns_node.features.dnssec import signing_plans
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.service.access.rules import parse_rule
-from dns_node.service.changes import large_signing, large_zones, zone_signing
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import Actor, Edits, LargeZone, Options, Undo
+from dns_node.service.changes import large_signing
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Actor, Edits, LargeZone, Options, Undo
+from dns_node.service.signing import large_zones, zone_signing
 from dns_node.service.signing.signing_messages import Signed
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset

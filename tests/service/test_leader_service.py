@@ -14,9 +14,9 @@ from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.service.changes import leader_messages as messages
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import NO_OPTIONS, Edits
-from dns_node.service.changes.resources import Resource
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import NO_OPTIONS, Edits
+from dns_node.service.requests.resources import Resource
 from dns_node.store.rows import Member
 from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import ME

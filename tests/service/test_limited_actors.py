@@ -6,11 +6,11 @@ import pytest
 
 from dns_node.diagnostics.messages import Message
 from dns_node.service.access.rules import TRANSFER_OVER_TLS, Need, known_rules
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.consequences import Obstacle, RecordsUnanswered, RouteShadowed
-from dns_node.service.changes.readable_answer import filter_answer
-from dns_node.service.changes.request import Actor
-from dns_node.service.changes.resources import Resource, may_lock
+from dns_node.service.reports.answer import Done
+from dns_node.service.reports.consequences import Obstacle, RecordsUnanswered, RouteShadowed
+from dns_node.service.reports.readable_answer import filter_answer
+from dns_node.service.requests.request import Actor
+from dns_node.service.requests.resources import Resource, may_lock
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.features.request_lines import LineNode

@@ -5,7 +5,7 @@ from twisted.internet.defer import ensureDeferred
 from twisted.internet.task import Clock
 
 from dns_node.service.changes.lock_table import CHECK_S, HOLD_S_MAX, LEASE_S, WAIT_S_MAX, LockTable
-from dns_node.service.changes.resources import Resource
+from dns_node.service.requests.resources import Resource
 
 
 class Locks:

@@ -16,8 +16,8 @@ from dns_node.config.shared_settings import in_force
 from dns_node.features.records.name_server_reminder import SCAN_ZONES_PER_STEP, NameServerWatch
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.http.router import HttpRequest
-from dns_node.service.changes.host import Host, find_full_name
-from dns_node.service.changes.zone_templates import file_template
+from dns_node.service.requests.host import Host, find_full_name
+from dns_node.service.requests.zone_templates import file_template
 from dns_node.store.rows import Member
 from dns_node.wire.names import end_of_name, name_text, parse_name
 from dns_node.wire.rrtypes import NS, SOA

@@ -7,9 +7,9 @@ import pytest
 
 from dns_node.cluster.operations.conditions import RRsetIs, SettingIs, ViewShows, find_unmet
 from dns_node.cluster.operations.settings import PutSetting
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.read_set import ReadSet, are_current
-from dns_node.service.changes.request import Edits
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.read_set import ReadSet, are_current
+from dns_node.service.requests.request import Edits
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import SOA, A
 from tests.features.request_lines import LineNode

@@ -10,8 +10,8 @@ from dns_node.cluster.operations.conditions import IsInZone, find_unmet
 from dns_node.cluster.operations.secrets import PutAccount
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.accounts import NewAccount, find_actor, make_account
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import NO_OPTIONS, Edits, Options
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import NO_OPTIONS, Edits, Options
 from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import ME, FakeNode
 from tests.service.signed_node import other_node

@@ -11,7 +11,7 @@ import dns.rdatatype
 import dns.rrset
 import pytest
 
-from dns_node.service.signing.parent_ds import ParentDs, ask_parent, join_replies
+from dns_node.service.keys.parent_ds import ParentDs, ask_parent, join_replies
 from tests.end_to_end.hierarchy.namespace import Namespace
 
 DS_TEXT, DS = "1 13 99 abcd", bytes.fromhex("00010d63abcd")

@@ -5,7 +5,7 @@ import re
 from dns_node.cluster.replication.status import MemberProgress, MemberRelease, ReplicaStatus
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.stored_messages import Reason
-from dns_node.service.changes.pending_upgrade import NAMED_MAX, name_members
+from dns_node.service.reports.pending_upgrade import NAMED_MAX, name_members
 
 NOT_YET = Problem("", Reason.TOO_NEW.message(5, 3))
 

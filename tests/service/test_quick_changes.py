@@ -3,7 +3,7 @@
 from dns_node.cluster.operations.records import Add
 from dns_node.dns.zone import apex
 from dns_node.service.changes.preparation import is_quick
-from dns_node.service.changes.request import NO_OPTIONS, Edits
+from dns_node.service.requests.request import NO_OPTIONS, Edits
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.interfaces.fake_node import FakeNode, ask, session_at

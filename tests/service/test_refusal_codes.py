@@ -9,8 +9,8 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.interfaces.refusal_statuses import problem_document
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.answer import OverrideHint, Refused
 from dns_node.service.changes.leader_messages import Denied, encode, parse_decisions
+from dns_node.service.reports.answer import OverrideHint, Refused
 
 RELEASED = {
     "problems": [{"where": "", "what": "No.", "cure": ""}],

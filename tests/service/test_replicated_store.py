@@ -9,9 +9,9 @@ from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.service.changes.answer import Done, Refused, Unknown, Visibility
 from dns_node.service.changes.preparation import EDITS_MAX
-from dns_node.service.changes.request import Actor, Edits, Options, Undo
+from dns_node.service.reports.answer import Done, Refused, Unknown, Visibility
+from dns_node.service.requests.request import Actor, Edits, Options, Undo
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import CNAME, A
 from tests.interfaces.fake_node import FakeNode

@@ -11,8 +11,8 @@ from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.service.access.rules import parse_rule
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import Actor, Edits, Options
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import parse_rdata, parse_type
 from dns_node.wire.rrset import RRset

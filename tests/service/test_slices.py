@@ -13,8 +13,8 @@ from dns_node.cluster.operations.records import Replace
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.session import Session
 from dns_node.service import slices
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Actor, Edits, Options
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import TXT
 from tests.interfaces.fake_node import ME, FakeNode, features_of

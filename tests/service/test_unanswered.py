@@ -9,14 +9,14 @@ import pytest
 from dns_node.cluster.operations.records import Add
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.consequences import (
+from dns_node.service.reports.consequences import (
     Hiding,
     Obstacle,
     RecordsUnanswered,
     RouteShadowed,
     WildcardHidden,
 )
-from dns_node.service.changes.request import Actor, Edits, Undo
+from dns_node.service.requests.request import Actor, Edits, Undo
 from dns_node.wire.messages import parse
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import NS, TXT, A

@@ -12,11 +12,11 @@ from dns_node.cluster.operations.conditions import KeyIs
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.processes.node.features import FEATURES
-from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.changes.validation import Stage, Validation, guard
 from dns_node.service.features import Feature
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Actor, Edits
 from tests.interfaces.fake_node import ME, FakeNode
 
 FROZEN = Refused.because(Code.CONFLICT, "the key is frozen.")

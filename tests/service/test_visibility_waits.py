@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 from twisted.internet.defer import Deferred
 
-from dns_node.service.changes.answer import Visibility
 from dns_node.service.changes.visibility_waits import VisibilityWaits
+from dns_node.service.reports.answer import Visibility
 from tests.service.test_leader_service import start
 
 

@@ -22,11 +22,11 @@ from dns_node.dns.dnssec.validity import Lifetime, SigningTime
 from dns_node.features.dnssec import key_options
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import KeyOptions, make_keys
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import NO_OPTIONS, Edits
-from dns_node.service.changes.sealed_settings import seal_for_voters
-from dns_node.service.changes.zone_signing import open_keys
-from dns_node.service.signing.zone_keys import active_keys, compose_keys
+from dns_node.service.keys.zone_keys import active_keys, compose_keys
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import NO_OPTIONS, Edits
+from dns_node.service.requests.sealed_settings import seal_for_voters
+from dns_node.service.signing.zone_signing import open_keys
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import A

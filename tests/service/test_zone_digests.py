@@ -12,9 +12,9 @@ from dns_node.dns.zone.zone_digest import check_zone_digest, parse_digests
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS
 from dns_node.features.dnssec.signing_plans import plan_renewal
-from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.preparation import is_quick
-from dns_node.service.changes.request import Edits, Options, Undo
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Edits, Options, Undo
 from dns_node.service.signing.signature_life import USED_S
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import NS, NSEC, TXT, ZONEMD, A

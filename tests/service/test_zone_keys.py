@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.dnssec.signing import CSK, FLAGS, KSK, ZSK, SigningKey
-from dns_node.service.signing.zone_keys import (
+from dns_node.service.keys.zone_keys import (
     KEY_TTL_S,
     WANTED,
     active_keys,

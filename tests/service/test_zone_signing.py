@@ -17,9 +17,9 @@ from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.dnssec import commands as signing_orders
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
-from dns_node.service.changes.answer import Done, Refused
 from dns_node.service.changes.preparation import is_quick
-from dns_node.service.changes.request import Edits, Options, Undo
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Edits, Options, Undo
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import DNSKEY, NS, SOA, TXT, A
@@ -264,7 +264,7 @@ def test_more_labels_than_all_nodes_can_store_are_refused_and_change_nothing(nod
 def test_an_order_for_few_names_with_many_labels_is_carried_out_as_for_a_large_zone(
     node, monkeypatch
 ):
-    monkeypatch.setattr("dns_node.service.changes.zone_signing.CONCERNED_AT_ONCE", 100)
+    monkeypatch.setattr("dns_node.service.signing.zone_signing.CONCERNED_AT_ONCE", 100)
     done(node, Add(parse_name(f"{'x.' * 110}www.example.com"), A, 300, (bytes(4),)))
     order(node, "nsec3")
     assert isinstance(node.replica.commands[-1].operations[0], PutSecret)

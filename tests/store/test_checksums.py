@@ -12,7 +12,7 @@ from dns_node.cluster.operations.command import compose_entry, is_intact
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.records import Add
 from dns_node.diagnostics.errors import DamageError
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.store.audit import SLICE_ROWS, Audit, audit
 from dns_node.store.audit_process import AuditProcess
 from dns_node.store.layout import CHECKSUMS_SINCE, STORE_SCHEMA

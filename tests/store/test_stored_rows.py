@@ -6,7 +6,7 @@ import tracemalloc
 import pytest
 
 from dns_node.cluster.operations.records import Add
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.interfaces.fake_node import ME, FakeNode

@@ -16,9 +16,9 @@ from aioquic.h3.connection import H3Connection
 from aioquic.h3.events import DataReceived
 
 from dns_node.config.shared_settings import read_shared
+from dns_node.control.worker_control import RunRequest
+from dns_node.query_log.kept_queries import delete_log
 from dns_node.system import pipe
-from dns_node.transports.kept_queries import delete_log
-from dns_node.transports.worker_control import RunRequest
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.resolver.pipeline.upstream import Upstream, forward
 from tests.transports.quic_client import QuicClient, question

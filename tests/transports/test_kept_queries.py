@@ -9,11 +9,11 @@ import dns.query
 import msgspec
 import pytest
 
+from dns_node.control.worker_control import RunRequest
+from dns_node.query_log.kept_queries import KeptLog, delete_log, enforce_limits, list_files
+from dns_node.query_log.query_filter import QueryFilter
+from dns_node.query_log.query_search import Search, search_log
 from dns_node.system import pipe
-from dns_node.transports.kept_queries import KeptLog, delete_log, enforce_limits, list_files
-from dns_node.transports.query_filter import QueryFilter
-from dns_node.transports.query_search import Search, search_log
-from dns_node.transports.worker_control import RunRequest
 from tests.system_clock import YEAR_S
 from tests.transports.test_logs import until
 from tests.transports.test_query_search import BEGIN_S, event, numbers

@@ -13,12 +13,12 @@ import dns.query
 import msgspec
 import pytest
 
+from dns_node.control.worker_control import LAN_SETTINGS, RunRequest
+from dns_node.control.worker_requests import Explain
+from dns_node.query_log.kept_queries import delete_log
 from dns_node.system import pipe
 from dns_node.system.lan import LanEvents, read_connected_networks, read_neighbours
-from dns_node.transports.kept_queries import delete_log
 from dns_node.transports.lan_watcher import ADDRESSES_MAX
-from dns_node.transports.worker_control import LAN_SETTINGS, RunRequest
-from dns_node.transports.worker_requests import Explain
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.transports import worker_process
 from tests.transports.test_devices import is_kid, port_of

@@ -12,10 +12,10 @@ import dns.query
 import pytest
 
 from dns_node.dns.answer.respond import Client
+from dns_node.query_log import dnstap
+from dns_node.query_log.events import RING_SIZE_MAX, Event, EventRing
+from dns_node.query_log.lines import QueryLog, line_of
 from dns_node.system.privileges import acting_as
-from dns_node.transports import dnstap
-from dns_node.transports.events import RING_SIZE_MAX, Event, EventRing
-from dns_node.transports.query_log import QueryLog, line_of
 from tests.other_user import nobody, reachable_folder
 from tests.transports.worker_process import DEADLINE_S, WorkerProcess
 

@@ -13,13 +13,13 @@ from twisted.internet.task import Clock
 
 from dns_node.config.worker_settings import Logging
 from dns_node.dns.answer.respond import Client
-from dns_node.transports import query_search
-from dns_node.transports.events import Event
-from dns_node.transports.ignored_queries import Ignored
-from dns_node.transports.query_filter import QueryFilter
-from dns_node.transports.query_log import QueryLog, line_of, rotated_files
-from dns_node.transports.query_sample import PARSED_MAX, QuerySample
-from dns_node.transports.query_search import NoFile, Search, search_log
+from dns_node.processes.worker.query_sample import PARSED_MAX, QuerySample
+from dns_node.query_log import query_search
+from dns_node.query_log.events import Event
+from dns_node.query_log.ignored_queries import Ignored
+from dns_node.query_log.lines import QueryLog, line_of, rotated_files
+from dns_node.query_log.query_filter import QueryFilter
+from dns_node.query_log.query_search import NoFile, Search, search_log
 
 BEGIN_S = 1_700_000_000
 ALL = QueryFilter()

@@ -12,9 +12,9 @@ import dns.query
 import msgspec
 import pytest
 
+from dns_node.control.worker_control import RunRequest
 from dns_node.diagnostics.metrics import LATENCIES, UNCOUNTED, without_uncounted
 from dns_node.system import pipe
-from dns_node.transports.worker_control import RunRequest
 from dns_node.wire.codes import SERVFAIL
 from tests.resolver.pipeline.clients import ask
 from tests.resolver.pipeline.upstream import Upstream, forward

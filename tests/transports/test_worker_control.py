@@ -2,8 +2,8 @@
 
 import pytest
 
+from dns_node.control.worker_control import NodeStarted, OpenGeneration, Ping, Stop, ToWorker
 from dns_node.system.typed_messages import parse_message
-from dns_node.transports.worker_control import NodeStarted, OpenGeneration, Ping, Stop, ToWorker
 
 
 @pytest.mark.parametrize(

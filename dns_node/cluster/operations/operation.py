@@ -20,8 +20,8 @@ apply."""
 SLOW: Final = 1 << 40
 """Cost estimate for work that may take a long time."""
 RECORDS_MIN: Final = 100
-"""The mass removal guard (`service.changes.mass_removal`) ignores changes that remove fewer records
-than this."""
+"""The mass removal guard (`service.requests.mass_removal`) ignores changes that remove fewer
+records than this."""
 
 
 class UnknownSchemaError(Exception):

@@ -13,7 +13,7 @@ from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import RRset, WireName
 
 ZONES_MIN = 3
-"""The mass removal guard (`service.changes.mass_removal`) ignores changes that drop fewer zones
+"""The mass removal guard (`service.requests.mass_removal`) ignores changes that drop fewer zones
 than this."""
 SIGNED_ITEMS = 2
 """Weight of one signed node, in short operations: applying it takes up to 40 microseconds."""

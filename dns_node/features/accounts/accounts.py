@@ -21,10 +21,10 @@ from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rule_warnings import check_new_rules
 from dns_node.service.access.rules import parse_rule
-from dns_node.service.changes.answer import TOKEN_ALREADY_SHOWN, Answer, Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options, actor_of
-from dns_node.service.changes.resources import Resource
+from dns_node.service.reports.answer import TOKEN_ALREADY_SHOWN, Answer, Done, Refused
+from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options, actor_of
+from dns_node.service.requests.resources import Resource
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import OF_PROVIDER, AccountRow
 from dns_node.wire.account_names import display_name, is_mail_address

@@ -26,7 +26,7 @@ from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import Result, changed, options_of
 from dns_node.service.actions.tokens import quote
-from dns_node.service.changes.answer import Done
+from dns_node.service.reports.answer import Done
 from dns_node.store.rows import AccountRow
 from dns_node.wire.account_names import account_name, display_name
 

@@ -12,9 +12,9 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.features.accounts import accounts
 from dns_node.service.access.rules import TEMPLATES
 from dns_node.service.alarms import Place
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Actor
 from dns_node.service.scheduler import task
 from dns_node.store.rows import AccountRow
 

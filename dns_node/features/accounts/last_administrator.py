@@ -16,9 +16,9 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.accounts import is_provider_account
 from dns_node.features.accounts.openid.people import rules_of
 from dns_node.service.access.rules import Need, known_rules
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.request import Actor
 from dns_node.service.changes.validation import PendingChange, Stage, guard, only_for
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.request import Actor
 from dns_node.store.rows import AccountRow
 
 _PROVIDER, _GROUPS = "openid.provider", "openid.groups"

@@ -38,7 +38,7 @@ from dns_node.service.access.rules import DAY_S, Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call, WithHeaders
 from dns_node.service.actions.errors import ActionError, from_answer
-from dns_node.service.changes.answer import Done
+from dns_node.service.reports.answer import Done
 from dns_node.store.rows import AccountRow, StoredLink
 from dns_node.wire.account_names import account_name, display_name
 

@@ -42,9 +42,9 @@ from dns_node.features.accounts.passwords import (
     is_password,
 )
 from dns_node.service.actions.errors import from_answer
-from dns_node.service.changes.answer import Answer, Done, Refused
-from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.requests.request import Actor
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import AccountRow, LoginSession, StoredLink, totp_secret
 

@@ -25,8 +25,8 @@ from dns_node.service.actions.endpoint import Call, WithHeaders
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ProblemItem
 from dns_node.service.actions.results import changed
-from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.request import actor_of
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.request import actor_of
 from dns_node.wire.account_names import account_name, display_name
 
 Password = Annotated[str, Meta(max_length=LENGTH_MAX)]

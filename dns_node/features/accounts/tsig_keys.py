@@ -26,10 +26,10 @@ from dns_node.features.accounts.accounts import (
     require_local,
 )
 from dns_node.service.access.rule_warnings import check_new_rules
-from dns_node.service.changes.answer import Answer
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import NO_OPTIONS, Actor, Options
-from dns_node.service.changes.sealed_settings import seal_for_voters
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.request import NO_OPTIONS, Actor, Options
+from dns_node.service.requests.sealed_settings import seal_for_voters
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import AccountRow
 from dns_node.wire.key_names import is_key_text

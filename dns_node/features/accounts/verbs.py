@@ -52,9 +52,9 @@ from dns_node.service.actions.verb import (
     as_parse_error,
     if_missing,
 )
-from dns_node.service.changes.request import Actor
 from dns_node.service.local_networks import NetworkReader
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.request import Actor
 from dns_node.wire.account_names import account_name, display_name
 
 ACCOUNT: Final = Verb(

@@ -34,9 +34,9 @@ from dns_node.features.aliases.addresses import (
 )
 from dns_node.features.reverse.store_after import StoreAfter
 from dns_node.service.changes.derivation import DerivedEdits, Inputs
-from dns_node.service.changes.request import Edits
 from dns_node.service.changes.validation import PendingChange, derivation, only_for, rewrite
-from dns_node.service.changes.zone_signing import find_keys, is_signed_by
+from dns_node.service.requests.request import Edits
+from dns_node.service.signing.zone_signing import find_keys, is_signed_by
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import Node, RRset, WireName

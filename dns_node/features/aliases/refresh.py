@@ -22,11 +22,11 @@ from dns_node.features.aliases.addresses import (
 )
 from dns_node.features.aliases.alias_records import AliasIndex
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check, refusal_text
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.mass_removal import NO_LOSS
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import look_up
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.mass_removal import NO_LOSS
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text

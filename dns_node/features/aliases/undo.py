@@ -10,8 +10,8 @@ from dns_node.cluster.operations.note_keys import record_key
 from dns_node.cluster.operations.note_values import disabled_in, text_of
 from dns_node.cluster.operations.records import Replace
 from dns_node.features.aliases.addresses import ADDRESS_TYPES, ZoneName, addresses_in
-from dns_node.service.changes.request import Edits
 from dns_node.service.changes.validation import PendingChange, rewrite
+from dns_node.service.requests.request import Edits
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.rrset import Node
 from dns_node.wire.rrtypes import ALIAS

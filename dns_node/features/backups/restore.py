@@ -50,7 +50,7 @@ from dns_node.features.backups.restored_store import (
     take_rows,
 )
 from dns_node.features.backups.sound_store import SoundStore, install, sound_store
-from dns_node.service.changes.compose import serial_floor
+from dns_node.service.requests.compose import serial_floor
 from dns_node.store import damaged_files
 from dns_node.store.backup_file import BackupManifest, read_tail
 from dns_node.store.generation import generation_path, point_at, store_directory

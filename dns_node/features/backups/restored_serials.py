@@ -14,10 +14,10 @@ from dns_node.cluster.operations.records import Add, Replace
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.diagnostics.stored_messages import StoredWarning
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.restored_zones import would_go_back
 from dns_node.service.changes.validation import PendingChange, only_for, rewrite
-from dns_node.service.changes.zone_signing import is_ours
+from dns_node.service.requests.request import Edits
+from dns_node.service.signing.restored_zones import would_go_back
+from dns_node.service.signing.zone_signing import is_ours
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset, WireName

@@ -27,22 +27,8 @@ from dns_node.dns.zone.zone_parts import join_hashes
 from dns_node.features.backups.salvage import Salvage
 from dns_node.features.dnssec.hosted_parent import find_cut
 from dns_node.features.dnssec.signing_plans import find_zone, keep_primary_serial
-from dns_node.service.changes.restored_zones import needs_our_keys
-from dns_node.service.changes.signed_overlays import sign_overlays
-from dns_node.service.changes.zone_signing import (
-    SIGNED_AT_ONCE,
-    find_signed_zones,
-    is_due,
-    is_signed_by,
-    put_keys,
-    sign_nodes,
-    unseal_keys,
-)
-from dns_node.service.signing.delegation import begin_early
-from dns_node.service.signing.signature_life import lifetime_for
-from dns_node.service.signing.signing_messages import SigningRequest
-from dns_node.service.signing.signing_process import PartSigner, ZoneReader
-from dns_node.service.signing.zone_keys import (
+from dns_node.service.keys.delegation import begin_early
+from dns_node.service.keys.zone_keys import (
     ACTIVE,
     ENDING,
     ZoneKeys,
@@ -50,6 +36,20 @@ from dns_node.service.signing.zone_keys import (
     ds_rdata,
     refers_only_to,
     waits_for_parent,
+)
+from dns_node.service.signing.restored_zones import needs_our_keys
+from dns_node.service.signing.signature_life import lifetime_for
+from dns_node.service.signing.signed_overlays import sign_overlays
+from dns_node.service.signing.signing_messages import SigningRequest
+from dns_node.service.signing.signing_process import PartSigner, ZoneReader
+from dns_node.service.signing.zone_signing import (
+    SIGNED_AT_ONCE,
+    find_signed_zones,
+    is_due,
+    is_signed_by,
+    put_keys,
+    sign_nodes,
+    unseal_keys,
 )
 from dns_node.store.past_zone import search_deleted_zones
 from dns_node.store.reseed import KnownSerial, Seed, raised_serial

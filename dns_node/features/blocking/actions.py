@@ -36,11 +36,11 @@ from dns_node.service.actions.creation import only_new
 from dns_node.service.actions.endpoint import Call, Upload
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
-from dns_node.service.changes.compose import serial_floor
-from dns_node.service.changes.name_servers import choose_name_servers
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_templates import compose_zone_file
 from dns_node.service.known_views import view_names_hint
+from dns_node.service.requests.compose import serial_floor
+from dns_node.service.requests.name_servers import choose_name_servers
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.zone_templates import compose_zone_file
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

@@ -29,9 +29,9 @@ from dns_node.service.actions.exceptions_right import (
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
-from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.resources import Resource
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.resources import Resource
 
 _CHANGE: dict[str, Any] = {"right": Need("settings"), "query": ClientOptions}
 _EXCEPTION: dict[str, Any] = {**_CHANGE, "right": lambda call: unless_excepted(call, "settings")}

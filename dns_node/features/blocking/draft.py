@@ -29,10 +29,10 @@ from dns_node.service.actions.endpoint import Call, NeedsConfirmationError
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft
-from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.resources import Resource
 from dns_node.service.known_views import view_names_hint
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.resources import Resource
 from dns_node.store.rows import StoreSnapshot
 
 Body = TypeVar("Body")

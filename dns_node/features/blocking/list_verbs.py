@@ -23,7 +23,7 @@ from dns_node.service.actions.replies import REFUSED, Detail, VerbReply, reply_t
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.answer import Answer, Done
+from dns_node.service.reports.answer import Answer, Done
 
 LIST: Final = Verb(
     "LIST",

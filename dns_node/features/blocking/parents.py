@@ -29,7 +29,7 @@ from dns_node.service.actions.exceptions_right import (
     is_own_exception,
     unless_excepted,
 )
-from dns_node.service.changes.answer import Answer
+from dns_node.service.reports.answer import Answer
 from dns_node.store.history import parse_history, parse_outline
 from dns_node.store.reader import LmdbReader
 

@@ -17,10 +17,10 @@ from dns_node.service.alarms import (
     alarm_check,
     recognize,
 )
-from dns_node.service.changes.sealed_settings import find_list_password
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import fallback_resolver
+from dns_node.service.requests.sealed_settings import find_list_password
 from dns_node.service.scheduler import task
 from dns_node.wire.rrset import WireName
 

@@ -16,11 +16,11 @@ from twisted.internet.task import deferLater
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.config.schema import Settings
+from dns_node.control.worker_requests import ListPolicyZones
 from dns_node.diagnostics.errors import StoreError, WireError
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.service.node import NodeApi
 from dns_node.service.workers import Workers
-from dns_node.transports.worker_requests import ListPolicyZones
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.soa import is_later

@@ -31,9 +31,9 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ChangeOptions
 from dns_node.service.actions.results import options_of, submit
-from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.locked_changes import not_made
-from dns_node.service.changes.request import Undo
+from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.requests.request import Undo
 from dns_node.store.item_edits import WITH_IDS
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 

@@ -25,7 +25,7 @@ from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.options import NAMES
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.answer import Answer
+from dns_node.service.reports.answer import Answer
 from dns_node.wire.names import parse_name
 
 

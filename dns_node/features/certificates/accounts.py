@@ -16,10 +16,10 @@ from dns_node.features.certificates.state import (
     write_secret,
 )
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import fallback_resolver
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.sealed_settings import find_password
 from dns_node.store.rows import StoreSnapshot
 from dns_node.system.daemon_threads import run_in_thread
 

@@ -33,10 +33,10 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of, submit
-from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
-from dns_node.service.changes.operation_ids import resolve_id
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Done, Refused, answer_to
+from dns_node.service.requests.operation_ids import resolve_id
+from dns_node.service.requests.request import Actor, Edits
 
 _SETTINGS: Final = Need("settings")
 _QUIET: Final = "the cluster is quiet, and orders no certificate until that setting is false."

@@ -41,9 +41,9 @@ from dns_node.features.certificates.state import (
     read_state,
     write_state,
 )
-from dns_node.service.changes.answer import Answer, Refused, Unknown
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Refused, Unknown
+from dns_node.service.requests.request import Actor, Edits
 
 if TYPE_CHECKING:
     from dns_node.features.certificates.authority import Authority, Proof

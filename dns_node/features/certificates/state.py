@@ -22,7 +22,7 @@ from dns_node.config.acme_section import AcmeSection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.diagnostics.errors import StoreError
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.rrset import WireName
 

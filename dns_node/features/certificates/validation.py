@@ -11,9 +11,9 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.certificates.challenges import ChallengePlaces
 from dns_node.features.certificates.state import SETTINGS, effective_section
 from dns_node.service.access.refusals import explain_expiry
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.changes.validation import PendingChange, Stage, guard
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.sealed_settings import find_password
 from dns_node.wire.rrtypes import TXT
 
 

@@ -11,7 +11,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.request import FORCE
+from dns_node.service.requests.request import FORCE
 
 CERTIFICATE: Final = Verb(
     "CERTIFICATE",

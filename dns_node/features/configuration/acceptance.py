@@ -70,7 +70,7 @@ def find_unusable_settings(settings: Settings) -> list[Problem]:
     # These imports would slow down every `check`.
     from dns_node.features.accounts.openid.people import find_bad_roles
     from dns_node.service.access.rules import find_bad_rules
-    from dns_node.service.changes.zone_templates import find_bad_templates
+    from dns_node.service.requests.zone_templates import find_bad_templates
 
     return [
         *find_bad_templates(settings),

@@ -14,11 +14,11 @@ from dns_node.features.delegations.state import find_fault
 from dns_node.features.dnssec.hosted_parent import Cut
 from dns_node.features.dnssec.zone_batches import require_done
 from dns_node.service.alarms import AlarmKind, Audience, Place
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.mass_removal import NO_LOSS
-from dns_node.service.changes.request import Actor, Edits
-from dns_node.service.changes.resources import Resource
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.mass_removal import NO_LOSS
+from dns_node.service.requests.request import Actor, Edits
+from dns_node.service.requests.resources import Resource
 from dns_node.service.scheduler import task
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text

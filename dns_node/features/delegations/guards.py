@@ -17,11 +17,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.features.delegations.plans import search_managed
 from dns_node.features.dnssec.hosted_parent import Cut, compute_due_ds, find_cut, find_managed_cut
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.consequences import NewMistake
 from dns_node.service.changes.domain_guard import find_named
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.rights import authorize
 from dns_node.service.changes.validation import (
     AcceptedChange,
     Occasion,
@@ -34,6 +30,10 @@ from dns_node.service.changes.validation import (
     rewrite,
     warning,
 )
+from dns_node.service.reports.answer import Refused
+from dns_node.service.reports.consequences import NewMistake
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.rights import authorize
 from dns_node.store.history import RRsetDiff
 from dns_node.wire.codes import NOTZONE
 from dns_node.wire.names import ancestors, is_subdomain, name_text

@@ -48,16 +48,16 @@ from dns_node.features.dnssec.hosted_parent import (
     find_managed_cut,
     find_obstacle,
 )
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.compose import zone_template
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.hidden_records import NO_ROWS
-from dns_node.service.changes.mass_removal import HINT, NO_LOSS
-from dns_node.service.changes.name_servers import PLACEHOLDER_SERVERS, has_configured_servers
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import is_ours
-from dns_node.service.changes.zone_templates import DEFAULT, SETTING
-from dns_node.service.signing.zone_keys import KEY_TTL_S
+from dns_node.service.keys.zone_keys import KEY_TTL_S
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.compose import zone_template
+from dns_node.service.requests.mass_removal import HINT, NO_LOSS
+from dns_node.service.requests.name_servers import PLACEHOLDER_SERVERS, has_configured_servers
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.zone_templates import DEFAULT, SETTING
+from dns_node.service.signing.zone_signing import is_ours
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import Node, RRset, WireName

@@ -20,9 +20,9 @@ from dns_node.features.dnssec.hosted_parent import (
     find_managed_cut,
     find_obstacle,
 )
-from dns_node.service.changes.request import Edits
 from dns_node.service.changes.validation import PendingChange, only_for, rewrite
-from dns_node.service.signing.zone_keys import KEY_TTL_S
+from dns_node.service.keys.zone_keys import KEY_TTL_S
+from dns_node.service.requests.request import Edits
 from dns_node.store.history import HistoryRow
 from dns_node.store.past_zone import search_deleted_zones
 from dns_node.wire.names import is_subdomain, name_text

@@ -11,7 +11,7 @@ from dns_node.config.reverse_records import (
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.features.dnssec.hosted_parent import Cut
 from dns_node.features.reverse.switches import put_switch, switches_are
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text
 

@@ -11,7 +11,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import form
 from dns_node.service.actions.options import NAMES
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.request import FORCE
+from dns_node.service.requests.request import FORCE
 from dns_node.wire.names import name_text
 
 DELEGATE: Final = Verb(

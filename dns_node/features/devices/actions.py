@@ -21,8 +21,8 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
-from dns_node.service.changes.answer import Answer
 from dns_node.service.known_views import view_names_hint
+from dns_node.service.reports.answer import Answer
 
 _SETTINGS: Final = (DEVICES, DEVICE_RULES, VIEWS, *CLIENT_LISTS)
 """The settings that a change of a device may read or write."""

@@ -20,8 +20,8 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import form
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.consequences import Consequence
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
+from dns_node.service.reports.consequences import Consequence
 from dns_node.system.lan import Neighbour, read_connected_networks, read_neighbours
 
 

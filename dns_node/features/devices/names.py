@@ -14,6 +14,7 @@ from dns_node.config.devices_section import Devices, Sender, parse_address, pars
 from dns_node.config.local_names import names_by_address
 from dns_node.config.schema import Settings
 from dns_node.config.views_section import all_block_lists
+from dns_node.control.worker_requests import FindHostName
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.owner import Panel, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
@@ -21,7 +22,6 @@ from dns_node.features.devices.tenants import Tenants
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.node import NodeApi
 from dns_node.store.reader import LmdbReader
-from dns_node.transports.worker_requests import FindHostName
 from dns_node.wire.names import is_wildcard, name_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, A

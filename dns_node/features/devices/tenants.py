@@ -11,7 +11,7 @@ from ipaddress import ip_address
 
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.service.access.rules import Rule, known_rules
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from dns_node.wire.names import ancestors, parse_name
 from dns_node.wire.private_domains import LAN_ZONES
 from dns_node.wire.rrset import WireName

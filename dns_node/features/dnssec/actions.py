@@ -41,9 +41,9 @@ from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.paging import read_name
 from dns_node.service.actions.results import Result, options_of
-from dns_node.service.changes.answer import Answer, Refused
-from dns_node.service.changes.zone_signing import find_keys
-from dns_node.service.signing.zone_keys import LIFETIME_S_MAX, LIFETIME_S_MIN
+from dns_node.service.keys.zone_keys import LIFETIME_S_MAX, LIFETIME_S_MIN
+from dns_node.service.reports.answer import Answer, Refused
+from dns_node.service.signing.zone_signing import find_keys
 from dns_node.service.status import find_outdated
 from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import parse_rdata

@@ -11,9 +11,9 @@ from dns_node.cluster.operations.conditions import SecretIs, ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import AWAITED, signing_key
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import put_keys
-from dns_node.service.signing.zone_keys import ZoneKeys
+from dns_node.service.keys.zone_keys import ZoneKeys
+from dns_node.service.requests.request import Edits
+from dns_node.service.signing.zone_signing import put_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

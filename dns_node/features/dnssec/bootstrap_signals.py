@@ -22,16 +22,16 @@ from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.nsec_chain import signals_of
 from dns_node.features.dnssec.signing_plans import find_zone, keep_primary_serial
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import (
+from dns_node.service.keys.zone_keys import OFFERED, ZoneKeys, parent_rrsets
+from dns_node.service.known_views import find_visibility
+from dns_node.service.requests.request import Edits
+from dns_node.service.signing.zone_signing import (
     find_keys,
     find_signed_zones,
     next_soa,
     put_keys,
     sign_nodes,
 )
-from dns_node.service.known_views import find_visibility
-from dns_node.service.signing.zone_keys import OFFERED, ZoneKeys, parent_rrsets
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, ancestors, is_subdomain
 from dns_node.wire.rrset import Node, WireName

@@ -40,16 +40,16 @@ from dns_node.features.dnssec.signing_plans import (
     plan_signing,
     plan_unsigning,
 )
-from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
-from dns_node.service.changes.resources import Resource
-from dns_node.service.changes.zone_signing import find_keys, is_ours
 from dns_node.service.jobs import ProgressCallback, ignore_progress
+from dns_node.service.keys.parent_ds import ParentDs, ask_parent
+from dns_node.service.keys.zone_keys import ENDING, WANTED, ParentSet, ds_rdata
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import find_parent_servers, is_private
-from dns_node.service.signing.parent_ds import ParentDs, ask_parent
-from dns_node.service.signing.zone_keys import ENDING, WANTED, ParentSet, ds_rdata
+from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
+from dns_node.service.requests.resources import Resource
+from dns_node.service.signing.zone_signing import find_keys, is_ours
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import WireName

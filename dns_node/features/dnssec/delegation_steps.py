@@ -1,5 +1,5 @@
 """Plans the changes that get a signed zone's DS record added to its parent zone, or removed from
-it. The state machine is in `service.signing.delegation`."""
+it. The state machine is in `service.keys.delegation`."""
 
 from collections.abc import Mapping
 
@@ -8,11 +8,11 @@ from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.signing_plans import plan_keys, plan_unsigning, require_zone_keys
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import find_keys, knows_delegations, put_keys
-from dns_node.service.signing.delegation import begin_ending, follow_parent, may_end
-from dns_node.service.signing.parent_ds import ParentDs
-from dns_node.service.signing.zone_keys import ENDING, own_rrsets
+from dns_node.service.keys.delegation import begin_ending, follow_parent, may_end
+from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.keys.zone_keys import ENDING, own_rrsets
+from dns_node.service.requests.request import Edits
+from dns_node.service.signing.zone_signing import find_keys, knows_delegations, put_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

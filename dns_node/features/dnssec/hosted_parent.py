@@ -20,10 +20,10 @@ from dns_node.dns.dnssec.signing import SigningKey, name_of, signer_of
 from dns_node.dns.zone.owner import belonging, is_foreign, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.service.changes.zone_signing import is_ours
+from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.keys.zone_keys import DELETE_CDS, KEY_TTL_S, ds_rdata, refers_only_to
 from dns_node.service.known_views import find_visibility
-from dns_node.service.signing.parent_ds import ParentDs
-from dns_node.service.signing.zone_keys import DELETE_CDS, KEY_TTL_S, ds_rdata, refers_only_to
+from dns_node.service.signing.zone_signing import is_ours
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ROOT, ancestors, name_text, parent
 from dns_node.wire.rrset import Node, WireName

@@ -35,14 +35,10 @@ from dns_node.features.dnssec.signing_plans import (
     plan_signing,
     plan_unsigning,
 )
-from dns_node.service.changes.answer import Answer, Refused
-from dns_node.service.changes.request import Actor, Edits, Options
-from dns_node.service.changes.zone_signing import find_keys, is_ours, open_keys, put_keys
-from dns_node.service.node import NodeApi
-from dns_node.service.signing.custom_keys import entry_keys, state_of, with_keys
-from dns_node.service.signing.delegation import with_delegation
-from dns_node.service.signing.parent_ds import ParentDs
-from dns_node.service.signing.zone_keys import (
+from dns_node.service.keys.custom_keys import entry_keys, state_of, with_keys
+from dns_node.service.keys.delegation import with_delegation
+from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.keys.zone_keys import (
     ACTIVE,
     EARLY,
     ENDING,
@@ -52,6 +48,10 @@ from dns_node.service.signing.zone_keys import (
     describe_step,
     refers_only_to,
 )
+from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Refused
+from dns_node.service.requests.request import Actor, Edits, Options
+from dns_node.service.signing.zone_signing import find_keys, is_ours, open_keys, put_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.dnssec_codes import RSASHA1
 from dns_node.wire.names import name_text

@@ -6,7 +6,7 @@ from typing import Final
 
 from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import CSK, KSK, RSA_BITS, ZSK, SigningKey, make_key
-from dns_node.service.signing.zone_keys import ZoneKeys
+from dns_node.service.keys.zone_keys import ZoneKeys
 
 
 @dataclass(frozen=True, slots=True)

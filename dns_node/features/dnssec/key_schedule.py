@@ -16,10 +16,10 @@ from dns_node.dns.dnssec.signing import ZSK
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.key_options import KeyOptions
 from dns_node.features.dnssec.signing_plans import plan_keys, plan_rollover, require_zone_keys
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import find_keys
+from dns_node.service.keys.zone_keys import EARLY, ENDING, ZoneKeys, time_text
+from dns_node.service.requests.request import Edits
 from dns_node.service.signing.signature_life import DAY_S
-from dns_node.service.signing.zone_keys import EARLY, ENDING, ZoneKeys, time_text
+from dns_node.service.signing.zone_signing import find_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

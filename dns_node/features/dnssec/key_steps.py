@@ -17,12 +17,9 @@ from dns_node.features.dnssec.delegation_steps import plan_delegation
 from dns_node.features.dnssec.key_schedule import plan_scheduled, schedule_of
 from dns_node.features.dnssec.server_lag import Lag, depends_on_servers, describe_behind
 from dns_node.features.dnssec.signing_plans import plan_step
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import find_keys, knows_delegations, put_keys
-from dns_node.service.known_views import find_visibility
-from dns_node.service.signing.parent_ds import ParentDs
-from dns_node.service.signing.waits import restart_waits
-from dns_node.service.signing.zone_keys import (
+from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.keys.waits import restart_waits
+from dns_node.service.keys.zone_keys import (
     EARLY,
     ENDING,
     OFFERED,
@@ -35,6 +32,9 @@ from dns_node.service.signing.zone_keys import (
     time_text,
     waits_for_parent,
 )
+from dns_node.service.known_views import find_visibility
+from dns_node.service.requests.request import Edits
+from dns_node.service.signing.zone_signing import find_keys, knows_delegations, put_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.transfers.secondary_state import BEHIND_S_MAX
 from dns_node.wire.names import name_text

@@ -15,12 +15,12 @@ from dns_node.dns.dnssec.signing import FLAGS, name_of
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.delegation_steps import plan_off
 from dns_node.features.dnssec.signing_plans import plan_keys, require_zone_keys
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.rights import authorize
 from dns_node.service.changes.validation import PendingChange, rewrite
-from dns_node.service.changes.zone_signing import find_keys
-from dns_node.service.signing.parent_ds import ParentDs
-from dns_node.service.signing.zone_keys import ENDING, KEY_TTL_S, ZoneKeys
+from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.keys.zone_keys import ENDING, KEY_TTL_S, ZoneKeys
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.rights import authorize
+from dns_node.service.signing.zone_signing import find_keys
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text

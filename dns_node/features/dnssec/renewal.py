@@ -11,10 +11,10 @@ from dns_node.features.dnssec.validity_faults import overlap, period_of
 from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.features.dnssec.zone_batches import ZoneQueue, change_zones
 from dns_node.service.alarms import Audience, Place, failure_of
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import open_keys
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.request import Edits
 from dns_node.service.scheduler import task
+from dns_node.service.signing.zone_signing import open_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

@@ -10,9 +10,9 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.features.dnssec.awaited_zones import delete_signing_request, is_awaited
 from dns_node.features.dnssec.key_options import ANY_KEYS
 from dns_node.features.dnssec.signing_plans import find_zone, plan_keys, plan_signing
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import is_signed_with, open_keys
-from dns_node.service.signing.waits import restart_waits
+from dns_node.service.keys.waits import restart_waits
+from dns_node.service.requests.request import Edits
+from dns_node.service.signing.zone_signing import is_signed_with, open_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

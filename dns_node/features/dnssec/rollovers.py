@@ -38,11 +38,11 @@ from dns_node.features.dnssec.validity_faults import describe_wrong_ds, fits_ds
 from dns_node.features.dnssec.zone_batches import ZoneQueue, change_zones
 from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.service.alarms import AlarmKind, Audience, Place
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import find_keys, find_signed_zones
+from dns_node.service.keys.parent_ds import ParentDs
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.request import Edits
 from dns_node.service.scheduler import task
-from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.signing.zone_signing import find_keys, find_signed_zones
 from dns_node.service.status import find_outdated
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from dns_node.features.transfers.processes.exchange_control import ServerSerial
-from dns_node.service.signing.zone_keys import EARLY, ENDING, MARGIN_S, ZoneKeys
+from dns_node.service.keys.zone_keys import EARLY, ENDING, MARGIN_S, ZoneKeys
 from dns_node.store.history import parse_outline
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.rrset import WireName

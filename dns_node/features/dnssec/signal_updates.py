@@ -15,9 +15,9 @@ from dns_node.features.dnssec.bootstrap_signals import (
 )
 from dns_node.features.dnssec.commands import change_zone
 from dns_node.features.dnssec.zone_batches import require_done
-from dns_node.service.changes.request import Actor
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.request import Actor
 from dns_node.service.scheduler import task
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

@@ -30,8 +30,26 @@ from dns_node.features.dnssec.awaited_zones import (
     plan_awaiting,
 )
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions, make_keys
-from dns_node.service.changes.request import Edits, LargeZone
-from dns_node.service.changes.zone_signing import (
+from dns_node.service.keys.custom_keys import begin_beside
+from dns_node.service.keys.delegation import begin_early, describe_ending, with_delegation
+from dns_node.service.keys.waits import restart_waits
+from dns_node.service.keys.zone_keys import (
+    ENDING,
+    OFFERED,
+    UNKNOWN,
+    ParentSet,
+    ZoneKeys,
+    active_keys,
+    begin_rollover,
+    describe_step,
+    is_changing,
+    next_step,
+    take_over,
+)
+from dns_node.service.requests.request import Edits, LargeZone
+from dns_node.service.signing import zone_digests
+from dns_node.service.signing.signature_life import lifetime_for
+from dns_node.service.signing.zone_signing import (
     NAME_CHARACTERS_MAX,
     SIGNED_AT_ONCE,
     concerns_many,
@@ -45,24 +63,6 @@ from dns_node.service.changes.zone_signing import (
     put_keys,
     sign_nodes,
     unseal_keys,
-)
-from dns_node.service.signing import zone_digests
-from dns_node.service.signing.custom_keys import begin_beside
-from dns_node.service.signing.delegation import begin_early, describe_ending, with_delegation
-from dns_node.service.signing.signature_life import lifetime_for
-from dns_node.service.signing.waits import restart_waits
-from dns_node.service.signing.zone_keys import (
-    ENDING,
-    OFFERED,
-    UNKNOWN,
-    ParentSet,
-    ZoneKeys,
-    active_keys,
-    begin_rollover,
-    describe_step,
-    is_changing,
-    next_step,
-    take_over,
 )
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader

@@ -19,10 +19,8 @@ from dns_node.features.dnssec.key_schedule import ScheduledRollover, schedule_of
 from dns_node.features.dnssec.signing_plans import find_zone
 from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings
 from dns_node.features.dnssec.validity_faults import OtherKeys, check_apex
-from dns_node.service.changes.zone_signing import find_keys, is_ours, open_keys
-from dns_node.service.signing.delegation import describe_ending
-from dns_node.service.signing.signature_life import find_expiry_warning
-from dns_node.service.signing.zone_keys import (
+from dns_node.service.keys.delegation import describe_ending
+from dns_node.service.keys.zone_keys import (
     DELETE_CDS,
     ZoneKeys,
     advise_rollover,
@@ -34,6 +32,8 @@ from dns_node.service.signing.zone_keys import (
     time_text,
     waits_for_parent,
 )
+from dns_node.service.signing.signature_life import find_expiry_warning
+from dns_node.service.signing.zone_signing import find_keys, is_ours, open_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import rdata_text

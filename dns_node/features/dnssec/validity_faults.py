@@ -17,8 +17,8 @@ from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.dnssec.awaited_zones import is_awaited
 from dns_node.features.dnssec.hosted_parent import find_cut
 from dns_node.resolver.validator.ds_selection import choose_ds, matching_keys
-from dns_node.service.changes.zone_signing import is_signed_by, is_signed_with, unseal_keys
-from dns_node.service.signing.zone_keys import time_text
+from dns_node.service.keys.zone_keys import time_text
+from dns_node.service.signing.zone_signing import is_signed_by, is_signed_with, unseal_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import type_text

@@ -38,10 +38,10 @@ from dns_node.features.dnssec.validity_faults import (
 from dns_node.features.dnssec.work_budget import STEP_S, WorkBudget
 from dns_node.features.dnssec.zone_verification import ZoneVerification, deadline
 from dns_node.service.alarms import AlarmKind, Alarms, Place, Subject, Urgency
-from dns_node.service.changes.zone_signing import is_ours
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
+from dns_node.service.signing.zone_signing import is_ours
 from dns_node.store import layout
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text

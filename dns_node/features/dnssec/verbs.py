@@ -18,10 +18,10 @@ from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.replies import VerbReply, parse_error, reply_to
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.verb import Invocation, Topic, Verb, as_parse_error
-from dns_node.service.changes.answer import Answer, Done
-from dns_node.service.changes.request import FORCE
-from dns_node.service.changes.zone_signing import find_keys
-from dns_node.service.signing.zone_keys import ENDING, LIFETIME_S_MIN, time_text
+from dns_node.service.keys.zone_keys import ENDING, LIFETIME_S_MIN, time_text
+from dns_node.service.reports.answer import Answer, Done
+from dns_node.service.requests.request import FORCE
+from dns_node.service.signing.zone_signing import find_keys
 from dns_node.wire.names import name_text
 
 DNSSEC: Final = Verb(

@@ -10,11 +10,11 @@ from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.awaited_zones import is_awaited
 from dns_node.service.alarms import refusal_text
-from dns_node.service.changes.answer import Answer, Done
-from dns_node.service.changes.request import Actor, Edits
-from dns_node.service.changes.resources import Resource
-from dns_node.service.changes.zone_signing import find_signed_zones
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Done
+from dns_node.service.requests.request import Actor, Edits
+from dns_node.service.requests.resources import Resource
+from dns_node.service.signing.zone_signing import find_signed_zones
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.rrset import WireName
 

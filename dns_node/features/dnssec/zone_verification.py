@@ -21,9 +21,9 @@ from dns_node.features.dnssec.validity_faults import (
     has_signatures,
     overlap,
 )
-from dns_node.service.changes.consequences import NewMistake
-from dns_node.service.changes.extent import ZoneContents
 from dns_node.service.changes.validation import RecordChange, review
+from dns_node.service.reports.consequences import NewMistake
+from dns_node.service.reports.extent import ZoneContents
 from dns_node.store.changed_zone import ChangedRows, NodeChanges
 from dns_node.store.history import parse_history
 from dns_node.store.lmdb_snapshot import LmdbSnapshot

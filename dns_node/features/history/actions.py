@@ -41,8 +41,8 @@ from dns_node.service.actions.messages import (
 )
 from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import changed
-from dns_node.service.changes.replaced import as_in_force
-from dns_node.service.changes.request import Undo
+from dns_node.service.reports.replaced import as_in_force
+from dns_node.service.requests.request import Undo
 from dns_node.service.slices import Slices, run_step
 from dns_node.store.history import (
     FileEvent,

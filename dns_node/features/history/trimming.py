@@ -10,9 +10,9 @@ from dns_node.config.schema import History
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.monitoring.disk_reserve import space_at
 from dns_node.service.alarms import refusal_text
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 from dns_node.store.key_history import SHARE
 from dns_node.store.reader import LmdbReader

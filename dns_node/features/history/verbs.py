@@ -34,8 +34,8 @@ from dns_node.service.actions.replies import VerbReply
 from dns_node.service.actions.results import submit
 from dns_node.service.actions.tokens import Word
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.request import FORCE, BringBack, Undo
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.request import FORCE, BringBack, Undo
 from dns_node.service.slices import Slices, run_step
 from dns_node.store.history import HistoryRow
 from dns_node.store.lmdb_snapshot import LmdbSnapshot

@@ -16,7 +16,7 @@ from dns_node.dns.zone.owner import File, is_upload
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.features.history.entries import ENTRY_SETTINGS
-from dns_node.service.changes.overlay_wording import describe_hiding, describe_pool_change, in_view
+from dns_node.service.reports.overlay_wording import describe_hiding, describe_pool_change, in_view
 from dns_node.store.entry_lists import LISTS
 from dns_node.store.history import (
     FileEvent,

@@ -32,8 +32,8 @@ from dns_node.service.actions.messages import Changed, ChangeOptions, Limit, Vie
 from dns_node.service.actions.paging import compose_place, place_of, read_name, read_place
 from dns_node.service.actions.results import make
 from dns_node.service.actions.rights import to_read_zone
-from dns_node.service.changes.request import BringBack, Edits
 from dns_node.service.reading import rrsets_of
+from dns_node.service.requests.request import BringBack, Edits
 from dns_node.service.slices import Slices, find_smallest
 from dns_node.store.past_view import PastView, compare_contents
 from dns_node.store.past_zone import PastZone, search_deleted_zones, search_rows

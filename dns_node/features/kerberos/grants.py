@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from dns_node.cluster.operations.needs import names_principals, plain
 from dns_node.dns.answer.views import Views
 from dns_node.service.access.rules import Need
-from dns_node.service.changes.request import Actor, principal_actor
+from dns_node.service.requests.request import Actor, principal_actor
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import AccountRow
 from dns_node.wire.key_names import is_key_text

@@ -13,7 +13,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import make
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 
 
 class Key(Struct):

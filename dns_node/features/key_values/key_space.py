@@ -33,8 +33,8 @@ from dns_node.cluster.operations.note_values import lines_of, with_lines
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.service.access.rules import Rule, known_rules
-from dns_node.service.changes.request import Actor
 from dns_node.service.changes.validation import PendingChange, Stage, guard, only_for
+from dns_node.service.requests.request import Actor
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX, compose_key
 from dns_node.wire.names import ParseError, name_text, parse_name

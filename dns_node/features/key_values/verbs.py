@@ -13,7 +13,7 @@ from dns_node.service.actions.replies import Verbatim
 from dns_node.service.actions.results import Change, submit_change
 from dns_node.service.actions.tokens import raw_text
 from dns_node.service.actions.verb import Invocation, Topic, Verb, if_missing
-from dns_node.service.changes.answer import Answer
+from dns_node.service.reports.answer import Answer
 from dns_node.store.rows import KEY_OCTETS_MAX, VALUE_OCTETS_MAX
 
 

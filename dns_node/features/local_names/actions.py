@@ -29,8 +29,8 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
-from dns_node.service.changes.answer import Answer
 from dns_node.service.known_views import check_view, find_sections
+from dns_node.service.reports.answer import Answer
 from dns_node.service.slices import Slices
 from dns_node.wire.names import ParseError, name_text
 

@@ -18,9 +18,9 @@ from dns_node.service.actions.endpoint import Call, NeedsConfirmationError
 from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import Result, changed, options_of, submit
-from dns_node.service.changes.answer import Answer, Done, JoinToken, Refused
-from dns_node.service.changes.request import Edits
 from dns_node.service.reading import MemberSummary, list_members
+from dns_node.service.reports.answer import Answer, Done, JoinToken, Refused
+from dns_node.service.requests.request import Edits
 from dns_node.service.shell_commands import find_free_id, join_command
 from dns_node.service.status import NodeStatus
 

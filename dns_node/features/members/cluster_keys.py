@@ -11,9 +11,9 @@ from dns_node.cluster.members.key_exchange import KeyExchange
 from dns_node.cluster.operations.keyring import Rewrite, key_for, open_keyring, was_voter_removed
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.members.key_renewal import KeyRenewal
-from dns_node.service.changes.answer import Done
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.store.rows import Keyring
 
 LOST = AlarmText.labelled(

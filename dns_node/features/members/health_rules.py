@@ -12,7 +12,7 @@ from dns_node.cluster.members.membership import FOLLOWING
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.messages import Hint
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency
-from dns_node.service.signing.zone_keys import time_text
+from dns_node.service.keys.zone_keys import time_text
 
 MAJORITY: Final = AlarmKind(
     "majority", place=Place("cluster"), urgency=Urgency.NO_CHANGES, delay_s=2.0

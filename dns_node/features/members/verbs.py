@@ -31,8 +31,8 @@ from dns_node.service.actions.replies import VerbReply, refused, reply_to
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.answer import Done
 from dns_node.service.reading import MemberSummary
+from dns_node.service.reports.answer import Done
 from dns_node.service.shell_commands import ADDRESS
 
 MEMBER: Final = Verb(

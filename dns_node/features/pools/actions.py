@@ -19,7 +19,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import changed, options_of
-from dns_node.service.changes.answer import Answer
+from dns_node.service.reports.answer import Answer
 from dns_node.wire.names import parse_name
 
 

@@ -39,10 +39,10 @@ from dns_node.features.pools.state import PoolStates
 from dns_node.features.pools.stored import StoredPool, find_obstacle, find_pool, read_view_nodes
 from dns_node.features.pools.votes import Verdict, health_of, target_of, verdicts_on
 from dns_node.service.access.refusals import explain_expiry
-from dns_node.service.changes.answer import Answer, Refused
-from dns_node.service.changes.overlay_wording import describe_check, describe_member
-from dns_node.service.changes.request import Actor, Edits, Options
-from dns_node.service.changes.resources import Resource
+from dns_node.service.reports.answer import Answer, Refused
+from dns_node.service.reports.overlay_wording import describe_check, describe_member
+from dns_node.service.requests.request import Actor, Edits, Options
+from dns_node.service.requests.resources import Resource
 from dns_node.store.geo_copy import GeoCopy
 from dns_node.wire.names import name_text
 from dns_node.wire.netblock import address_octets

@@ -52,10 +52,10 @@ from dns_node.service.alarms import (
     alarm_check,
     refusal_text,
 )
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 from dns_node.wire.rrset import WireName
 

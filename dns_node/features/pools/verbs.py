@@ -17,8 +17,8 @@ from dns_node.service.actions.grammar import form
 from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.replies import VerbReply, refused
 from dns_node.service.actions.verb import Invocation, Topic, Verb, if_missing
-from dns_node.service.changes.overlay_wording import describe_check, describe_member
-from dns_node.service.changes.request import FORCE
+from dns_node.service.reports.overlay_wording import describe_check, describe_member
+from dns_node.service.requests.request import FORCE
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 

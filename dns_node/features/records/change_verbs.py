@@ -41,9 +41,9 @@ from dns_node.service.actions.replies import Detail, VerbReply, reply_to
 from dns_node.service.actions.results import Change, options_of, submit_change
 from dns_node.service.actions.tokens import Word
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.answer import Answer, Done
-from dns_node.service.changes.consequences import find_other_delegation
-from dns_node.service.changes.request import FORCE
+from dns_node.service.reports.answer import Answer, Done
+from dns_node.service.reports.consequences import find_other_delegation
+from dns_node.service.requests.request import FORCE
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import ANY, NS

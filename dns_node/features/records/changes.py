@@ -21,8 +21,8 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import changed, make, options_of
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.resources import find_resources
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.resources import find_resources
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.rrset import WireName
 

@@ -23,11 +23,11 @@ from dns_node.dns.zone.contents import DisabledRRset
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.snapshot import AUTO, ZoneHeader
-from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.request import Actor, Edits
-from dns_node.service.changes.resources import Resource
 from dns_node.service.node import NodeApi
 from dns_node.service.reading import find_holder
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.request import Actor, Edits
+from dns_node.service.requests.resources import Resource
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ParseError, is_subdomain, name_text, parse_name
 from dns_node.wire.rdata import is_meta_type, parse_type, rdata_text, spell_rdata, type_text

@@ -42,9 +42,9 @@ from dns_node.service.actions.arguments import refuse_address
 from dns_node.service.actions.errors import ActionError, items_of
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.actions.settings_draft import stored_value
-from dns_node.service.changes.rights import PROBLEMS_MAX
 from dns_node.service.known_views import check_view, find_sections
 from dns_node.service.reading import find_holder
+from dns_node.service.requests.rights import PROBLEMS_MAX
 from dns_node.service.slices import Slices, is_long, run_step
 from dns_node.store.item_edits import WITH_IDS, ItemEdit
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot

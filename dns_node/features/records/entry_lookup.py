@@ -15,7 +15,7 @@ from dns_node.features.records.edits import records_of
 from dns_node.features.records.zone_records import HIDDEN, ZoneRecords
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import RecordSet
-from dns_node.service.changes.routed_names import should_hold_names_only
+from dns_node.service.requests.routed_names import should_hold_names_only
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.display import display_name
 from dns_node.wire.names import ROOT, ancestors, name_text, parse_name

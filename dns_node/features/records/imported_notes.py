@@ -17,7 +17,7 @@ from dns_node.cluster.operations.note_values import (
     text_of,
     with_comments,
 )
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text
 

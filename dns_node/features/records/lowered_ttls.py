@@ -35,15 +35,15 @@ from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.record_line import TTL_S_MAX
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.mass_removal import NO_LOSS
-from dns_node.service.changes.request import Edits
 from dns_node.service.changes.validation import (
     PendingChange,
     only_for,
     rewrite,
 )
+from dns_node.service.keys.zone_keys import time_text
 from dns_node.service.known_views import view_overlays
-from dns_node.service.signing.zone_keys import time_text
+from dns_node.service.requests.mass_removal import NO_LOSS
+from dns_node.service.requests.request import Edits
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
 from dns_node.wire.names import name_text

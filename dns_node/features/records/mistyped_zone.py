@@ -7,7 +7,7 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.messages import warning_line
 from dns_node.service.actions.arguments import find_similar_zone
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.changes.answer import Done
+from dns_node.service.reports.answer import Done
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text, parse_name, reverse_name
 from dns_node.wire.private_domains import LAN_ZONES

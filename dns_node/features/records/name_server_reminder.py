@@ -8,13 +8,13 @@ from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.apex import candidate_apex
 from dns_node.dns.zone.snapshot import AUTO, ZoneHeader
-from dns_node.service.changes.name_servers import (
+from dns_node.service.node import NodeApi
+from dns_node.service.requests.name_servers import (
     PLACEHOLDER_SERVERS,
     answers_beyond_loopback,
     read_name_servers,
     suggest_server,
 )
-from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
 from dns_node.store import layout

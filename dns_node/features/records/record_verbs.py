@@ -43,9 +43,9 @@ from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.replies import DONE, REFUSED, Detail, Verbatim, VerbReply
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.zone_signing import is_ours
 from dns_node.service.known_views import check_view, find_sections, view_overlays
 from dns_node.service.reading import rrsets_of
+from dns_node.service.signing.zone_signing import is_ours
 from dns_node.service.slices import Slices
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot

@@ -18,9 +18,9 @@ from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.pools.addresses import is_overridden
 from dns_node.features.pools.stored import find_hiding_zone, read_view_nodes
-from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.validation import PendingChange, Stage, guard
 from dns_node.service.known_views import find_visibility
+from dns_node.service.reports.answer import Refused
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ALIAS, ANY, NS, A

@@ -23,10 +23,6 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of
-from dns_node.service.changes.answer import Answer, Done, Refused
-from dns_node.service.changes.consequences import NewMistake
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.resources import Resource
 from dns_node.service.changes.validation import (
     PendingChange,
     RecordChange,
@@ -35,6 +31,10 @@ from dns_node.service.changes.validation import (
     only_for,
     review,
 )
+from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.reports.consequences import NewMistake
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.resources import Resource
 from dns_node.store.reader import LmdbReader
 from dns_node.store.suspension import SUSPENSION_NOTE, SUSPENSION_SINCE, suspension_key
 from dns_node.wire.names import name_text

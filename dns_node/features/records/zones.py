@@ -28,8 +28,8 @@ from dns_node.service.actions.messages import (
 )
 from dns_node.service.actions.paging import compose_place, place_of, read_name, read_place
 from dns_node.service.actions.rights import in_some_zone, to_read_zone
-from dns_node.service.changes.name_servers import default_name_servers
 from dns_node.service.known_views import find_private, find_sections, view_overlays
+from dns_node.service.requests.name_servers import default_name_servers
 from dns_node.service.slices import Slices, find_smallest
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.display import display_name

@@ -19,7 +19,7 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.devices_section import DEVICES
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.service.changes.domain_guard import find_named
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.store.item_edits import ItemEdit
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors

@@ -21,8 +21,8 @@ from dns_node.features.references.device_rules import follow_in_device_rules
 from dns_node.features.references.draft import ReferenceDraft
 from dns_node.features.references.in_settings import find_exposed_records, follow_in_settings
 from dns_node.features.references.list_rules import follow_in_lists
-from dns_node.service.changes.request import Edits
 from dns_node.service.changes.validation import PendingChange, Stage, guard, only_for, rewrite
+from dns_node.service.requests.request import Edits
 from dns_node.store.item_edits import WITH_IDS
 
 PROBLEMS_MAX: Final = 20

@@ -13,10 +13,10 @@ from dns_node.config.cluster_settings import shown_value
 from dns_node.config.shared_settings import LIVE, is_in_file, read_shared, value_at
 from dns_node.diagnostics.messages import Severity, warning_line
 from dns_node.diagnostics.stored_messages import StoredWarning
-from dns_node.service.changes.mass_removal import NO_LOSS
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.rights import authorize
 from dns_node.service.changes.validation import PendingChange
+from dns_node.service.requests.mass_removal import NO_LOSS
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.rights import authorize
 
 READ_SETTINGS: Final = Need("read")
 

@@ -21,7 +21,7 @@ from dns_node.resolver.policy.ad_filters import read_filter
 from dns_node.resolver.policy.filters import parse_network
 from dns_node.resolver.policy.list_rules import LeftOut
 from dns_node.resolver.policy.rpz_rules import RuleError, filter_rule, read_filter_line
-from dns_node.service.changes.zone_signing import is_ours
+from dns_node.service.signing.zone_signing import is_ours
 from dns_node.wire.names import is_subdomain
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import TXT

@@ -12,11 +12,21 @@ from msgspec import Meta, Struct, convert, field
 
 from dns_node.cluster.operations.settings import UPDATE_LISTS, PutSetting
 from dns_node.config.views_section import all_block_lists
+from dns_node.control.worker_requests import (
+    Explain,
+    FlushCache,
+    ListPolicyZones,
+    ListUpstreams,
+    ManageAnchors,
+    ManageCache,
+    ResolverRequest,
+)
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.resolver.order_rows import Order
 from dns_node.features.resolver.orders import ResolverOrders
 from dns_node.features.resolver.readable_trace import Trace, filter_trace, truncate
 from dns_node.features.statistics.query_log import failure_text
+from dns_node.query_log.lines import extended_error_text
 from dns_node.resolver.feeds.policy_settings import allow_lists, list_name
 from dns_node.resolver.feeds.policy_tables import policy_directory, read_state
 from dns_node.resolver.trace import BLOCKED, COST
@@ -26,18 +36,8 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import Result, options_of, submit
-from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.request import Edits
-from dns_node.transports.query_log import extended_error_text
-from dns_node.transports.worker_requests import (
-    Explain,
-    FlushCache,
-    ListPolicyZones,
-    ListUpstreams,
-    ManageAnchors,
-    ManageCache,
-    ResolverRequest,
-)
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.request import Edits
 from dns_node.wire.edns_codes import NETWORK_ERROR
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import parse_type

@@ -14,6 +14,7 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.config.trust_anchors import find_unusable_anchors
+from dns_node.control.worker_requests import ListLostServers
 from dns_node.diagnostics.alarm_text import AlarmText, summary_of
 from dns_node.resolver.failure_causes import (
     OF_EXTENDED_ERROR,
@@ -26,7 +27,6 @@ from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_ch
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.workers import Workers
-from dns_node.transports.worker_requests import ListLostServers
 from dns_node.wire.edns_codes import NETWORK_ERROR, NO_REACHABLE_AUTHORITY
 
 UNANSWERED_MIN: Final = 3

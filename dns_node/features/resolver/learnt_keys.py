@@ -26,11 +26,11 @@ from dns_node.resolver.validator.anchors import (
     KeyState,
     Row,
 )
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.changes.validation import PendingChange, Stage, guard
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 from dns_node.store.rewind import LEARNT_KEYS
 

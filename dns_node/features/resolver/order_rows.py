@@ -14,8 +14,8 @@ import msgspec
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.settings import ANCHOR, FLUSH, ORDERS
+from dns_node.control.worker_requests import FlushCache, ManageAnchors
 from dns_node.resolver.cache.shared_cache_messages import is_misdated
-from dns_node.transports.worker_requests import FlushCache, ManageAnchors
 
 KEPT_MS: Final = 86_400_000
 """Time for which a flush is retained, so that nodes that are down can apply it later."""

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from dns_node.cluster.event import Event
 from dns_node.cluster.operations.command import Unknown
 from dns_node.cluster.operations.settings import PutSetting
+from dns_node.control.worker_requests import FlushCache, ManageAnchors
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.resolver.order_rows import (
     Order,
@@ -20,11 +21,10 @@ from dns_node.features.resolver.order_rows import (
     row_value,
 )
 from dns_node.resolver.cache.shared_cache_messages import is_misdated
-from dns_node.service.changes.answer import Answer, Refused
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Refused
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.workers import Workers
-from dns_node.transports.worker_requests import FlushCache, ManageAnchors
 
 Replies = Mapping[int, dict[str, Any]]
 

@@ -23,9 +23,9 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of
-from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.resources import Resource
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.resources import Resource
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

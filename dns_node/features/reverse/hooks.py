@@ -30,7 +30,6 @@ from dns_node.features.reverse.plan import Pending, Plan, Rank, Step
 from dns_node.features.reverse.remarks import compose_remarks, offer_adoption
 from dns_node.features.reverse.switches import SETTING, switches_are
 from dns_node.service.changes.derivation import DerivedEdits, Inputs, NotQuickError
-from dns_node.service.changes.request import Edits
 from dns_node.service.changes.validation import (
     PendingChange,
     Stage,
@@ -39,7 +38,8 @@ from dns_node.service.changes.validation import (
     only_for,
     rewrite,
 )
-from dns_node.service.changes.zone_signing import unseal_keys
+from dns_node.service.requests.request import Edits
+from dns_node.service.signing.zone_signing import unseal_keys
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName

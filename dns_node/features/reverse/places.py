@@ -16,7 +16,7 @@ from dns_node.features.reverse.marks import marked_name
 from dns_node.features.reverse.names import TREES, address_of, classless_range, is_reverse, name_of
 from dns_node.features.reverse.obstacles import Obstacle
 from dns_node.features.reverse.store_after import StoreAfter
-from dns_node.service.changes.zone_signing import is_ours
+from dns_node.service.signing.zone_signing import is_ours
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import labels, parent
 from dns_node.wire.rrset import RRset, WireName

@@ -16,8 +16,8 @@ from dns_node.dns.zone.differences import HIDDEN
 from dns_node.features.reverse.hooks import find_inputs
 from dns_node.features.reverse.marks import marked_name
 from dns_node.features.reverse.places import Place
-from dns_node.service.changes.request import Edits
 from dns_node.service.changes.validation import PendingChange, only_for, rewrite
+from dns_node.service.requests.request import Edits
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, PTR, A

@@ -5,7 +5,7 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.results import options_of
-from dns_node.service.changes.answer import Answer
+from dns_node.service.reports.answer import Answer
 
 
 class CookieActions:

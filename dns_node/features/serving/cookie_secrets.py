@@ -22,9 +22,9 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.block_layout import SECRETS_MAX
 from dns_node.dns.answer.cookies import AGE_S_MAX, FUTURE_S_MAX, SECRET_SIZE_OCTETS
 from dns_node.dns.answer.shared_block import TimedSecret
-from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
+from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
 
 NAME = "cookies"
 

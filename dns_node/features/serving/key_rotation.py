@@ -21,9 +21,9 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import options_of
-from dns_node.service.changes.answer import Answer, Done, Refused
-from dns_node.service.changes.request import Edits
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.requests.request import Edits
 from dns_node.service.shell_commands import export_command
 from dns_node.store.rows import Keyring
 

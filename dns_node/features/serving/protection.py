@@ -15,10 +15,10 @@ from dns_node.service.alarms import (
     Subject,
     alarm_check,
 )
-from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.request import Options
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.request import Options
 from dns_node.service.scheduler import Scheduler, task
 
 _log = logging.getLogger("dns_node.protection")

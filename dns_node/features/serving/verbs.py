@@ -7,7 +7,7 @@ from dns_node.features.serving.key_rotation import KeyRotation
 from dns_node.service.actions.grammar import form
 from dns_node.service.actions.options import DRY_RUN
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.request import FORCE
+from dns_node.service.requests.request import FORCE
 
 ROLL_COOKIES: Final = Verb(
     "ROLL-COOKIES",

@@ -5,14 +5,14 @@ from typing import Any, Final
 from dns_node.config.child_arguments import private_parts, settings_for_workers
 from dns_node.config.launch import Launch
 from dns_node.config.worker_count import describe_shortfall, worker_count
+from dns_node.control.control_channel import Channel
+from dns_node.control.worker_control import LAN_SETTINGS, OpenGeneration
 from dns_node.diagnostics import sd_notify
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.members.health_rules import describe_absent
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.workers import Workers
-from dns_node.transports.control_channel import Channel
-from dns_node.transports.worker_control import LAN_SETTINGS, OpenGeneration
 
 ABSENT: Final = AlarmKind(
     "workers",

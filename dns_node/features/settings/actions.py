@@ -35,10 +35,10 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import Changed, ChangeOptions, SetSetting
 from dns_node.service.actions.results import Change, Result, submit, submit_change
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings, stored_value
-from dns_node.service.changes.answer import Answer, Done, Refused
-from dns_node.service.changes.request import Edits
 from dns_node.service.node import NodeApi
 from dns_node.service.reading import SettingState, list_settings
+from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.requests.request import Edits
 from dns_node.store.rows import StoreSnapshot
 
 HIDDEN = "(hidden)"

@@ -20,9 +20,9 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
-from dns_node.service.changes.answer import Answer, Done
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Done
 from dns_node.store.domain_sets import compose_row, parse_row, read_sets, row_name_of
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
 from dns_node.wire.names import ROOT, ParseError, name_text, parse_name

@@ -29,8 +29,8 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.settings_draft import SettingsDraft
-from dns_node.service.changes.answer import Answer
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer
 from dns_node.store.domain_sets import find_set
 from dns_node.store.rows import StoreSnapshot
 

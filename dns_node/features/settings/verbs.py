@@ -41,9 +41,9 @@ from dns_node.service.actions.replies import DONE, VerbReply, reply_to
 from dns_node.service.actions.results import Change, options_of
 from dns_node.service.actions.tokens import Word, raw_text
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.request import FORCE
 from dns_node.service.reading import SettingState
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.request import FORCE
 
 GUARDED: Final = (*NAMES, FORCE)
 """The options of a change of `views`. In the value of another setting, ``force`` is a word."""

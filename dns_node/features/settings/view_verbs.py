@@ -49,8 +49,8 @@ from dns_node.service.actions.results import Result
 from dns_node.service.actions.settings_draft import SettingsDraft
 from dns_node.service.actions.tokens import Word, raw_text
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.answer import Answer
 from dns_node.service.known_views import ViewSummary
+from dns_node.service.reports.answer import Answer
 from dns_node.wire.names import name_text
 
 ITEMS_NAMED: Final = 20

@@ -32,8 +32,8 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
-from dns_node.service.changes.answer import Answer
 from dns_node.service.local_networks import Lan, NetworkReader
+from dns_node.service.reports.answer import Answer
 
 _CHANGE: dict[str, Any] = {"right": Need("settings"), "query": ChangeOptions}
 

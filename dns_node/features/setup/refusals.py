@@ -16,18 +16,18 @@ from twisted.internet.defer import DeferredLock
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.devices_section import Devices
 from dns_node.config.network_ranges import CONNECTED
+from dns_node.control.worker_requests import TakeRefused
 from dns_node.dns.answer.views import Views, unknown_place
 from dns_node.features.setup.instructions import describe_override
 from dns_node.features.setup.proxied_networks import PROXIED_ADVICE
 from dns_node.features.statistics.cluster_statistics import MemberStatistics
 from dns_node.features.statistics.messages import parse_message
+from dns_node.query_log.ignored_queries import Ignored
 from dns_node.service.local_networks import Lan, NetworkReader, is_private
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
 from dns_node.service.workers import Workers
-from dns_node.transports.ignored_queries import Ignored
-from dns_node.transports.worker_requests import TakeRefused
 
 REMEMBERED_S: Final = 3600
 CLIENTS_MAX: Final = 256

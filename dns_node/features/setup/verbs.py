@@ -16,7 +16,7 @@ from dns_node.service.actions.options import NAMES
 from dns_node.service.actions.replies import VerbReply, reply_to
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.answer import Answer, Done
+from dns_node.service.reports.answer import Answer, Done
 
 Network = Annotated[str, Kind("NETWORK", str.lower)]
 Upstream = Annotated[str, Kind("SERVER", complete=lambda _: (*PROVIDERS, NO_UPSTREAM))]

@@ -16,12 +16,12 @@ from dns_node.features.statistics.actions import NOT_CONNECTED
 from dns_node.features.statistics.cluster_statistics import MemberStatistics
 from dns_node.features.statistics.log_pages import Cursor, Page, merge_results, parse_cursor
 from dns_node.features.statistics.messages import parse_message
+from dns_node.query_log.ignored_queries import Ignored
+from dns_node.query_log.kept_queries import DIRECTORY, delete_log, enforce_limits, list_files
+from dns_node.query_log.lines import rotated_files
+from dns_node.query_log.query_search import Found, NoFile, Search, search_log
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import never, task
-from dns_node.transports.ignored_queries import Ignored
-from dns_node.transports.kept_queries import DIRECTORY, delete_log, enforce_limits, list_files
-from dns_node.transports.query_log import rotated_files
-from dns_node.transports.query_search import Found, NoFile, Search, search_log
 
 NO_LOG: Final = "it keeps no query log"
 NOT_FOR_EDGES: Final = "an edge can't read the queries of other nodes"

@@ -13,7 +13,7 @@ from msgspec import Meta, Struct
 
 from dns_node.diagnostics.metrics import LATENCIES
 from dns_node.features.statistics.recent_blocks import BLOCKS_MAX, Block
-from dns_node.transports.ignored_queries import ClientSet, Ignored
+from dns_node.query_log.ignored_queries import ClientSet, Ignored
 
 SpanName = Literal["1h", "24h", "7d", "30d"]
 

@@ -8,9 +8,9 @@ from typing import Final
 from msgspec import Struct
 
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.query_log.query_filter import LoggedQuery
+from dns_node.query_log.query_search import Found
 from dns_node.service.actions.errors import ActionError
-from dns_node.transports.query_filter import LoggedQuery
-from dns_node.transports.query_search import Found
 
 Cursor = dict[str, str | None]
 """The nodes that have more to search, each with its position; None is the end of its log."""

@@ -15,6 +15,7 @@ from msgspec import Meta, Struct
 from dns_node.config.devices_section import Devices, Sender
 from dns_node.config.durations import parse_duration
 from dns_node.config.views_section import all_block_lists
+from dns_node.control.worker_requests import SampleQueries
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.devices.names import DeviceNames
@@ -23,17 +24,16 @@ from dns_node.features.statistics.cluster_log import NO_LOG, ClusterLog
 from dns_node.features.statistics.log_pages import Cursor, Page, SearchedNode, parse_cursor
 from dns_node.features.statistics.spreadsheet import compose_csv
 from dns_node.features.statistics.traffic import TrafficStatistics
+from dns_node.query_log.events import Source
+from dns_node.query_log.logged_answer import readable_record
+from dns_node.query_log.query_filter import BLOCKED, REDIRECTING_ZONE, LoggedQuery, QueryFilter
+from dns_node.query_log.query_search import Search
 from dns_node.resolver.feeds.generated_zones import describe_zone
 from dns_node.resolver.feeds.policy_settings import list_name
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call, Stream, Text, WithHeaders
 from dns_node.service.actions.errors import ActionError
-from dns_node.transports.events import Source
-from dns_node.transports.logged_answer import readable_record
-from dns_node.transports.query_filter import BLOCKED, REDIRECTING_ZONE, LoggedQuery, QueryFilter
-from dns_node.transports.query_search import Search
-from dns_node.transports.worker_requests import SampleQueries
 from dns_node.wire.names import ParseError, name_text, parse_name
 
 SAMPLED_S: Final = 1.0

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import msgspec
 
+from dns_node.control.worker_requests import ListUpstreams, TakeTop, WorkerRequest
 from dns_node.diagnostics.metrics import UNCOUNTED
 from dns_node.features.statistics.files import TrafficFiles, compose_files
 from dns_node.features.statistics.history import (
@@ -19,7 +20,6 @@ from dns_node.features.statistics.history import (
     make_report,
 )
 from dns_node.features.statistics.recent_blocks import Block, merge_blocks
-from dns_node.transports.worker_requests import ListUpstreams, TakeTop, WorkerRequest
 
 RECORD_S: Final = 10.0
 SERVERS_S: Final = 60.0

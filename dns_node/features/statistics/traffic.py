@@ -19,11 +19,11 @@ from dns_node.features.statistics.history import Report
 from dns_node.features.statistics.messages import Question, parse_message
 from dns_node.features.statistics.readings import OwnStatistics
 from dns_node.features.statistics.recorder import READ, Recorder
+from dns_node.query_log.ignored_queries import ClientSet, Ignored
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.workers import Workers
-from dns_node.transports.ignored_queries import ClientSet, Ignored
 
 _log = logging.getLogger("dns_node.statistics")
 

@@ -1,10 +1,10 @@
 """Has the workers answer SERVFAIL for damaged zones, while clients can ask a sound node instead."""
 
 from dns_node.cluster.replication.replica import Replica
+from dns_node.control.worker_control import WithholdZones
 from dns_node.features.storage.audits import Audits
 from dns_node.service.scheduler import task
 from dns_node.service.workers import Workers
-from dns_node.transports.worker_control import WithholdZones
 from dns_node.wire.rrset import WireName
 
 

@@ -19,12 +19,12 @@ from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.transfers.processes.current_views import views_in_force
 from dns_node.service.alarms import refusal_text
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.compose import zone_template
-from dns_node.service.changes.mass_removal import NO_LOSS
-from dns_node.service.changes.name_servers import choose_name_servers
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.compose import zone_template
+from dns_node.service.requests.mass_removal import NO_LOSS
+from dns_node.service.requests.name_servers import choose_name_servers
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader

@@ -6,12 +6,12 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.features.transfers.processes.messages import ExchangeOutcome
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
-from dns_node.service.changes.consequences import NewMistake, RecordsUnanswered, WildcardHidden
-from dns_node.service.changes.hiding_warnings import describe_hiding
-from dns_node.service.changes.operation_ids import UPDATE_PERIOD_MS, compose_update_id
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import Actor, Options, Update
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
+from dns_node.service.reports.consequences import NewMistake, RecordsUnanswered, WildcardHidden
+from dns_node.service.reports.hiding_warnings import describe_hiding
+from dns_node.service.requests.operation_ids import UPDATE_PERIOD_MS, compose_update_id
+from dns_node.service.requests.request import Actor, Options, Update
 from dns_node.wire.codes import IN, NOERROR, REFUSED, SERVFAIL
 from dns_node.wire.edns_codes import OTHER_ERROR, PROHIBITED
 from dns_node.wire.messages import Message

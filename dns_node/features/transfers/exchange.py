@@ -12,6 +12,8 @@ from twisted.internet.defer import ensureDeferred
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.shared_settings import is_in_file
+from dns_node.control.channel_processes import ChannelProcesses, ProcessStart
+from dns_node.control.worker_control import FollowExchange
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.kerberos.service import KerberosService
@@ -57,8 +59,6 @@ from dns_node.service.status import NodeStatus, reports
 from dns_node.service.workers import Workers
 from dns_node.system.idle_timeout import IdleTimeout
 from dns_node.system.typed_messages import parse_message
-from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
-from dns_node.transports.worker_control import FollowExchange
 from dns_node.wire.codes import NOERROR, SERVFAIL
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName

@@ -18,10 +18,10 @@ from dns_node.features.transfers.processes.exchange_control import (
 )
 from dns_node.service.access.rules import Rule, known_rules
 from dns_node.service.alarms import failure_of
-from dns_node.service.changes.read_set import OutdatedError, ReadSet, parse_reads
-from dns_node.service.changes.request import Actor, actor_of, principal_actor
 from dns_node.service.changes.update_message import parse_update
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.read_set import OutdatedError, ReadSet, parse_reads
+from dns_node.service.requests.request import Actor, actor_of, principal_actor
 from dns_node.wire.codes import SERVFAIL
 
 UPDATING: Final = failure_of("answering an update").about()

@@ -6,8 +6,8 @@ from dns_node.cluster.operations.secrets import TSIG_SECRETS
 from dns_node.config.secondary_servers import parse_secondary
 from dns_node.config.shared_settings import read_shared
 from dns_node.diagnostics.messages import Hint, Message
-from dns_node.service.changes.consequences import ITEMS_NAMED, Consequence
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
+from dns_node.service.reports.consequences import ITEMS_NAMED, Consequence
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.key_names import canonical_key_name
 

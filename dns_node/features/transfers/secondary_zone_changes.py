@@ -21,10 +21,10 @@ from dns_node.dns.zone.owner import RELEASED, Owner, Secondary, is_listed_as, ow
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.transfers.processes.handover import OUTDATED, Handover, read_handover
 from dns_node.service.alarms import refusal_text
-from dns_node.service.changes.answer import Answer, Done, Refused
-from dns_node.service.changes.mass_removal import NO_LOSS
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.requests.mass_removal import NO_LOSS
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 

@@ -19,8 +19,8 @@ from dns_node.features.transfers.catalog_zone import has_same_zones
 from dns_node.features.transfers.processes.copy_list import ListedSecondaryZone
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject
-from dns_node.service.changes.mass_removal import Loss, check_mass_removal
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.mass_removal import Loss, check_mass_removal
 from dns_node.service.slices import Slices
 from dns_node.store.layout import parse_zone, parse_zone_key
 from dns_node.store.reader import LmdbReader

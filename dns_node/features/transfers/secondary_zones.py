@@ -12,6 +12,7 @@ from twisted.internet.task import deferLater
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.secondary_section import SecondarySection
+from dns_node.control.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
@@ -43,7 +44,6 @@ from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
 from dns_node.system.typed_messages import parse_message
 from dns_node.transfers.secondary_zone_state import CopyState, read_states, stamp_of
-from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.wire.key_names import canonical_key_name, key_text
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

@@ -10,12 +10,12 @@ from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.transfers.exchange import TransferServer
 from dns_node.service.alarms import refusal_text
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.mass_removal import NO_LOSS
-from dns_node.service.changes.request import Actor, Edits
-from dns_node.service.changes.zone_signing import next_soa
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.mass_removal import NO_LOSS
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
+from dns_node.service.signing.zone_signing import next_soa
 from dns_node.service.slices import Slices
 from dns_node.store.history import parse_history, parse_outline
 from dns_node.store.reader import LmdbReader

@@ -15,8 +15,8 @@ from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import Result, options_of
 from dns_node.service.actions.rights import in_some_zone
-from dns_node.service.changes.answer import Answer
 from dns_node.service.known_views import ViewSummary, list_views
+from dns_node.service.reports.answer import Answer
 from dns_node.wire.names import name_text, parse_name
 
 READ = Need("read")

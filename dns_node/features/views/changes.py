@@ -12,13 +12,13 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.views.contents import Nodes, empty_view, fill_view
 from dns_node.service.access.refusals import explain_expiry
-from dns_node.service.changes.answer import Answer, Refused
 from dns_node.service.changes.preparation import EDITS_MAX
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import Actor, Edits, Options
-from dns_node.service.changes.resources import Resource
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.known_views import check_view, find_sections, view_notes, view_overlays
+from dns_node.service.reports.answer import Answer, Refused
+from dns_node.service.requests.request import Actor, Edits, Options
+from dns_node.service.requests.resources import Resource
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.rrset import WireName
 

@@ -12,7 +12,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.differences import differ, hidden_types, merge, own_records, with_hidden
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.store.history import rrset_diffs
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import Node, WireName

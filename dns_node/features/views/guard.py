@@ -30,8 +30,6 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.views import Views
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.consequences import Consequence
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import (
     AcceptedChange,
@@ -43,6 +41,8 @@ from dns_node.service.changes.validation import (
     warning,
 )
 from dns_node.service.known_views import find_renamed, find_visibility, unknown_view
+from dns_node.service.reports.answer import Refused
+from dns_node.service.reports.consequences import Consequence
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors, is_subdomain, name_text

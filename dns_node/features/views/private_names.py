@@ -17,9 +17,6 @@ from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.apex import candidate_apex
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.service.changes.compose import zone_template
-from dns_node.service.changes.name_servers import choose_name_servers
-from dns_node.service.changes.request import Edits
 from dns_node.service.changes.validation import (
     PendingChange,
     Stage,
@@ -27,6 +24,9 @@ from dns_node.service.changes.validation import (
     rewrite,
 )
 from dns_node.service.known_views import find_visibility
+from dns_node.service.requests.compose import zone_template
+from dns_node.service.requests.name_servers import choose_name_servers
+from dns_node.service.requests.request import Edits
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ROOT, ancestors, name_text, parent
 from dns_node.wire.rrset import RRset, WireName

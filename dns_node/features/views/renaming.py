@@ -19,10 +19,10 @@ from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.zone.pool import compose_pool, parse_pool
 from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.service.changes.mass_removal import NO_LOSS
-from dns_node.service.changes.request import Edits
 from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.known_views import find_renamed
+from dns_node.service.requests.mass_removal import NO_LOSS
+from dns_node.service.requests.request import Edits
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

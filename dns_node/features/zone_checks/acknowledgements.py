@@ -21,8 +21,8 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of, submit
 from dns_node.service.actions.rights import to_read_zone
-from dns_node.service.changes.answer import Answer
-from dns_node.service.changes.request import Edits
+from dns_node.service.reports.answer import Answer
+from dns_node.service.requests.request import Edits
 from dns_node.store.rows import KEY_OCTETS_MAX, StoreSnapshot
 from dns_node.wire.rrset import WireName
 

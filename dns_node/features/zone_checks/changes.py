@@ -24,10 +24,10 @@ from dns_node.features.zone_checks.records import check_rrset
 from dns_node.features.zone_checks.references import Part, index_of
 from dns_node.features.zone_checks.spelling import is_misspelled, targets_of
 from dns_node.features.zone_checks.versions import Rows, ZoneVersion
-from dns_node.service.changes.consequences import NewMistake
-from dns_node.service.changes.extent import ZoneContents
 from dns_node.service.changes.validation import RecordChange, review
 from dns_node.service.known_views import find_visibility
+from dns_node.service.reports.consequences import NewMistake
+from dns_node.service.reports.extent import ZoneContents
 from dns_node.store.history import OverlayDiff, RRsetDiff, ZoneDiff
 from dns_node.wire.names import is_wildcard, parent
 from dns_node.wire.rrset import RRset, WireName

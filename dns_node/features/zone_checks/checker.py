@@ -34,9 +34,9 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.rights import to_read_zone
-from dns_node.service.changes.answer import Answer
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer
 from dns_node.wire.rrset import WireName
 
 RUNNING_MAX: Final = 8

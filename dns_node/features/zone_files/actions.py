@@ -28,12 +28,12 @@ from dns_node.service.actions.messages import (
     ViewOptions,
 )
 from dns_node.service.actions.results import changed, options_of
-from dns_node.service.changes.answer import Answer, Refused
-from dns_node.service.changes.compose import serial_floor, zone_template
-from dns_node.service.changes.consequences import evaluate_servers
-from dns_node.service.changes.name_servers import choose_name_servers, is_local
-from dns_node.service.changes.request import Edits, Options
-from dns_node.service.changes.zone_templates import DEFAULT, compose_zone_file, find_own_servers
+from dns_node.service.reports.answer import Answer, Refused
+from dns_node.service.reports.consequences import evaluate_servers
+from dns_node.service.requests.compose import serial_floor, zone_template
+from dns_node.service.requests.name_servers import choose_name_servers, is_local
+from dns_node.service.requests.request import Edits, Options
+from dns_node.service.requests.zone_templates import DEFAULT, compose_zone_file, find_own_servers
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 

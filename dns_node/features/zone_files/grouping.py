@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from dns_node.features.zone_files.reader import ReadZone
-from dns_node.service.changes.mass_removal import NO_LOSS
+from dns_node.service.requests.mass_removal import NO_LOSS
 
 ZONES_AT_ONCE: Final = 100
 """Maximum number of zones imported in one command, with at most `RECORDS_AT_ONCE` records in total.

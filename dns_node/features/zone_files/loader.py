@@ -37,10 +37,10 @@ from dns_node.features.zone_files.load_run import LoadRun, ZonePush
 from dns_node.features.zone_files.reader import MakeTemplate, ReadZone, ZoneFileReader
 from dns_node.features.zone_files.readings import FileReadings
 from dns_node.features.zone_files.report import LoadReport
-from dns_node.service.changes.answer import Answer, Done, Refused
-from dns_node.service.changes.mass_removal import NO_LOSS
-from dns_node.service.changes.request import Edits
 from dns_node.service.jobs import ProgressCallback, ignore_progress
+from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.requests.mass_removal import NO_LOSS
+from dns_node.service.requests.request import Edits
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text

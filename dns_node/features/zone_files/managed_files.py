@@ -35,13 +35,13 @@ from dns_node.features.zone_files.readings import FILE_NAME, FileReadings
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.features.zone_files.view_file import load_view_file
 from dns_node.service.alarms import AlarmKind, Alarms, Audience, Place
-from dns_node.service.changes.answer import Answer, Refused
-from dns_node.service.changes.mass_removal import HINT, NO_LOSS
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
-from dns_node.service.changes.rights import find_forbidden_import
-from dns_node.service.changes.zone_templates import file_template
 from dns_node.service.jobs import ProgressCallback, ignore_progress
+from dns_node.service.reports.answer import Answer, Refused
+from dns_node.service.requests.mass_removal import HINT, NO_LOSS
+from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
+from dns_node.service.requests.rights import find_forbidden_import
+from dns_node.service.requests.zone_templates import file_template
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

@@ -52,7 +52,7 @@ from dns_node.features.zone_files.small_files import (
 from dns_node.features.zone_files.withdrawal import Withdrawal, plan_withdrawal
 from dns_node.native_module import find_module
 from dns_node.resolver.validator.whole_zone import verify_zone
-from dns_node.service.changes.mass_removal import NO_LOSS, Loss, count_lost, records_beyond
+from dns_node.service.requests.mass_removal import NO_LOSS, Loss, count_lost, records_beyond
 from dns_node.store.reader import LmdbReader
 from dns_node.system import gc_pauses
 from dns_node.wire.names import ParseError, name_text, parse_name

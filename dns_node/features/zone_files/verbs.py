@@ -45,8 +45,8 @@ from dns_node.service.actions.results import (
 )
 from dns_node.service.actions.tokens import Word, raw_text
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.answer import Answer, Done
-from dns_node.service.changes.request import FORCE, NO_OPTIONS, Options
+from dns_node.service.reports.answer import Answer, Done
+from dns_node.service.requests.request import FORCE, NO_OPTIONS, Options
 from dns_node.service.slices import Slices
 
 _POINTERS: dict[type, str] = {NeedsForce: "/force", NeedsReplace: "/replace"}

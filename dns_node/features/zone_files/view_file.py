@@ -15,8 +15,8 @@ from dns_node.features.views.changes import load_view
 from dns_node.features.zone_files.report import Findings, LoadReport
 from dns_node.native_module import find_module
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.changes.request import Actor, Options
 from dns_node.service.jobs import ProgressCallback, ignore_progress
+from dns_node.service.requests.request import Actor, Options
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import parse_name
 

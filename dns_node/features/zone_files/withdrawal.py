@@ -9,7 +9,7 @@ from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.owner import is_foreign, owner_of
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.zone_files.listing import Listing
-from dns_node.service.changes.mass_removal import NO_LOSS, Loss
+from dns_node.service.requests.mass_removal import NO_LOSS, Loss
 from dns_node.store.reader import LmdbReader
 from dns_node.store.zone_totals import count_zones
 from dns_node.wire.names import name_text

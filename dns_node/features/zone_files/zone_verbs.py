@@ -27,10 +27,10 @@ from dns_node.service.actions.replies import REFUSED, OkLine, VerbReply, refused
 from dns_node.service.actions.results import Change, options_of
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.changes.answer import Unknown
-from dns_node.service.changes.request import FORCE
 from dns_node.service.known_views import find_private, find_sections
 from dns_node.service.reading import list_zones
+from dns_node.service.reports.answer import Unknown
+from dns_node.service.requests.request import FORCE
 from dns_node.service.slices import Slices
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName

@@ -16,18 +16,18 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.backends_section import BackendSection
 from dns_node.config.schema import Settings
 from dns_node.config.typed_values import duration_s, for_node
+from dns_node.control.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.features.statistics.readings import Readings
 from dns_node.features.transfers.processes.current_views import FixedViews
 from dns_node.integrations.backends.control import Feed, FeedReport
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check
-from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.sealed_settings import find_password
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
 from dns_node.system.typed_messages import parse_message
 from dns_node.transfers.backend_state import BackendState, describe_delay
-from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 
 NOT_FED: Final = AlarmKind("backend", Audience.CLUSTER, Place("cluster"))
 

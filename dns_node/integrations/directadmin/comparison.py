@@ -22,10 +22,10 @@ from dns_node.dns.zone.owner import DIRECTADMIN, Panel, owner_of
 from dns_node.integrations.directadmin.domain_list import ListError
 from dns_node.integrations.directadmin.reconciliation import Finding, Memory, Owned, compare
 from dns_node.service.alarms import AlarmKind, Audience, Place, refusal_text
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Actor, Edits
-from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Edits
+from dns_node.service.requests.sealed_settings import find_password
 from dns_node.service.scheduler import task
 from dns_node.service.slices import Slices
 from dns_node.wire.names import name_text

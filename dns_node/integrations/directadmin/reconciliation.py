@@ -7,7 +7,7 @@ reports.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from dns_node.service.changes.mass_removal import Loss, check_mass_removal
+from dns_node.service.requests.mass_removal import Loss, check_mass_removal
 from dns_node.wire.rrset import WireName
 
 Version = tuple[int, int]

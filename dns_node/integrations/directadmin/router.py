@@ -47,9 +47,9 @@ from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.access.rules import PLAIN_HTTP, Need
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.alarms import REMOVAL
-from dns_node.service.changes.answer import Answer, Refused, Unknown
-from dns_node.service.changes.request import Actor, Edits, Options
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Refused, Unknown
+from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.transports.clients import LOOPBACK
 from dns_node.wire.account_names import account_name
 from dns_node.wire.rrset import WireName

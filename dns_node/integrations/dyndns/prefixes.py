@@ -12,7 +12,7 @@ from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.pools.stored import find_obstacle
 from dns_node.integrations.dyndns.old_prefix import Site, find_old_prefixes
 from dns_node.integrations.dyndns.parameters import DynDnsError
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import Node, WireName

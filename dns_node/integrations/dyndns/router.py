@@ -26,9 +26,9 @@ from dns_node.interfaces.http.router import HttpReply, HttpRequest, Router
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.retries import change_with_retries
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
-from dns_node.service.changes.request import Edits, Options
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
+from dns_node.service.requests.request import Edits, Options
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.transports.clients import FORWARDING_FIELDS, UNKNOWN, parse_proxies
 from dns_node.wire.names import ParseError, name_text, parse_name

@@ -34,10 +34,10 @@ from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.actions.retries import change_with_retries
-from dns_node.service.changes.answer import Answer, Refused, Unknown
 from dns_node.service.changes.preparation import EDITS_MAX
-from dns_node.service.changes.request import Edits, Options
-from dns_node.service.changes.zone_signing import is_ours
+from dns_node.service.reports.answer import Answer, Refused, Unknown
+from dns_node.service.requests.request import Edits, Options
+from dns_node.service.signing.zone_signing import is_ours
 from dns_node.service.slices import Slices, is_long, run_step
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ParseError, parse_name

@@ -19,8 +19,8 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.request import Actor
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.request import Actor
 from dns_node.system.memory_file import create_memory_file
 from dns_node.system.process import exit_reason, start_helper
 

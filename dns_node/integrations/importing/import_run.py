@@ -48,7 +48,7 @@ from dns_node.integrations.importing.zone_plan import (
     splits_of,
 )
 from dns_node.service.actions.replies import describe_extent
-from dns_node.service.changes.extent import Extent
+from dns_node.service.reports.extent import Extent
 from dns_node.system.privileges import acting_as
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

@@ -37,8 +37,8 @@ from dns_node.integrations.importing.plan_lines import (
     private_key_word,
 )
 from dns_node.interfaces.console.ctl import DONE, NO_NODE, run_ctl
-from dns_node.service.changes.extent import Extent
 from dns_node.service.reading import rrsets_of
+from dns_node.service.reports.extent import Extent
 from dns_node.system.local_addresses import reachable_here
 from dns_node.system.privileges import User, acting_as
 from dns_node.transfers.tsig_key import TsigKeyText

@@ -38,14 +38,14 @@ from dns_node.integrations.importing.model.key_store import (
 )
 from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.zone_plan import ReadZone
-from dns_node.service.signing.signature_life import lifetime_for
-from dns_node.service.signing.zone_keys import (
+from dns_node.service.keys.zone_keys import (
     KEY_TTL_S,
     LIFETIME_S_MAX,
     LIFETIME_S_MIN,
     advise_rollover,
     take_over,
 )
+from dns_node.service.signing.signature_life import lifetime_for
 from dns_node.wire.names import ancestors, name_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import DNSKEY, NS, NSEC3PARAM, SOA, ZONEMD

@@ -29,7 +29,7 @@ from dns_node.integrations.powerdns.tsig_keys import find_key_name, key_id
 from dns_node.service.access.zone_access import NO_ACCESS, ZoneAccess, existing_keys, read_access
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.store.reader import LmdbReader
 from dns_node.store.setting_entries import access_name
 from dns_node.wire.key_names import canonical_key_name

@@ -23,9 +23,9 @@ from dns_node.integrations.powerdns.rrsets import RRsetEdit, spell_content
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.retries import change_with_retries
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
-from dns_node.service.changes.request import Edits, Options
-from dns_node.service.changes.resources import Resource
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
+from dns_node.service.requests.request import Edits, Options
+from dns_node.service.requests.resources import Resource
 from dns_node.store.reader import LmdbReader
 from dns_node.store.suspension import SUSPENSION_NOTE, suspension_key
 from dns_node.wire.names import ParseError, name_text

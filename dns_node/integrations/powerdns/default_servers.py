@@ -15,8 +15,8 @@ from dns_node.integrations.powerdns.lookup import Found, Variant, search_rrsets
 from dns_node.integrations.powerdns.notes import read_zone_note
 from dns_node.integrations.powerdns.rrsets import RRsetEdit
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.changes.compose import zone_template
-from dns_node.service.changes.name_servers import choose_name_servers
+from dns_node.service.requests.compose import zone_template
+from dns_node.service.requests.name_servers import choose_name_servers
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset

@@ -26,9 +26,9 @@ from dns_node.interfaces.http.router import HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.answer import Answer, Refused
-from dns_node.service.changes.zone_signing import find_keys, is_ours
-from dns_node.service.signing.zone_keys import ACTIVE, STANDBY, ZoneSigningKey
+from dns_node.service.keys.zone_keys import ACTIVE, STANDBY, ZoneSigningKey
+from dns_node.service.reports.answer import Answer, Refused
+from dns_node.service.signing.zone_signing import find_keys, is_ours
 from dns_node.wire.dnssec_codes import ED448, ED25519, P256, P384, RSASHA1, RSASHA1_NSEC3
 from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrset import Node, WireName

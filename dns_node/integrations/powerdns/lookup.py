@@ -27,8 +27,8 @@ from dns_node.integrations.powerdns.secondaries import awaited_zones
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.request import Actor
-from dns_node.service.changes.zone_signing import is_ours
+from dns_node.service.requests.request import Actor
+from dns_node.service.signing.zone_signing import is_ours
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import rdata_text

@@ -22,7 +22,7 @@ from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.integrations.powerdns.tsig_keys import NO_RIGHT
 from dns_node.service.access.rules import TRANSFER_OVER_TLS, Rule, known_rules, plain_pattern
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.rrset import WireName
 

@@ -17,7 +17,7 @@ from dns_node.integrations.powerdns.secondaries import KEY_IDS, SECONDARY_KINDS
 from dns_node.integrations.powerdns.support import check_fields
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ProblemItem
-from dns_node.service.changes.rights import PROBLEMS_MAX
+from dns_node.service.requests.rights import PROBLEMS_MAX
 from dns_node.service.slices import Slices
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rdata import type_text

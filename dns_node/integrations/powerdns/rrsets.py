@@ -17,7 +17,7 @@ from dns_node.integrations.powerdns.support import refusals
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import RECORDS_MAX, ProblemItem
-from dns_node.service.changes.rights import PROBLEMS_MAX
+from dns_node.service.requests.rights import PROBLEMS_MAX
 from dns_node.service.slices import Slices, is_long, run_step
 from dns_node.wire.names import ParseError, is_subdomain, parse_name, spell_name
 from dns_node.wire.plain_record import ADDRESSES

@@ -34,8 +34,8 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.settings_draft import SettingsDraft
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_signing import is_ours
+from dns_node.service.requests.request import Edits
+from dns_node.service.signing.zone_signing import is_ours
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name

@@ -13,9 +13,9 @@ from dns_node.integrations.powerdns.lookup import refuse_signing
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.request import Options
-from dns_node.service.changes.zone_signing import find_keys
-from dns_node.service.signing.zone_keys import ENDING
+from dns_node.service.keys.zone_keys import ENDING
+from dns_node.service.requests.request import Options
+from dns_node.service.signing.zone_signing import find_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrset import Node, WireName

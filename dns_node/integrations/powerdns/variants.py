@@ -33,8 +33,8 @@ from dns_node.integrations.powerdns.signing_fields import read_signing_orders
 from dns_node.integrations.powerdns.zone_fields import plan_master_keys, require_records
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.resources import Resource
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.resources import Resource
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName

@@ -32,8 +32,8 @@ from dns_node.interfaces.http.router import HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.resources import Resource
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.resources import Resource
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text

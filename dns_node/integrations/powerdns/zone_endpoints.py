@@ -83,12 +83,12 @@ from dns_node.interfaces.http.router import JSON, HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.compose import serial_floor, zone_template
-from dns_node.service.changes.name_servers import choose_name_servers, is_local
-from dns_node.service.changes.request import Actor, Edits, Options
-from dns_node.service.changes.resources import Resource
 from dns_node.service.features import Features
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.compose import serial_floor, zone_template
+from dns_node.service.requests.name_servers import choose_name_servers, is_local
+from dns_node.service.requests.request import Actor, Edits, Options
+from dns_node.service.requests.resources import Resource
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text, parse_name

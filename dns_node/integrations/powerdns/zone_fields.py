@@ -30,7 +30,7 @@ from dns_node.integrations.powerdns.secondaries import (
 from dns_node.integrations.powerdns.signing_fields import nsec3param_of
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 

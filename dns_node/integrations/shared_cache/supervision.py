@@ -7,6 +7,7 @@ import msgspec
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.sealing import shared_cache_key
+from dns_node.control.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.features.resolver.orders import ResolverOrders
 from dns_node.integrations.shared_cache.control import CacheReport, ClusterState
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
@@ -14,7 +15,6 @@ from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.system.typed_messages import parse_message
-from dns_node.transports.channel_processes import ChannelProcesses, ProcessStart
 
 SUBJECT: Final = "shared cache"
 UNUSED: Final = AlarmKind(

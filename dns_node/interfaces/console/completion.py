@@ -12,8 +12,8 @@ from dns_node.interfaces.console.session_verbs import HELP
 from dns_node.interfaces.console.verb_table import SETTINGS, VerbTable
 from dns_node.service.actions.grammar import Argument, Completing, Keyword, Remainder
 from dns_node.service.actions.tokens import Word, quote, split_unfinished
-from dns_node.service.changes.request import WAITS
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.request import WAITS
 
 CANDIDATES_MAX: Final = 500
 LINE_CHARACTERS_MAX: Final = 4096

@@ -8,9 +8,9 @@ from dns_node.interfaces.console.started_lines import StartedLines
 from dns_node.interfaces.console.undo_stack import UndoStack
 from dns_node.service.actions.progress import Progress
 from dns_node.service.actions.results import Change
-from dns_node.service.changes.request import NO_OPTIONS, Actor, Options
 from dns_node.service.features import Features
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.request import NO_OPTIONS, Actor, Options
 
 
 @dataclass(slots=True)

@@ -35,10 +35,10 @@ from dns_node.interfaces.console.node_selection import DATA_DIR_VARIABLE
 from dns_node.interfaces.console.session import LINES_AT_ONCE, Session
 from dns_node.service.actions.progress import SHOWN_EVERY_S
 from dns_node.service.actions.replies import REFUSED, STALE, VerbReply, reply_to
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Actor
 from dns_node.service.features import Features
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor
 from dns_node.service.slices import Slices
 from dns_node.system.running_nodes import RunningNode, announce, withdraw
 from dns_node.system.unix_socket import NAME, path_to_bind

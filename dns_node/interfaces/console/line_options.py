@@ -15,7 +15,7 @@ from dns_node.service.actions.arguments import TextRemainder
 from dns_node.service.actions.grammar import Argument, Form, Pattern, Remainder, leaves
 from dns_node.service.actions.options import DRY_RUN, FLAGS, VIEW, bad_line, read_option
 from dns_node.service.actions.tokens import Word, shell_words, split_line
-from dns_node.service.changes.request import FORCE
+from dns_node.service.requests.request import FORCE
 
 HELP: Final = "help"
 _OPTION: Final = re.compile(

@@ -51,8 +51,8 @@ from dns_node.service.actions.replies import (
 )
 from dns_node.service.actions.results import Change, options_of, submit_typed
 from dns_node.service.actions.verb import Invocation
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
-from dns_node.service.changes.request import Edits, Undo
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
+from dns_node.service.requests.request import Edits, Undo
 from dns_node.service.slices import SHORT_INPUT_MAX, Slices, run_step
 from dns_node.system.out_of_memory import is_out_of_memory
 from dns_node.wire.names import name_text

@@ -5,7 +5,7 @@ from dns_node.features.zone_files.verbs import LoadResult
 from dns_node.service.actions.endpoint import NeedsConfirmationError
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed
-from dns_node.service.changes.answer import Done, Refused, Unknown
+from dns_node.service.reports.answer import Done, Refused, Unknown
 
 REVISIONS_MAX = 1000
 

@@ -24,8 +24,8 @@ from dns_node.service.actions.grammar import Form
 from dns_node.service.actions.options import DRY_RUN, bad_line, options_from
 from dns_node.service.actions.tokens import Word, quote, raw_text, shell_words, split_line
 from dns_node.service.actions.verb import Invocation, Verb
-from dns_node.service.changes.request import NO_OPTIONS, Options
 from dns_node.service.features import Feature, Features, declarations
+from dns_node.service.requests.request import NO_OPTIONS, Options
 
 SETTINGS: Final = "SETTINGS"
 _SESSION: Final = Feature("console", (session_verbs,))

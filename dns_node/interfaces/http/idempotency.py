@@ -11,7 +11,7 @@ from dns_node.service.actions.endpoint import Endpoint
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, Credentials
 from dns_node.service.actions.results import changed
-from dns_node.service.changes.answer import TOKEN_ALREADY_SHOWN, Answer
+from dns_node.service.reports.answer import TOKEN_ALREADY_SHOWN, Answer
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 

@@ -45,12 +45,12 @@ from dns_node.service.actions.errors import (
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.actions.retries import retrying
 from dns_node.service.alarms import REMOVAL
-from dns_node.service.changes.answer import Refused, answer_to
-from dns_node.service.changes.operation_ids import resolve_id
-from dns_node.service.changes.read_set import ReadSet, run_optimistically
-from dns_node.service.changes.request import Actor
 from dns_node.service.features import Features
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Refused, answer_to
+from dns_node.service.requests.operation_ids import resolve_id
+from dns_node.service.requests.read_set import ReadSet, run_optimistically
+from dns_node.service.requests.request import Actor
 from dns_node.store.reader import LmdbReader
 
 JSON = "application/json"

@@ -27,7 +27,7 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.internet.task import LoopingCall, deferLater
 
 # First, because other modules may import Twisted's default reactor.
-from dns_node.transports.monotonic_reactor import reactor
+from dns_node.system.monotonic_reactor import reactor
 
 # isort: split
 
@@ -40,6 +40,7 @@ from dns_node.cluster.replication.executor import ThreadExecutor
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.config.child_arguments import launch_from
 from dns_node.config.launch import Launch
+from dns_node.control.control_channel import Channel
 from dns_node.diagnostics import logs, sd_notify
 from dns_node.diagnostics.errors import DamageError, DnsNodeError, StoreError
 from dns_node.diagnostics.printable import counted, fit_to_terminal, printable, say
@@ -69,13 +70,13 @@ from dns_node.processes.node.startup import (
 )
 from dns_node.service.actions.replies import OkLine
 from dns_node.service.alarms import AlarmKind, refusal_text
-from dns_node.service.changes.answer import Done, Refused, Unknown
-from dns_node.service.changes.host import read_host
-from dns_node.service.changes.request import Actor
 from dns_node.service.changes.validation import Validation
 from dns_node.service.features import Features
 from dns_node.service.lifecycle import Hooks, NodeEvent
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Done, Refused, Unknown
+from dns_node.service.requests.host import read_host
+from dns_node.service.requests.request import Actor
 from dns_node.service.scheduler import BackgroundTasks, Scheduler
 from dns_node.service.status import NodeStatus, ReportedFields, describe_copying, describe_lag
 from dns_node.service.workers import Workers
@@ -88,7 +89,6 @@ from dns_node.system.launch import (
     read_start,
 )
 from dns_node.system.process import has_crashed, set_title
-from dns_node.transports.control_channel import Channel
 
 STOP_S: Final = 8.0
 """Time limit for an orderly stop. The supervisor kills the process after ten seconds."""

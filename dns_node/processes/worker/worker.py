@@ -10,7 +10,7 @@ Its start description (JSON in the environment, see `system.launch`)::
 
 The settings are `config.worker_settings.WorkerSettings`; missing ones have their defaults.
 
-The messages on its control channel are defined in `transports.worker_control`.
+The messages on its control channel are defined in `control.worker_control`.
 """
 
 import gc
@@ -33,6 +33,9 @@ from dns_node.config.live_changes import with_changes
 from dns_node.config.local_names import with_renamed_views
 from dns_node.config.typed_values import for_node
 from dns_node.config.worker_settings import Logging, WorkerSettings
+from dns_node.control import worker_control
+from dns_node.control.control_channel import Channel
+from dns_node.control.worker_requests import SampleQueries, TakeRefused, TakeTop, WorkerRequest
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, INDEX, Counters
@@ -42,6 +45,10 @@ from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.link import ExchangeLink
 from dns_node.native_module import find_module, why_not_built
+from dns_node.processes.worker.query_sample import QuerySample
+from dns_node.query_log.events import EventRing, Writer
+from dns_node.query_log.kept_queries import DIRECTORY, KeptLog
+from dns_node.query_log.lines import QueryLog
 from dns_node.resolver.pipeline.control_requests import answer_request
 from dns_node.resolver.pipeline.worker_resolver import DRAIN_S, Resolving
 from dns_node.store.domain_sets import SetIndexer
@@ -52,11 +59,7 @@ from dns_node.store.reader import LmdbReader
 from dns_node.system.process import allow_descriptors
 from dns_node.system.typed_messages import parse_message
 from dns_node.system.unused_memory import MemoryReclaimer
-from dns_node.transports import worker_control
 from dns_node.transports.answering import Answering
-from dns_node.transports.control_channel import Channel
-from dns_node.transports.events import EventRing, Writer
-from dns_node.transports.kept_queries import DIRECTORY, KeptLog
 from dns_node.transports.lan_watcher import LanWatcher
 from dns_node.transports.native import NativeReader
 from dns_node.transports.native_core import (
@@ -68,12 +71,9 @@ from dns_node.transports.native_core import (
     load_core,
     make_core,
 )
-from dns_node.transports.query_log import QueryLog
-from dns_node.transports.query_sample import QuerySample
 from dns_node.transports.stream_ports import StreamPorts
 from dns_node.transports.timers import UnixClock
 from dns_node.transports.udp import UdpReader
-from dns_node.transports.worker_requests import SampleQueries, TakeRefused, TakeTop, WorkerRequest
 
 FINISH_S: Final = 3.0
 """How long a stopping worker waits for clients to read their replies."""
@@ -492,7 +492,7 @@ class Worker:
             path = for_node(path, self._node)
             wanted["query_log", path, size] = QueryLog(path, self._node, self._number, size)
         if path := settings.dnstap:
-            from dns_node.transports.dnstap import Dnstap
+            from dns_node.query_log.dnstap import Dnstap
 
             answers = self._answering.settings
             wanted["dnstap", path, 0] = Dnstap(path, answers.identity, answers.version)

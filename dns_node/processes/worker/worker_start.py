@@ -9,9 +9,9 @@ import sys
 
 from dns_node.processes.worker.worker import run_worker
 from dns_node.system.launch import read_start
+from dns_node.system.monotonic_reactor import reactor
 from dns_node.system.out_of_memory import report_failed_allocations
 from dns_node.system.process import set_title
-from dns_node.transports.monotonic_reactor import reactor
 
 
 def main() -> int:

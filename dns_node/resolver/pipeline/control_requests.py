@@ -1,5 +1,5 @@
 """Carries out the requests that the node's main process sends to the resolver of a worker
-(`transports.worker_requests`).
+(`control.worker_requests`).
 
 The replies hold lines of text or numbers, which the main process combines over all workers.
 """
@@ -10,6 +10,19 @@ from typing import Any, Final, assert_never
 import msgspec
 
 from dns_node.config.route_names import is_set_key
+from dns_node.control.worker_requests import (
+    AnswerQuery,
+    CheckExistence,
+    Explain,
+    FindHostName,
+    FlushCache,
+    ListLostServers,
+    ListPolicyZones,
+    ListUpstreams,
+    ManageAnchors,
+    ManageCache,
+    ResolverRequest,
+)
 from dns_node.resolver.cache.invalidations import Invalidation
 from dns_node.resolver.cache.negative_answers import WHOLE_NAME
 from dns_node.resolver.cache.rrset_entry import key_of
@@ -27,19 +40,6 @@ from dns_node.resolver.pipeline.view_pipelines import Pipelines
 from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.resolver.question import Server, UrlServer
 from dns_node.resolver.upstreams.name_servers import NameServer
-from dns_node.transports.worker_requests import (
-    AnswerQuery,
-    CheckExistence,
-    Explain,
-    FindHostName,
-    FlushCache,
-    ListLostServers,
-    ListPolicyZones,
-    ListUpstreams,
-    ManageAnchors,
-    ManageCache,
-    ResolverRequest,
-)
 from dns_node.wire.names import name_text
 from dns_node.wire.rrtypes import AAAA, CAA, CNAME, DNSKEY, DS, HTTPS, MX, NS, PTR, SOA, SRV, TXT, A
 from dns_node.wire.transport import UDP, Transport

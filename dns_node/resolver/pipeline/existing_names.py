@@ -3,13 +3,13 @@
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from dns_node.control.worker_requests import CheckExistence
 from dns_node.dns.answer.respond import Client
 from dns_node.resolver.pipeline.own_queries import is_private_name
 from dns_node.resolver.pipeline.pipeline import Pipeline
 from dns_node.resolver.pipeline.shared_questions import SharedQuestion
 from dns_node.resolver.policy.decision import Answered, Decision, PolicyRequest, Resolve
 from dns_node.resolver.question import Outcome, Question
-from dns_node.transports.worker_requests import CheckExistence
 from dns_node.wire.codes import NOERROR
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import SOA

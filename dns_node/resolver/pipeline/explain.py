@@ -17,6 +17,7 @@ from dns_node.config.route_names import is_set_key, route_text
 from dns_node.config.schedules import compose_instant
 from dns_node.config.views_section import all_block_lists
 from dns_node.config.worker_settings import WorkerSettings
+from dns_node.control.worker_requests import Explain
 from dns_node.diagnostics.messages import Kind, Message
 from dns_node.dns.answer.respond import AnswerSettings, Recurse, Reply, respond
 from dns_node.dns.answer.sections import ANSWER
@@ -41,7 +42,6 @@ from dns_node.resolver.policy.decision import Answered, Decision, Dropped, Polic
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.resolver.trace import BLOCKED, COST, DIAGNOSIS, joined, trace_line
 from dns_node.resolver.upstreams.server_sets import SetReport
-from dns_node.transports.worker_requests import Explain
 from dns_node.wire.codes import RD, REFUSED
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text

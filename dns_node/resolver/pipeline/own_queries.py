@@ -14,10 +14,10 @@ from msgspec.structs import replace
 
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.stored_views import listed_zones
+from dns_node.control.worker_requests import AnswerQuery, FindHostName
 from dns_node.dns.answer.access import ANYONE
 from dns_node.dns.answer.respond import DROP, Decision, Recurse, Reply, respond
 from dns_node.resolver.pipeline.explain_views import simulate_client_in
-from dns_node.transports.worker_requests import AnswerQuery, FindHostName
 from dns_node.wire.codes import NOERROR, NXDOMAIN, RD, REFUSED
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName

@@ -2,6 +2,7 @@
 
 from dns_node.dns.answer.respond import Recurse
 from dns_node.dns.answer.sections import Sections
+from dns_node.query_log.events import Source
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.iterator.resolution import Resolution
@@ -11,7 +12,6 @@ from dns_node.resolver.policy.policy import PolicyCheck
 from dns_node.resolver.question import ExtendedError, Outcome, Question
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.transports.answering import Local, Send
-from dns_node.transports.events import Source
 from dns_node.wire.codes import REFUSED
 from dns_node.wire.edns_codes import OTHER_ERROR
 

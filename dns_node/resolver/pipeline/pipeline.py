@@ -15,6 +15,7 @@ from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient
 from dns_node.dns.answer.respond import Client, Recurse, Reply, respond_limited, respond_servfail
 from dns_node.dns.answer.round_robin import rotate_addresses
 from dns_node.dns.answer.sections import Sections
+from dns_node.query_log.events import Source
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.cache.cached_replies import (
     Messages,
@@ -46,7 +47,6 @@ from dns_node.resolver.policy.decision import (
 from dns_node.resolver.policy.policy import Policy, PolicyCheck
 from dns_node.resolver.question import ExtendedError, Outcome, Question, Security
 from dns_node.transports.answering import Answering, Local, Send
-from dns_node.transports.events import Source
 from dns_node.transports.stage_times import Stage
 from dns_node.wire.codes import CD, SERVFAIL, TC
 from dns_node.wire.edns_codes import BLOCKING_CODES, OTHER_ERROR

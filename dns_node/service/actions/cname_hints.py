@@ -13,9 +13,9 @@ from dns_node.cluster.operations.records import Add, Replace
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.stored_messages import Reason, in_view
-from dns_node.service.changes.answer import Answer, Refused
-from dns_node.service.changes.request import Edits, Request
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Answer, Refused
+from dns_node.service.requests.request import Edits, Request
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import CNAME
 

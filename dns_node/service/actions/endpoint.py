@@ -18,11 +18,11 @@ from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.errors import ActionError, filter_error
-from dns_node.service.changes.answer import Refused
 from dns_node.service.changes.pipeline import Turn
-from dns_node.service.changes.request import Actor, Options
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.request import Actor, Options
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.account_names import display_name
 from dns_node.wire.names import ParseError, parse_name

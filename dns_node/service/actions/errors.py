@@ -14,8 +14,8 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.stored_messages import UNLISTED
 from dns_node.service.access.message_filter import MessageFilter
 from dns_node.service.actions.messages import MessageItem, ProblemItem
-from dns_node.service.changes.answer import OverrideHint, Refused, Unknown
-from dns_node.service.changes.request import FORCE
+from dns_node.service.reports.answer import OverrideHint, Refused, Unknown
+from dns_node.service.requests.request import FORCE
 from dns_node.system.out_of_memory import is_out_of_memory
 
 _log = logging.getLogger("dns_node.http")

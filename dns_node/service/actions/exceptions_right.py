@@ -12,7 +12,7 @@ from dns_node.cluster.operations.needs import EXCEPTIONS, Need
 from dns_node.service.access.rules import known_rules
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import ChangeOptions
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from dns_node.store.history import HistoryOutline, HistoryRow
 
 Query = TypeVar("Query", bound=ChangeOptions)

@@ -10,7 +10,7 @@ from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
-from dns_node.service.changes.request import FORCE, NAME_ONLY, NO_OPTIONS, WAITS, Options
+from dns_node.service.requests.request import FORCE, NAME_ONLY, NO_OPTIONS, WAITS, Options
 
 VIEW, ZONE = "view", "zone"
 NAMES = ("wait", "if-revision", "dry-run", "reason", "operation")

@@ -9,11 +9,11 @@ import msgspec
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.printable import counted
-from dns_node.service.changes.answer import Answer, Done, OverrideHint, Refused, Unknown, Visibility
-from dns_node.service.changes.consequences import Hiding, NewMistake
-from dns_node.service.changes.extent import Extent
-from dns_node.service.changes.hiding_warnings import describe_hiding
-from dns_node.service.changes.request import NO_OPTIONS, Options
+from dns_node.service.reports.answer import Answer, Done, OverrideHint, Refused, Unknown, Visibility
+from dns_node.service.reports.consequences import Hiding, NewMistake
+from dns_node.service.reports.extent import Extent
+from dns_node.service.reports.hiding_warnings import describe_hiding
+from dns_node.service.requests.request import NO_OPTIONS, Options
 from dns_node.wire.names import name_text
 
 DONE, REFUSED, UNKNOWN, NO_NODE = 0, 1, 2, 3

@@ -16,10 +16,10 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import from_answer
 from dns_node.service.actions.messages import Changed, ChangeOptions, ZoneSerial
 from dns_node.service.actions.replies import describe_replaced, remarks_on
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
-from dns_node.service.changes.extent import Extent
-from dns_node.service.changes.read_set import ReadSet, run_optimistically
-from dns_node.service.changes.request import Edits, Options, Request
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
+from dns_node.service.reports.extent import Extent
+from dns_node.service.requests.read_set import ReadSet, run_optimistically
+from dns_node.service.requests.request import Edits, Options, Request
 from dns_node.wire.names import name_text
 
 _apex_text = lru_cache(maxsize=1024)(name_text)

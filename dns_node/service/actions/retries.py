@@ -7,8 +7,8 @@ from typing import Any, Final, TypeVar
 from msgspec import structs
 from twisted.internet.task import deferLater
 
-from dns_node.service.changes.answer import Answer, Refused, Unknown
-from dns_node.service.changes.request import Options
+from dns_node.service.reports.answer import Answer, Refused, Unknown
+from dns_node.service.requests.request import Options
 
 TIMEOUT_S: Final = 10.0
 PAUSE_S: Final = 0.25

@@ -19,10 +19,10 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ChangeOptions
 from dns_node.service.actions.results import options_of
-from dns_node.service.changes.answer import Answer, Done, Refused
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.resources import Resource
 from dns_node.service.reading import list_settings
+from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.resources import Resource
 from dns_node.store.item_edits import ItemEdit
 from dns_node.store.rows import StoreSnapshot
 

@@ -11,17 +11,17 @@ from dns_node.cluster.operations.command import Command, Outcome, Unknown, neede
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
-from dns_node.service.changes.answer import Answer, Done, Refused
 from dns_node.service.changes.derivation import NotQuickError
 from dns_node.service.changes.domain_guard import may_make_zones
 from dns_node.service.changes.leader_messages import Batch, Delegated, Submission
 from dns_node.service.changes.lock_table import LockTable
-from dns_node.service.changes.operation_ids import resolve_id, resolve_update_id
 from dns_node.service.changes.preparation import ChangeContext, is_quick, is_small, prepare
-from dns_node.service.changes.read_set import are_current
-from dns_node.service.changes.request import Actor, Update
-from dns_node.service.changes.resources import Resource, find_resources
 from dns_node.service.changes.update_message import resolve_update
+from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.requests.operation_ids import resolve_id, resolve_update_id
+from dns_node.service.requests.read_set import are_current
+from dns_node.service.requests.request import Actor, Update
+from dns_node.service.requests.resources import Resource, find_resources
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 
 _REPLY_LOST: Final = Refused.because(

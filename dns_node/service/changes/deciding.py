@@ -8,15 +8,23 @@ from dns_node.cluster.replication.leader_calls import NotServedError, OlderLeade
 from dns_node.cluster.replication.proposer import OUTCOME_UNKNOWN_HINT, answer_of
 from dns_node.cluster.replication.replica import Replica
 from dns_node.diagnostics.errors import StoreError
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, answer_to
 from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.leader_messages import Delegated, Denied, Submission
 from dns_node.service.changes.locked_changes import LockedChanges, Plan, Store, not_made
-from dns_node.service.changes.operation_ids import resolve_id
 from dns_node.service.changes.pipeline import Turn
 from dns_node.service.changes.preparation import is_small
-from dns_node.service.changes.request import Actor, BringBack, Edits, Options, Request, Undo, Update
-from dns_node.service.changes.resources import Resource
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown, answer_to
+from dns_node.service.requests.operation_ids import resolve_id
+from dns_node.service.requests.request import (
+    Actor,
+    BringBack,
+    Edits,
+    Options,
+    Request,
+    Undo,
+    Update,
+)
+from dns_node.service.requests.resources import Resource
 
 
 class Decider:

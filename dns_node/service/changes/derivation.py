@@ -22,7 +22,7 @@ from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
-from dns_node.service.changes.resources import Resource
+from dns_node.service.requests.resources import Resource
 from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
 

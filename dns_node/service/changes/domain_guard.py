@@ -20,10 +20,10 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.apex import candidate_apex, describe_public_domain
 from dns_node.dns.zone.owner import Secondary, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.service.changes.answer import OverrideHint, Refused
-from dns_node.service.changes.mass_removal import HINT
-from dns_node.service.changes.name_servers import EXAMPLE_DOMAINS
-from dns_node.service.changes.request import FORCE, NAME_ONLY
+from dns_node.service.reports.answer import OverrideHint, Refused
+from dns_node.service.requests.mass_removal import HINT
+from dns_node.service.requests.name_servers import EXAMPLE_DOMAINS
+from dns_node.service.requests.request import FORCE, NAME_ONLY
 from dns_node.wire.names import ancestors, is_wildcard, name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrset import WireName

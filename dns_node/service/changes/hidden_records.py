@@ -9,8 +9,8 @@ from dns_node.cluster.operations.note_keys import delegation_key
 from dns_node.cluster.operations.operation import NewZone
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.service.changes.consequences import HiddenRecords
 from dns_node.service.changes.domain_guard import find_named
+from dns_node.service.reports.consequences import HiddenRecords
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ROOT, ancestors, is_subdomain, parent
 from dns_node.wire.rrset import Node, WireName

@@ -6,8 +6,8 @@ from typing import Any, Final
 
 from twisted.internet.defer import ensureDeferred, gatherResults
 
+from dns_node.control.worker_requests import CheckExistence
 from dns_node.service.changes.domain_guard import Existence, Known
-from dns_node.transports.worker_requests import CheckExistence
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 

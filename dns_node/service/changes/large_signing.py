@@ -28,9 +28,14 @@ from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.node_row import compose_node
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown
 from dns_node.service.changes.large_work import FairSemaphore
-from dns_node.service.changes.large_zones import (
+from dns_node.service.changes.locked_changes import Plan
+from dns_node.service.jobs import ProgressCallback
+from dns_node.service.keys.zone_keys import compose_keys
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
+from dns_node.service.requests.request import Actor, Edits, LargeZone, Options
+from dns_node.service.requests.resources import Resource
+from dns_node.service.signing.large_zones import (
     CAUGHT_UP,
     Remainder,
     ReplacedError,
@@ -38,10 +43,6 @@ from dns_node.service.changes.large_zones import (
     find_current,
     find_remainder,
 )
-from dns_node.service.changes.locked_changes import Plan
-from dns_node.service.changes.request import Actor, Edits, LargeZone, Options
-from dns_node.service.changes.resources import Resource
-from dns_node.service.jobs import ProgressCallback
 from dns_node.service.signing.signing_messages import (
     Begun,
     Signed,
@@ -49,7 +50,6 @@ from dns_node.service.signing.signing_messages import (
     SigningRequest,
     encode_slices,
 )
-from dns_node.service.signing.zone_keys import compose_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName

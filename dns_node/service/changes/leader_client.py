@@ -15,7 +15,7 @@ from dns_node.service.changes import leader_messages as messages
 from dns_node.service.changes.batches import Batches
 from dns_node.service.changes.leader_messages import LockRequest
 from dns_node.service.changes.lock_table import LEASE_S, WAIT_S_MAX, LockTable
-from dns_node.service.changes.resources import Resource
+from dns_node.service.requests.resources import Resource
 
 RENEW_S: Final = LEASE_S / 4
 KEY_OCTETS: Final = 8

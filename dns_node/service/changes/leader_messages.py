@@ -11,11 +11,11 @@ from dns_node.cluster.operations.conditions import Precondition
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.answer import OverrideHint, Refused, problem_of
-from dns_node.service.changes.mass_removal import Loss
-from dns_node.service.changes.read_set import Read
-from dns_node.service.changes.request import Actor, Edits, Options, Update
-from dns_node.service.changes.resources import Resource
+from dns_node.service.reports.answer import OverrideHint, Refused, problem_of
+from dns_node.service.requests.mass_removal import Loss
+from dns_node.service.requests.read_set import Read
+from dns_node.service.requests.request import Actor, Edits, Options, Update
+from dns_node.service.requests.resources import Resource
 
 CHANGE, LOCK, RENEW, UNLOCK = "change", "lock", "renew", "unlock"
 """RPC method names. `CHANGE` takes a `Batch`, `LOCK` a `LockRequest`, and `RENEW` and `UNLOCK`

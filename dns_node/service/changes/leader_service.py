@@ -14,13 +14,13 @@ from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.sequencer import TooLargeError
 from dns_node.diagnostics.errors import DamageError
 from dns_node.service.changes import leader_messages as messages
-from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
 from dns_node.service.changes.batch_evaluation import BatchEvaluation, Blocked, Verdict, may_sign
 from dns_node.service.changes.leader_messages import Batch, Decision, Delegated, Denied
 from dns_node.service.changes.lock_table import LockTable
 from dns_node.service.changes.preparation import ChangeContext
-from dns_node.service.changes.read_set import are_current
-from dns_node.service.changes.resources import Resource
+from dns_node.service.reports.answer import Answer, Done, Refused, answer_to
+from dns_node.service.requests.read_set import are_current
+from dns_node.service.requests.resources import Resource
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 
 _Decided = dict[bytes, Decision]

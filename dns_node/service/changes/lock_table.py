@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from twisted.internet.defer import Deferred
 
-from dns_node.service.changes.resources import Resource
+from dns_node.service.requests.resources import Resource
 
 LEASE_S: Final = 1.5
 """A held or queued lock expires this long after its node last renewed it."""

@@ -23,18 +23,26 @@ from dns_node.cluster.replication.replica import Replica
 from dns_node.config.cluster_settings import LARGE
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, answer_to
-from dns_node.service.changes.consequences import Consequence
 from dns_node.service.changes.derivation import NotQuickError
 from dns_node.service.changes.entry_edits import with_entry_edits
 from dns_node.service.changes.leader_client import LeaderClient
-from dns_node.service.changes.operation_ids import resolve_id, resolve_update_id
 from dns_node.service.changes.preparation import EDITS_MAX, ChangeContext, is_quick, prepare
-from dns_node.service.changes.request import Actor, BringBack, Edits, Options, Request, Undo, Update
-from dns_node.service.changes.resources import Resource, find_resources, may_lock
-from dns_node.service.changes.routed_names import should_hold_names_only
-from dns_node.service.changes.sealed_settings import has_passwords
 from dns_node.service.changes.update_message import resolve_update
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown, answer_to
+from dns_node.service.reports.consequences import Consequence
+from dns_node.service.requests.operation_ids import resolve_id, resolve_update_id
+from dns_node.service.requests.request import (
+    Actor,
+    BringBack,
+    Edits,
+    Options,
+    Request,
+    Undo,
+    Update,
+)
+from dns_node.service.requests.resources import Resource, find_resources, may_lock
+from dns_node.service.requests.routed_names import should_hold_names_only
+from dns_node.service.requests.sealed_settings import has_passwords
 from dns_node.store.reader import LmdbReader
 
 Plan = Callable[[], Awaitable[Edits | Answer]]

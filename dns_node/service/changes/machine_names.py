@@ -19,8 +19,8 @@ from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.service.access.principals import is_long_name_of, own_name
 from dns_node.service.access.rules import Rule
-from dns_node.service.changes.request import Actor, Edits
 from dns_node.service.changes.update_message import ZoneBefore
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, PTR, A
 

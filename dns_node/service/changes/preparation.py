@@ -28,36 +28,9 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.answer import Answer, Done, Refused, answer_to
-from dns_node.service.changes.compose import compose, suggest_zones
 from dns_node.service.changes.derivation import NotQuickError
 from dns_node.service.changes.domain_guard import find_claim
-from dns_node.service.changes.extent import compute_extent
-from dns_node.service.changes.host import Host
-from dns_node.service.changes.large_zones import compute_restore_loss, find_large
 from dns_node.service.changes.machine_names import extend_self
-from dns_node.service.changes.mass_removal import (
-    NO_LOSS,
-    Loss,
-    check_mass_removal,
-    compute_loss,
-    may_remove_much,
-    removes_little,
-)
-from dns_node.service.changes.replaced import find_replaced
-from dns_node.service.changes.request import (
-    Actor,
-    BringBack,
-    Edits,
-    Options,
-    Request,
-    Undo,
-    principal_actor,
-)
-from dns_node.service.changes.rights import authorize
-from dns_node.service.changes.sealed_settings import seal_settings
-from dns_node.service.changes.signed_overlays import sign_overlays
-from dns_node.service.changes.unanswered import find_hiding_ahead
 from dns_node.service.changes.validation import (
     AcceptedChange,
     Derivation,
@@ -67,8 +40,35 @@ from dns_node.service.changes.validation import (
     Stage,
     Validation,
 )
-from dns_node.service.changes.zone_grants import grant_for_update
-from dns_node.service.changes.zone_signing import evaluate_unsigned, sign_command
+from dns_node.service.reports.answer import Answer, Done, Refused, answer_to
+from dns_node.service.reports.extent import compute_extent
+from dns_node.service.reports.replaced import find_replaced
+from dns_node.service.reports.unanswered import find_hiding_ahead
+from dns_node.service.requests.compose import compose, suggest_zones
+from dns_node.service.requests.host import Host
+from dns_node.service.requests.mass_removal import (
+    NO_LOSS,
+    Loss,
+    check_mass_removal,
+    compute_loss,
+    may_remove_much,
+    removes_little,
+)
+from dns_node.service.requests.request import (
+    Actor,
+    BringBack,
+    Edits,
+    Options,
+    Request,
+    Undo,
+    principal_actor,
+)
+from dns_node.service.requests.rights import authorize
+from dns_node.service.requests.sealed_settings import seal_settings
+from dns_node.service.requests.zone_grants import grant_for_update
+from dns_node.service.signing.large_zones import compute_restore_loss, find_large
+from dns_node.service.signing.signed_overlays import sign_overlays
+from dns_node.service.signing.zone_signing import evaluate_unsigned, sign_command
 from dns_node.store.history import UNDO_REASON
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rewind import revision_at

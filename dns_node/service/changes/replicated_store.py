@@ -27,8 +27,6 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.service.access.message_filter import MessageFilter
-from dns_node.service.changes.answer import Answer, Done, Refused, Unknown, Visibility
-from dns_node.service.changes.consequences import Consequence, NamesHidden, RecordsHidden
 from dns_node.service.changes.deciding import Decider
 from dns_node.service.changes.domain_guard import (
     Known,
@@ -37,24 +35,26 @@ from dns_node.service.changes.domain_guard import (
     refuse_hiding,
 )
 from dns_node.service.changes.hidden_records import find_hidden_records, may_hide_records
-from dns_node.service.changes.host import Host
 from dns_node.service.changes.large_signing import LargeSigning
 from dns_node.service.changes.large_work import LargeWork
 from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.leader_service import LeaderService
 from dns_node.service.changes.lock_table import LockTable
 from dns_node.service.changes.locked_changes import Plan, not_made
-from dns_node.service.changes.pending_upgrade import name_members, needed_schema_of
 from dns_node.service.changes.pipeline import Pipeline, Turn
 from dns_node.service.changes.preparation import NO_CLUSTER, ChangeContext
-from dns_node.service.changes.read_set import OutdatedError
-from dns_node.service.changes.readable_answer import filter_answer
-from dns_node.service.changes.reports import Reports
-from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo
-from dns_node.service.changes.resources import Resource
+from dns_node.service.changes.reporting import Reports
 from dns_node.service.changes.validation import Validation
 from dns_node.service.changes.visibility_waits import ServingWait, VisibilityWaits
 from dns_node.service.jobs import ProgressCallback, ignore_progress
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown, Visibility
+from dns_node.service.reports.consequences import Consequence, NamesHidden, RecordsHidden
+from dns_node.service.reports.pending_upgrade import name_members, needed_schema_of
+from dns_node.service.reports.readable_answer import filter_answer
+from dns_node.service.requests.host import Host
+from dns_node.service.requests.read_set import OutdatedError
+from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo
+from dns_node.service.requests.resources import Resource
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.rrset import WireName

@@ -20,9 +20,9 @@ from dns_node.dns.zone.check import ALLOWED_WITH_CNAME
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.owner import Secondary, describe_owner, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.mass_removal import NO_LOSS
-from dns_node.service.changes.request import Edits, Update
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.mass_removal import NO_LOSS
+from dns_node.service.requests.request import Edits, Update
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.codes import (
     ANY_CLASS,

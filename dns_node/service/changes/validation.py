@@ -22,13 +22,13 @@ from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.messages import Hint
 from dns_node.dns.dnssec.validity import SigningTime
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.consequences import Consequence, NewMistake
 from dns_node.service.changes.derivation import DERIVED_LOCK, DerivedEdits, Inputs
-from dns_node.service.changes.host import Host
-from dns_node.service.changes.request import Actor, Edits, Options, Request
-from dns_node.service.changes.resources import Resource
 from dns_node.service.features import Feature, Function, declarations, declare
+from dns_node.service.reports.answer import Refused
+from dns_node.service.reports.consequences import Consequence, NewMistake
+from dns_node.service.requests.host import Host
+from dns_node.service.requests.request import Actor, Edits, Options, Request
+from dns_node.service.requests.resources import Resource
 from dns_node.store.history import HistoryRow
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.recent_history import RecentHistory

@@ -7,7 +7,7 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.python.failure import Failure
 
 from dns_node.cluster.replication.replica import Replica
-from dns_node.service.changes.answer import Visibility
+from dns_node.service.reports.answer import Visibility
 
 ServingWait = Callable[[int, list[str], float], Awaitable[list[str]]]
 """Takes a revision, the members that have stored it, and a timeout in seconds. Returns the members

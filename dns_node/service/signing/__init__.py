@@ -1,1 +1,1 @@
-"""Zone keys, their rollovers, and the signing process.  `service.changes` signs changes."""
+"""Signs the changes to zones, in the node or in helper processes."""

@@ -28,6 +28,7 @@ from dns_node.dns.zone.zone_parts import (
     sign_part,
     split_zone,
 )
+from dns_node.service.keys.zone_keys import own_rrsets, parse_keys
 from dns_node.service.signing.signature_life import lifetime_for
 from dns_node.service.signing.signing_messages import (
     Begun,
@@ -39,7 +40,6 @@ from dns_node.service.signing.signing_messages import (
     read_message,
     write_message,
 )
-from dns_node.service.signing.zone_keys import own_rrsets, parse_keys
 from dns_node.store.changed_zone import changed_rows
 from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
 from dns_node.store.reader import LmdbReader

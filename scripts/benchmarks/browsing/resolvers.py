@@ -16,7 +16,7 @@ import dns.message
 import dns.query
 import dns.rcode
 
-from dns_node.transports import kept_queries
+from dns_node.query_log import kept_queries
 from scripts.benchmarks import machine
 from scripts.benchmarks.browsing import home
 from scripts.benchmarks.browsing.clients import FIRST_ADDRESS, VIEWS, Encryption, encrypted_port

@@ -11,7 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from dns_node.transports.top_sample import compute_top
+from dns_node.query_log.top_sample import compute_top
 from scripts.benchmarks import machine
 from scripts.benchmarks.machine import HOME
 

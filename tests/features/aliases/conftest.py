@@ -4,9 +4,9 @@ import dns.message
 import dns.rrset
 import pytest
 
+from dns_node.control.worker_requests import AnswerQuery
 from dns_node.features.aliases.addresses import find_marked
 from dns_node.features.aliases.refresh import AliasRefresher
-from dns_node.transports.worker_requests import AnswerQuery
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import A
 from tests.service.background import run_tasks

@@ -13,9 +13,9 @@ from dns_node.config.nodes import ZoneFile
 from dns_node.features.aliases.hooks import find_inputs
 from dns_node.features.zone_files.loader import STAGED_NAMES_MIN, Loader
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes import zone_signing
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Actor, Undo, Update
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Undo, Update
+from dns_node.service.signing import zone_signing
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import ALIAS, TXT, A
 from tests.features.aliases.conftest import WWW, ZONE

@@ -16,7 +16,7 @@ from dns_node.dns.zone.owner import Secondary, compose_owner, is_secondary, prim
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.dns.zone.zone_digest import compute_digest
 from dns_node.features.backups.restore import restore
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.store.reseed import GAP_MAX
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset

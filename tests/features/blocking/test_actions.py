@@ -13,7 +13,7 @@ from dns_node.features.accounts.accounts import make_account
 from dns_node.features.zone_files.import_plan import STAGED_NAMES_MIN
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.http.router import HttpRequest
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.wire.names import parse_name
 from tests.features.zone_files.file_case import FileCase
 from tests.interfaces.fake_node import ME, FakeNode, router_of, session_at

@@ -10,8 +10,8 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.dns.zone.owner import RELEASED, Panel, Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.delegations.moving import MOVED_MAX
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Actor, Edits, Update
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Edits, Update
 from dns_node.wire.codes import NOTZONE
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset

@@ -4,8 +4,8 @@ import dns.dnssec
 import dns.rdata
 import pytest
 
-from dns_node.service.signing.parent_ds import ParentDs
-from dns_node.service.signing.zone_keys import MARGIN_S
+from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.keys.zone_keys import MARGIN_S
 from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrtypes import DS
 from tests.features.delegations.conftest import CHILD, PARENT, VIEWS

@@ -12,7 +12,7 @@ from dns_node.dns.dnssec.keys import ED25519
 from dns_node.dns.dnssec.signing import make_key
 from dns_node.features.dnssec import commands as signing_orders
 from dns_node.features.dnssec.validity_watch import ValidityCheck
-from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.keys.parent_ds import ParentDs
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ask
 from tests.interfaces.http.conftest import Client

@@ -4,7 +4,7 @@ import pytest
 
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.features.dnssec import signing_plans
-from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.keys.parent_ds import ParentDs
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import CDS, DNSKEY, A
 from tests.service.signed_node import DAY_S, HOUR_S, SignedNode

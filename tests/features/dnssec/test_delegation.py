@@ -10,9 +10,9 @@ import pytest
 from dns_node.cluster.operations.members import RaiseSchema
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.sealing import unseal
-from dns_node.service.changes.zone_signing import find_signed_zones, open_keys
-from dns_node.service.signing.parent_ds import ParentDs
-from dns_node.service.signing.zone_keys import MARGIN_S
+from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.keys.zone_keys import MARGIN_S
+from dns_node.service.signing.zone_signing import find_signed_zones, open_keys
 from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrtypes import CDNSKEY, CDS

@@ -10,8 +10,8 @@ from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.zone_files.import_plan import plan_import
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.request import Actor, Edits, Options
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.wire.dnssec_codes import ED25519, P256
 from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrtypes import DNSKEY

@@ -9,10 +9,10 @@ from dns_node.cluster.operations.records import Add
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import NO_OPTIONS, Edits
-from dns_node.service.changes.zone_signing import find_due
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import NO_OPTIONS, Edits
 from dns_node.service.signing.signature_life import USED_S
+from dns_node.service.signing.zone_signing import find_due
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, TXT, A
 from tests.cluster.operations.keyrings import first_keyring

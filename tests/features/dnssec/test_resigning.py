@@ -12,8 +12,8 @@ from dns_node.features.dnssec import signing_plans
 from dns_node.features.dnssec.rollovers import FIRST_PAUSE_S
 from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.features.members.health_rules import MAJORITY
-from dns_node.service.changes.zone_signing import next_soa, open_keys, sign_nodes
-from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.signing.zone_signing import next_soa, open_keys, sign_nodes
 from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrtypes import DNSKEY, DS, SOA, A

@@ -14,11 +14,11 @@ from dns_node.features.dnssec import commands as signing_orders
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.features.dnssec.signing_state import describe_signing
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import NO_OPTIONS, Edits, Options
-from dns_node.service.changes.zone_signing import open_keys
+from dns_node.service.keys.parent_ds import ParentDs
 from dns_node.service.reading import rrsets_of
-from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import NO_OPTIONS, Edits, Options
+from dns_node.service.signing.zone_signing import open_keys
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, NSEC, SOA, A
 from tests.cluster.operations.keyrings import first_keyring

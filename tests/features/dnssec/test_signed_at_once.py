@@ -13,9 +13,9 @@ from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import KeyOptions
 from dns_node.features.pools.commands import change_pool, pausing
 from dns_node.features.transfers.dynamic_update import update
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.operation_ids import resolve_id
-from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits, Options
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.operation_ids import resolve_id
+from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.wire.codes import NOERROR
 from dns_node.wire.messages import BULK_LIMITS, parse
 from dns_node.wire.names import parse_name

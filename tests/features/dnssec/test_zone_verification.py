@@ -12,7 +12,7 @@ from dns_node.dns.dnssec.signing import Signer, pair_of
 from dns_node.dns.dnssec.validity import Lifetime, SigningTime
 from dns_node.features.dnssec.validity_watch import UPDATE_S, ValidityWatch
 from dns_node.features.dnssec.work_budget import RESERVE_S_MAX, WorkBudget
-from dns_node.service.changes.zone_signing import next_soa
+from dns_node.service.signing.zone_signing import next_soa
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import SOA, A
 from tests.resolver.signed_zone import SignedZone

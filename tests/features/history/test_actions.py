@@ -7,7 +7,7 @@ import pytest
 
 from dns_node.cluster.operations.records import Replace
 from dns_node.features.history import actions as history
-from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.cluster.operations.keyrings import first_keyring

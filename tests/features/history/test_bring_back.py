@@ -7,7 +7,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from dns_node.service.changes.answer import Done, Refused
+from dns_node.service.reports.answer import Done, Refused
 from dns_node.store.rewind import rewind
 from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import FakeNode

@@ -6,7 +6,7 @@ from dns_node.features.kerberos.acceptor import Context
 from dns_node.features.kerberos.contexts import Contexts, Established
 from dns_node.features.kerberos.service import SUBJECT, KerberosService
 from dns_node.service.access.rules import Need, known_rules, parse_rule
-from dns_node.service.changes.request import Actor, principal_actor
+from dns_node.service.requests.request import Actor, principal_actor
 from dns_node.store.rows import AccountRow
 from dns_node.wire.rrtypes import A
 from tests.interfaces.fake_node import FakeNode, ask, session_at

@@ -12,10 +12,10 @@ from dns_node.cluster.operations.records import Add
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.key_values.key_space import check_quota, describe_shortage
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.host import Host
-from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits
 from dns_node.service.changes.validation import PendingChange
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.host import Host
+from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.interfaces.fake_node import ME, NOW_MS, FakeNode

@@ -14,9 +14,9 @@ from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.features.pools.limits import POOLS_OF_ZONE_MAX, check_pools, describe_full_load
 from dns_node.features.pools.stored import PoolIndex, all_pools
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.host import Host
-from dns_node.service.changes.request import NO_OPTIONS, Actor, Edits
 from dns_node.service.changes.validation import PendingChange
+from dns_node.service.requests.host import Host
+from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits
 from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import ME, NOW_MS, FakeNode, ask, session_at
 from tests.interfaces.programs import ZONES, Program

@@ -8,8 +8,8 @@ import pytest
 from dns_node.cluster.operations.zone_files import ForgetSource
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.service.access.rules import Need
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.request import Edits, principal_actor
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.request import Edits, principal_actor
 from dns_node.wire.names import parse_name
 from tests.features.delegations.conftest import CHILD, PARENT, VIEWS, ParentNode
 from tests.integrations.powerdns.test_metadata import Panel

@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis.strategies import builds, dictionaries, integers, lists, sampled_from, text
 
+from dns_node.control.worker_requests import FlushCache, ManageAnchors
 from dns_node.features.resolver.order_rows import (
     FLUSHES_MAX,
     KEPT_MS,
@@ -15,7 +16,6 @@ from dns_node.features.resolver.order_rows import (
     row_name,
     row_value,
 )
-from dns_node.transports.worker_requests import FlushCache, ManageAnchors
 from tests.interfaces.fake_node import FakeNode
 from tests.system_clock import YEAR_S
 

@@ -15,8 +15,8 @@ from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.reverse import hooks, plan
 from dns_node.features.reverse.repair import ReverseRepair
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Edits
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Edits
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import make_rrset
 from dns_node.wire.rrtypes import NS, PTR, SOA, A

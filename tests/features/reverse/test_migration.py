@@ -10,7 +10,7 @@ from dns_node.cluster.operations.derived import Derived
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.members import RaiseSchema
 from dns_node.cluster.operations.records import Add
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import PTR
 from tests.features.reverse.test_following import APP, ONE, REVERSE, WWW, Node

@@ -20,8 +20,8 @@ from dns_node.features.serving.cookie_secrets import (
     parse_secrets,
     rolled,
 )
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import Options
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Options
 from tests.service.key_cluster import NOW_S, Cluster
 
 OLD, NEW = b"o" * 16, b"n" * 16

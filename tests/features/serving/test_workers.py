@@ -7,12 +7,12 @@ from types import SimpleNamespace
 import pytest
 
 from dns_node.config.worker_settings import WorkerSettings
+from dns_node.control.worker_control import LAN_SETTINGS
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
 from dns_node.features.serving.worker_keeper import WorkerManager
 from dns_node.service.workers import MISSED_CHECKS_MAX, Workers
 from dns_node.system import pipe
 from dns_node.system.memory_file import create_memory_file
-from dns_node.transports.worker_control import LAN_SETTINGS
 
 
 @pytest.fixture

@@ -23,7 +23,7 @@ from dns_node.dns.answer.respond import answer_settings
 from dns_node.integrations.directadmin.client import PanelClient
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.resolver.pipeline.worker_resolver import Resolving
-from dns_node.service.changes.compose import zone_template
+from dns_node.service.requests.compose import zone_template
 from dns_node.transfers.catalog import member_owner
 from dns_node.transports.answering import Answering
 from dns_node.transports.lan_watcher import LanWatcher

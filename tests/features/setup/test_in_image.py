@@ -11,7 +11,7 @@ from dns_node.config.ineffective import find_ineffective
 from dns_node.config.launch import prepare, with_shared
 from dns_node.dns.answer.access import Networks
 from dns_node.features.settings.cache_writer import CacheWriter
-from dns_node.service.changes.host import Host
+from dns_node.service.requests.host import Host
 from dns_node.system.lan import ConnectedNetwork
 from tests.features.setup.conftest import DEPLOY, start_with, state, stored
 from tests.features.setup.test_setup import refuse

@@ -7,7 +7,7 @@ from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.features.setup.refusals import RefusalWatch
 from dns_node.service.actions.replies import REFUSED
-from dns_node.service.changes.host import Host
+from dns_node.service.requests.host import Host
 from dns_node.system.lan import ConnectedNetwork
 from tests.features.setup.conftest import DEPLOY, start_with, state, stored
 from tests.interfaces.fake_node import ask

@@ -13,8 +13,8 @@ from dns_node.features.statistics.history import Report, Step, Top
 from dns_node.features.statistics.log_pages import merge_results, parse_cursor
 from dns_node.features.statistics.spreadsheet import compose_csv
 from dns_node.features.statistics.summary import summarize
-from dns_node.transports.query_filter import LoggedQuery
-from dns_node.transports.query_search import Found
+from dns_node.query_log.query_filter import LoggedQuery
+from dns_node.query_log.query_search import Found
 from tests.interfaces.http.conftest import Client
 
 ROW = {"time": "2027-01-31T18:00:00.000+00:00", "client": "192.0.2.7", "transport": "udp",

@@ -13,8 +13,8 @@ from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.transfers import secondary_zone_changes as copy_log
 from dns_node.features.transfers.processes.handover import Handover, write_handover
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import make_rrset

@@ -7,9 +7,9 @@ import pytest
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.features.dnssec import signing_plans
-from dns_node.service.changes import zone_signing
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Edits, Undo
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Edits, Undo
+from dns_node.service.signing import zone_signing
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.commands import add, remove
 from tests.features.views.test_overlays import WWW, check_published, hide, office, records

@@ -17,10 +17,10 @@ from dns_node.dns.zone.differences import merge
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.pool_choices import POOLS
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import BringBack, Edits, Undo
-from dns_node.service.changes.zone_signing import find_keys, kind_of
-from dns_node.service.signing.zone_keys import own_rrsets
+from dns_node.service.keys.zone_keys import own_rrsets
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import BringBack, Edits, Undo
+from dns_node.service.signing.zone_signing import find_keys, kind_of
 from dns_node.store.audit import audit
 from dns_node.store.garbage import delete_garbage
 from dns_node.store.rewind import rewind

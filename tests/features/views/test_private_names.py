@@ -13,8 +13,8 @@ from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import Actor, Edits, Update
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Actor, Edits, Update
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import A

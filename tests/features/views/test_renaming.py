@@ -9,8 +9,8 @@ import pytest
 from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.features.pools.stored import find_pool
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Undo
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Undo
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import ANY, SOA
 from tests.cluster.operations.commands import add

@@ -15,7 +15,7 @@ from dns_node.config.shared_settings import LIVE
 from dns_node.config.stored_views import listed_zones
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.transfers.processes.current_views import CurrentViews
-from dns_node.service.changes.request import Edits, Options
+from dns_node.service.requests.request import Edits, Options
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.commands import add
 from tests.interfaces.fake_node import ME, FakeNode, ask, session_at

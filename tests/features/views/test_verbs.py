@@ -10,7 +10,7 @@ from dns_node.interfaces.console.completion import complete
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.json_session import JsonSession
 from dns_node.interfaces.console.session import Session
-from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.requests.request import Actor, Edits
 from tests.interfaces.fake_node import ME, VERBS, FakeNode, ask, dialog, features_of
 from tests.service.overlay_node import VIEWS, put_pool
 

@@ -9,8 +9,8 @@ from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.service.changes.answer import Refused
-from dns_node.service.changes.request import Edits
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.request import Edits
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import A

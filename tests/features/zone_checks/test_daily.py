@@ -13,7 +13,7 @@ from dns_node.config.zone_checks_section import ZoneChecksSection
 from dns_node.features.zone_checks.daily import CONFIRM_S, DAY_S, RECHECK_S, SWEEP_S, DailyChecks
 from dns_node.features.zone_checks.findings import FindingKind, finding
 from dns_node.service.alarms import Audience, Place
-from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.wire.names import name_text, parse_name
 from tests.features.zone_checks.test_check import do
 from tests.service.background import run_tasks

@@ -8,7 +8,7 @@ from twisted.trial.unittest import TestCase
 
 from dns_node.config.nodes import ZoneFile
 from dns_node.features.zone_files.loader import Loader
-from dns_node.service.changes.request import Actor, Options
+from dns_node.service.requests.request import Actor, Options
 from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import FakeNode
 

@@ -11,7 +11,7 @@ from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.session import Session
 from dns_node.service.actions.replies import VerbReply
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from tests.features.settings.test_in_force import keeper_of
 from tests.features.zone_files.file_case import FileCase
 from tests.interfaces.fake_node import FakeNode, features_of

@@ -16,8 +16,8 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.zone_files import loader, reader
 from dns_node.features.zone_files.grouping import ZONES_AT_ONCE
 from dns_node.features.zone_files.loader import SLICES_AHEAD, STAGED_NAMES_MIN
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import TXT
 from tests.features.zone_files.file_case import FileCase, zone_text

@@ -7,8 +7,8 @@ from twisted.internet.defer import Deferred
 from dns_node.config.nodes import ZoneFile
 from dns_node.features.zone_files.loader import Loader
 from dns_node.service.access.rules import parse_rule
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Actor, Undo
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Undo
 from tests.cluster.operations.keyrings import first_keyring
 from tests.features.zone_files.test_dialogs import DialogCase
 

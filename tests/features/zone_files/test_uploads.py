@@ -17,8 +17,8 @@ from dns_node.features.zone_files.loader import STAGED_NAMES_MIN
 from dns_node.features.zone_files.managed_files import UPLOADS_MAX, ManagedFiles
 from dns_node.interfaces.http.router import HttpRequest
 from dns_node.service.access.rules import parse_rule
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import NO_OPTIONS, Actor
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import NO_OPTIONS, Actor
 from dns_node.wire.names import parse_name
 from tests.features.zone_files.file_case import FileCase, zone_text
 from tests.interfaces.fake_node import ME, router_of

@@ -9,8 +9,8 @@ from twisted.internet.defer import Deferred
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.zone_files.managed_files import ManagedFiles
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Options
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Options
 from dns_node.wire.names import parse_name
 from tests.features.zone_files.file_case import FileCase, zone_text
 from tests.interfaces.fake_node import ME

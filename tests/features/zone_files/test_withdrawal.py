@@ -13,8 +13,8 @@ from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.zone_files import found_files, reader
 from dns_node.features.zone_files.listing import Listing
 from dns_node.features.zone_files.loader import Loader
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Edits
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Edits
 from dns_node.wire.names import name_text, parse_name
 from tests.features.zone_files.file_case import FileCase
 

@@ -5,8 +5,8 @@ from twisted.internet.defer import Deferred
 
 from dns_node.cluster.operations.records import Add
 from dns_node.diagnostics.stored_messages import StoredWarning
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Actor, Edits, Undo
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Edits, Undo
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import TXT, ZONEMD
 from tests.features.zone_files.file_case import FileCase, zone_text

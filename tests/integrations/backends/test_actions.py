@@ -10,7 +10,7 @@ from dns_node.config.section import read_section
 from dns_node.config.shared_settings import in_force
 from dns_node.config.typed_values import ParseContext
 from dns_node.integrations.backends.feeding import BackendFeeds, feeds, find_unowned
-from dns_node.service.changes.sealed_settings import find_password
+from dns_node.service.requests.sealed_settings import find_password
 from dns_node.transfers.backend_state import BackendState, describe_delay
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import FakeNode

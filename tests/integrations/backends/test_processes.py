@@ -10,9 +10,9 @@ import msgspec
 import pytest
 from twisted.internet.task import Clock
 
+from dns_node.control.channel_processes import ProcessStart
 from dns_node.integrations.backends.feeding import FeedProcesses
 from dns_node.store.writer import StoreWriter
-from dns_node.transports.channel_processes import ProcessStart
 from tests.end_to_end.waiting import eventually
 from tests.integrations.backends.servers import section_of
 

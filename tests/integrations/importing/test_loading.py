@@ -12,8 +12,8 @@ from dns_node.features.zone_files.verbs import LoadResult
 from dns_node.integrations.importing.node_client import parse_problem, parse_refusal
 from dns_node.integrations.importing.plan_lines import difference_digest
 from dns_node.service.actions.errors import from_answer
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.mass_removal import HINT
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.mass_removal import HINT
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import A
 

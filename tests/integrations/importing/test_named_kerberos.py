@@ -6,7 +6,7 @@ from dns_node.integrations.importing.bind.named_conf import read_named_conf
 from dns_node.integrations.importing.rights import rules_by_key
 from dns_node.service.access.rule_warnings import check_new_rules
 from dns_node.service.access.rules import Need
-from dns_node.service.changes.request import principal_actor
+from dns_node.service.requests.request import principal_actor
 from dns_node.store.rows import AccountRow
 from dns_node.wire.rdata import parse_type
 

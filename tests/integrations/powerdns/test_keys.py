@@ -9,7 +9,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from dns_node.features.dnssec import signing_plans
-from dns_node.service.signing.parent_ds import ParentDs
+from dns_node.service.keys.parent_ds import ParentDs
 from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrtypes import DS, A

@@ -13,8 +13,8 @@ from dns_node.cluster.operations.needs import Need
 from dns_node.cluster.operations.note_keys import zone_key
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.features.transfers.processes.clients import find_actor
-from dns_node.service.changes.request import Edits
-from dns_node.service.changes.zone_grants import with_zone_rules
+from dns_node.service.requests.request import Edits
+from dns_node.service.requests.zone_grants import with_zone_rules
 from dns_node.wire.messages import parse
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.keyrings import first_keyring

@@ -11,7 +11,7 @@ from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS
 from dns_node.features.transfers.secondary_zone_list import plan
 from dns_node.integrations.directadmin.comparison import PanelComparison
-from dns_node.service.changes.request import NO_OPTIONS, Edits
+from dns_node.service.requests.request import NO_OPTIONS, Edits
 from dns_node.transfers.catalog import Member
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, A

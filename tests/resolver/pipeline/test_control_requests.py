@@ -14,7 +14,7 @@ from msgspec import convert
 from dns_node.features.resolver.readable_trace import Trace
 from dns_node.service.access.message_filter import MessageFilter
 from dns_node.service.access.rules import known_rules
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from dns_node.system import pipe
 from dns_node.wire.rrtypes import AAAA, A
 from tests.dns.answer.dict_view import zone_from_text

@@ -6,7 +6,7 @@ import dns.message
 import dns.rcode
 import pytest
 
-from dns_node.transports.kept_queries import delete_log
+from dns_node.query_log.kept_queries import delete_log
 from dns_node.transports.native_core import CHOICE_VARIABLE, NATIVE, PYTHON
 from tests.resolver.pipeline.clients import addresses, ask
 from tests.resolver.pipeline.test_stream_clients import (

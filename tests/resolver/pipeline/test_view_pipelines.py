@@ -11,13 +11,13 @@ from dns_node.config.shared_settings import read_shared
 from dns_node.config.typed_values import ParseContext
 from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, WorkerSettings
+from dns_node.control.worker_requests import ManageAnchors
 from dns_node.diagnostics.metrics import Counters
 from dns_node.dns.answer.respond import answer_settings
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.resolver.pipeline.control_requests import answer_request
 from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.transports.answering import Answering
-from dns_node.transports.worker_requests import ManageAnchors
 from dns_node.wire.names import parse_name
 
 LIST = "https://lists.example/hosts.txt"

@@ -13,7 +13,7 @@ from dns_node.features.transfers.processes.copy_list import (
 from dns_node.features.transfers.processes.handover import DIRECTORY
 from dns_node.features.transfers.processes.incoming_notify import GATHER_S, NotifyReceiver
 from dns_node.service.access.rules import parse_rule
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from dns_node.wire.codes import NOERROR, NOTAUTH, REFUSED
 from dns_node.wire.names import parse_name
 

@@ -19,8 +19,8 @@ from dns_node.features.transfers.processes.incoming import Offer, Outdated
 from dns_node.features.transfers.processes.refresh_check import RefreshCheck
 from dns_node.features.transfers.processes.refresh_schedule import FAILURES_MIN, RefreshSchedule
 from dns_node.features.transfers.secondary_zone_changes import change_of
-from dns_node.service.changes.answer import Done
-from dns_node.service.changes.request import Actor, Edits
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.transfers.client import Primary, TransferError
 from dns_node.wire.edns_codes import EXPIRE
 from dns_node.wire.soa import SoaTimers, is_later

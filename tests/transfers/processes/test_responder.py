@@ -18,7 +18,7 @@ from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.incoming_notify import NotifyReceiver
 from dns_node.features.transfers.processes.messages import RelayedRequest
 from dns_node.features.transfers.processes.responder import Responder
-from dns_node.service.changes.request import Edits
+from dns_node.service.requests.request import Edits
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.interfaces.fake_node import ME, FakeNode

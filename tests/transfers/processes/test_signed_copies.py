@@ -25,8 +25,8 @@ from dns_node.features.dnssec.signing_plans import plan_renewal
 from dns_node.features.transfers.processes.handover import read_handover
 from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone, Fetcher
 from dns_node.features.transfers.secondary_zone_changes import change_of
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import Actor, Edits, Options
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.service.signing.signature_life import USED_S
 from dns_node.transfers.client import Primary, TransferError
 from dns_node.transfers.refresh import Version

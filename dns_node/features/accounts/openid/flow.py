@@ -34,10 +34,10 @@ from dns_node.features.accounts.openid.provider import (
     find_person,
 )
 from dns_node.service.alarms import AlarmKind, Place, Urgency
-from dns_node.service.changes.answer import Done, Refused
-from dns_node.service.changes.request import Actor
-from dns_node.service.changes.sealed_settings import find_password
 from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Actor
+from dns_node.service.requests.sealed_settings import find_password
 from dns_node.service.scheduler import task
 from dns_node.store.rows import AccountRow
 

@@ -26,9 +26,9 @@ from dns_node.features.transfers.processes.clients import (
 from dns_node.features.transfers.processes.messages import ExchangeOutcome
 from dns_node.features.transfers.processes.replies import NO_ZONE, PRIVATE
 from dns_node.service.access.refusals import explain_expiry
-from dns_node.service.changes.read_set import OutdatedError, ReadSet, compose_reads
-from dns_node.service.changes.request import Actor
-from dns_node.service.changes.zone_grants import with_zone_rules
+from dns_node.service.requests.read_set import OutdatedError, ReadSet, compose_reads
+from dns_node.service.requests.request import Actor
+from dns_node.service.requests.zone_grants import with_zone_rules
 from dns_node.store.entry_lists import MARK
 from dns_node.store.reader import LmdbReader
 from dns_node.transfers.client_views import choose_updated_view

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from dns_node.cluster.operations.needs import plain
 from dns_node.features.kerberos.negotiation import Negotiator
 from dns_node.service.access.rules import Need, known_rules
-from dns_node.service.changes.request import Actor, actor_of
+from dns_node.service.requests.request import Actor, actor_of
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.key_names import key_text
 from dns_node.wire.rrset import WireName

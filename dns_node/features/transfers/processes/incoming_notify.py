@@ -22,7 +22,7 @@ from dns_node.features.transfers.processes.handover import DIRECTORY
 from dns_node.features.transfers.processes.messages import ExchangeOutcome
 from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.access.rules import Need
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from dns_node.wire.codes import NOERROR, NOTAUTH, REFUSED
 from dns_node.wire.edns_codes import PROHIBITED
 from dns_node.wire.names import name_text, parse_name

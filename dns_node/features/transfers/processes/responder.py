@@ -37,8 +37,8 @@ from dns_node.features.transfers.processes.replies import (
 )
 from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.access.rules import TRANSFER_OVER_TLS, Need
-from dns_node.service.changes.request import Actor
-from dns_node.service.changes.zone_grants import with_zone_rules
+from dns_node.service.requests.request import Actor
+from dns_node.service.requests.zone_grants import with_zone_rules
 from dns_node.store.shared_store import SharedStore
 from dns_node.wire.codes import (
     HEADER_SIZE_OCTETS,

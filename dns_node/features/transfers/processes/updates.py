@@ -27,7 +27,7 @@ from dns_node.features.transfers.processes.messages import ExchangeOutcome, Rela
 from dns_node.features.transfers.processes.node_requests import NodeRequests
 from dns_node.features.transfers.processes.replies import RefusalLog, compose_reply
 from dns_node.features.transfers.processes.unsigned_retries import SignedOriginals
-from dns_node.service.changes.read_set import OutdatedError
+from dns_node.service.requests.read_set import OutdatedError
 from dns_node.store.shared_store import SharedStore
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
 from dns_node.transports.relaying import WAITING_MAX

@@ -21,7 +21,7 @@ from dns_node.integrations.importing.node_client import RunningNode
 from dns_node.integrations.importing.rights import SETTING
 from dns_node.integrations.importing.verify.local_clients import Client
 from dns_node.service.access.rules import Rule, known_rules
-from dns_node.service.changes.request import Actor
+from dns_node.service.requests.request import Actor
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import parse_master_rdata, parse_type
 from dns_node.wire.rrset import RRset, WireName

@@ -10,7 +10,7 @@ from dns_node.integrations.importing.groups import Group
 from dns_node.integrations.importing.verify.cluster_state import ClusterState
 from dns_node.integrations.importing.verify.comparison import BIND_SIGNING_STATE, GivenAnswer
 from dns_node.integrations.importing.zone_plan import ReadZone, find_files, plan_zone
-from dns_node.service.changes.overlay_wording import describe_check, describe_member
+from dns_node.service.reports.overlay_wording import describe_check, describe_member
 from dns_node.wire.codes import NOERROR
 from dns_node.wire.names import canonical_key, name_text
 from dns_node.wire.rdata import type_text

@@ -1,0 +1,1 @@
+"""The channels and messages with which the node controls its workers and helper processes."""

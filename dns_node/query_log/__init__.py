@@ -1,0 +1,1 @@
+"""Records answered queries, in log files, by dnstap or as samples, and searches the files."""
