@@ -24,6 +24,7 @@ from typing import IO, Any
 
 from dns_node.system.launch import START_VARIABLE
 from dns_node.system.process import die_with
+from dns_node.system.world import World
 from dns_node.wire.transport import ENCRYPTED
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -127,6 +128,12 @@ def fork_helper(
     return process
 
 
+class ForkingWorld(World):
+    """The real world, except that helpers come from the fork server."""
+
+    start_helper = staticmethod(fork_helper)
+
+
 def run(*words: object, cwd: Path = ROOT, **variables: str) -> subprocess.CompletedProcess[str]:
     """Run ``dns-node`` with *words*, and with *variables* added to its environment."""
     request = {"words": [*map(str, words)], "cwd": str(cwd), "environment": os.environ | variables}
@@ -222,7 +229,7 @@ def _adopt(request: Mapping[str, Any]) -> None:
 def _main(near: int, far: int) -> None:
     global _requests
     gc.disable()
-    from dns_node.system.monotonic_reactor import reactor
+    reactor = World().install_reactor()  # PENDING
 
     # The process that reads a large zone starts the signers itself.
     setattr(import_module(SIGNING_HELPER[0]), SIGNING_HELPER[1], fork_helper)
@@ -241,7 +248,10 @@ def _main(near: int, far: int) -> None:
     reactor.state_of_server = dict(vars(reactor))
     reactor.__init__()
     gc.enable()
-    sys.exit(import_module(module).main())
+    main = import_module(module).main
+    sys.exit(
+        main(ForkingWorld()) if "world" in main.__code__.co_varnames[:1] else main()
+    )  # PENDING
 
 
 if __name__ == "__main__":

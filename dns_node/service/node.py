@@ -46,6 +46,7 @@ from dns_node.service.status import (
 )
 from dns_node.service.workers import Workers
 from dns_node.store.zone_totals import count_zones
+from dns_node.system.world import World
 from dns_node.transports.source_addresses import Sources
 
 NO_LEADER_YET = (
@@ -76,11 +77,14 @@ class NodeApi:
         workers: Workers,
         validation: Validation,
         *,
+        world: World,
+        reactor: Any,
         host: Host,
         waiting: Callable[[], str],
         reported: Callable[[], Mapping[str, Any]],
     ):
         self.launch, self.waiting = launch, waiting
+        self.world, self.reactor, self.clock, self.rng = world, reactor, world.clock, world.rng
         self.sources = Sources.of_node(launch.node)
         self._member, self._workers, self._reported = member, workers, reported
         self._replica, self._members = member.replica, member.changes

@@ -1,9 +1,4 @@
-"""Twisted's epoll reactor on the monotonic clock, used by the node and its workers.
-
-Importing this module installs the reactor. It must be imported before `twisted.internet.reactor`,
-which would install the default reactor; otherwise importing this module raises
-ReactorAlreadyInstalledError.
-"""
+"""Twisted's epoll reactor on the monotonic clock, used by the node and its workers."""
 
 import time
 from typing import Any
@@ -22,5 +17,13 @@ class MonotonicReactor(EPollReactor):
     seconds = staticmethod(time.monotonic)
 
 
-reactor: Any = MonotonicReactor()
-installReactor(reactor)
+def install_reactor() -> Any:
+    """Return a new reactor, which is also the one that Twisted's own modules use by default.
+    Raises ReactorAlreadyInstalledError if something has imported `twisted.internet.reactor`."""
+    import sys  # PENDING
+
+    if isinstance(found := sys.modules.get("twisted.internet.reactor"), MonotonicReactor):
+        return found
+    reactor = MonotonicReactor()
+    installReactor(reactor)
+    return reactor

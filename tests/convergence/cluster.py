@@ -17,7 +17,6 @@ from pathlib import Path
 import msgspec
 from twisted.internet import threads
 from twisted.internet.defer import ensureDeferred, maybeDeferred, succeed
-from twisted.internet.task import Clock
 from twisted.python.failure import Failure
 
 from dns_node.cluster.event import Event
@@ -41,12 +40,13 @@ from tests.convergence.node import MEMBERS, Node
 from tests.convergence.oracle import PUBLIC, Outside
 from tests.convergence.other_servers import Registry, Secondary
 from tests.interfaces.fake_node import NOW_MS
+from tests.worlds import InlineReactor
 
 REST_S = 10
 """The cluster is at rest when it has changed nothing for this long."""
 
 
-class HeartbeatClock(Clock):
+class HeartbeatClock(InlineReactor):
     """Calls *beat* whenever time has passed, before any timer fires."""
 
     def __init__(self, beat):

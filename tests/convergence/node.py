@@ -39,6 +39,7 @@ from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.rows import Member
 from tests.convergence.oracle import address_type
 from tests.interfaces.fake_node import VALIDATION, FakeMember, FakeReplica, FakeWorkers
+from tests.worlds import WORLD
 
 MEMBERS = tuple(Member(n, f"key{n}", "voter", f"127.0.0.1:432{n}") for n in "01")
 NAME_SERVER = "ns1.example.net."
@@ -148,13 +149,22 @@ class Node(NodeApi):
         settings = parse_settings(config | {"data_dir": str(cluster.data_dir)}, base_dir="/")
         launch = Launch(settings, settings.node(name), None, Arguments())
         super().__init__(
-            launch, member, workers, VALIDATION, host=Host(), waiting=str, reported=dict
+            launch,
+            member,
+            workers,
+            VALIDATION,
+            world=WORLD,
+            reactor=cluster.clock,
+            host=Host(),
+            waiting=str,
+            reported=dict,
         )
         self.files = ManagedFiles(name, self.store, lambda: self.settings, self.alarms)
         self.alarms.raised.add_listener(lambda alarm: cluster.raised.add(alarm.subject))
         self.scheduler = Scheduler(cluster.clock)
         self.features = Features(
             FEATURES, reactor=cluster.clock, seconds=cluster.clock.seconds, api=self,
+            world=self.world, clock=self.clock, rng=self.rng,
             scheduler=self.scheduler, alarms=self.alarms, member=member, replica=self.replica,
             is_leading=member.log.is_leading, workers=workers, files=self.files,
             secondary_serials=cluster.secondary, disk=SimpleNamespace(alarm=""),

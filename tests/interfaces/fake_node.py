@@ -15,7 +15,6 @@ from unittest.mock import patch
 import lmdb
 from msgspec import to_builtins
 from twisted.internet.defer import ensureDeferred, succeed
-from twisted.internet.task import Clock
 
 from dns_node.cluster.event import Event
 from dns_node.cluster.members.clones import Clones
@@ -62,6 +61,7 @@ from dns_node.store.private_files import make_directory
 from dns_node.store.rows import Member
 from dns_node.store.writer import StoreWriter
 from tests.cluster.operations.keyrings import first_keyring, first_keys
+from tests.worlds import WORLD, InlineReactor
 
 NOW_MS = 1_795_219_200_000  # 2026-11-21 00:00 UTC
 ME = Actor("test")
@@ -333,6 +333,8 @@ class FakeNode(NodeApi):
             member,
             self.workers,
             VALIDATION,
+            world=WORLD,
+            reactor=InlineReactor(),
             host=Host(),
             waiting=str,
             reported=lambda: self._fields.read(),
@@ -340,10 +342,11 @@ class FakeNode(NodeApi):
         self.files, self.pool_monitor = FakeFiles(), FakePoolMonitor()
         self.networks: list[Any] = []
         """The networks that the machine is connected to."""
-        self.reactor = Clock()
-        """The clock of the features, which stands still unless a test advances it."""
         self.features = Features(
             FEATURES,
+            world=self.world,
+            clock=self.clock,
+            rng=self.rng,
             reactor=self.reactor,
             seconds=self.reactor.seconds,
             member=member,

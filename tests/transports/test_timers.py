@@ -11,7 +11,8 @@ import sys
 from tests.end_to_end.clocks import follow, set_clock
 from pathlib import Path
 follow(sys.argv[1])
-from dns_node.system.monotonic_reactor import reactor
+from dns_node.system.world import World
+reactor = World().install_reactor()
 from dns_node.transports.timers import UnixClock
 began_s = UnixClock(reactor).seconds()
 reactor.callLater(0.02, set_clock, Path(sys.argv[1]), -86400)

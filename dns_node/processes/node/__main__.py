@@ -27,7 +27,9 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.internet.task import LoopingCall, deferLater
 
 # First, because other modules may import Twisted's default reactor.
-from dns_node.system.monotonic_reactor import reactor
+from dns_node.system.world import World
+
+reactor = World().install_reactor()  # PENDING
 
 # isort: split
 
@@ -111,6 +113,7 @@ class NodeProcess:
     """The lifecycle of one node, from startup to shutdown; `run` returns the exit status."""
 
     def __init__(self, start: dict[str, Any], launch: Launch):
+        world = World()  # PENDING
         self._launch = launch
         self._exit_status = 0
         self._last_returncode: int = start.get("last_returncode", 0)
@@ -151,6 +154,8 @@ class NodeProcess:
             self._member,
             self._workers,
             Validation(FEATURES),
+            world=world,
+            reactor=reactor,
             host=read_host(),
             waiting=self._waiting_status,
             reported=lambda: self._reported.read() | {"page_problem": page_problem()},
@@ -170,6 +175,9 @@ class NodeProcess:
         self._scheduler = Scheduler(reactor)
         self._features = Features(
             FEATURES,
+            world=world,
+            clock=world.clock,
+            rng=world.rng,
             reactor=reactor,
             seconds=reactor.seconds,
             scheduler=self._scheduler,

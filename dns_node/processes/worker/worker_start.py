@@ -9,20 +9,20 @@ import sys
 
 from dns_node.processes.worker.worker import run_worker
 from dns_node.system.launch import read_start
-from dns_node.system.monotonic_reactor import reactor
 from dns_node.system.out_of_memory import report_failed_allocations
 from dns_node.system.process import set_title
+from dns_node.system.world import World
 
 
-def main() -> int:
+def main(world: World) -> int:
     """Run a worker as the supervisor describes it; return the exit status."""
     start = read_start(os.environ)  # type: ignore[arg-type]
     set_title(f"dns-worker-{start['worker']}")
     report_failed_allocations()
     gc.disable()  # The worker collects garbage on a timer.
-    run_worker(reactor, start)
+    run_worker(world.install_reactor(), start)
     return 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(World()))

@@ -1,0 +1,138 @@
+"""Everything that makes one run of a process differ from another: time, randomness, threads, other
+processes, and waiting for any of them.
+
+The entry point of a process creates a `World`, and passes it on to the code that needs it. No other
+module reaches these things directly. A simulation can therefore run a whole node by passing a
+subclass.
+"""
+
+import queue
+import random
+import select
+import socket
+import threading
+import time
+from collections.abc import Callable, Coroutine, Iterable
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+
+from dns_node.system.forking import start_child
+from dns_node.system.process import start_helper
+
+if TYPE_CHECKING:
+    from concurrent.futures import Executor, Future
+
+_Result = TypeVar("_Result")
+
+
+class Clock(Protocol):
+    """The clocks of a process, with the names and meanings of the module `time`."""
+
+    def time(self) -> float:
+        """Return the Unix time, which may be wrong or jump."""
+
+    def time_ns(self) -> int:
+        """Return the Unix time in nanoseconds."""
+
+    def monotonic(self) -> float:
+        """Return seconds that never go back. The reactor and asyncio count the same seconds."""
+
+    def monotonic_ns(self) -> int:
+        """Return the same as `monotonic`, in nanoseconds."""
+
+    def thread_time(self) -> float:
+        """Return the processor time of the calling thread."""
+
+    def process_time(self) -> float:
+        """Return the processor time of this process."""
+
+    def clock_gettime(self, clock_id: int, /) -> float:
+        """Return the processor time of another thread or process. Raises OSError."""
+
+    def sleep(self, seconds: float, /) -> None:
+        """Block the calling thread."""
+
+
+class World:
+    """The real world. Libraries that are slow to load are imported only when they are needed."""
+
+    clock: Clock = time
+    rng: random.Random = random.SystemRandom()
+    """Unpredictable, and so fit for secrets."""
+
+    def install_reactor(self) -> Any:
+        """Create the reactor of this process. Call this once, before anything needs a reactor."""
+        from dns_node.system.monotonic_reactor import install_reactor
+
+        return install_reactor()
+
+    def run_async(self, main: Coroutine[Any, Any, _Result]) -> _Result:
+        """Run *main* in a new event loop of asyncio."""
+        import asyncio
+
+        return asyncio.run(main)
+
+    # Threads. A plain `threading.Lock` is for sections in which the thread waits for nothing.
+
+    def start_thread(self, name: str, work: Callable[[], object]) -> threading.Thread:
+        """Run *work* in a new thread, which does not keep the process from ending."""
+        thread = threading.Thread(target=work, name=name, daemon=True)
+        thread.start()
+        return thread
+
+    def new_pool(self, name: str, threads_max: int) -> "Executor":
+        """Return a pool of threads."""
+        from concurrent.futures import ThreadPoolExecutor
+
+        return ThreadPoolExecutor(threads_max, name)
+
+    def new_future(self) -> "Future[Any]":
+        """Return a future whose result a thread can wait for."""
+        from concurrent.futures import Future
+
+        return Future()
+
+    def new_event(self) -> threading.Event:
+        """Return an event that is not set."""
+        return threading.Event()
+
+    def new_queue(self) -> "queue.SimpleQueue[Any]":
+        """Return an empty queue without a limit."""
+        return queue.SimpleQueue()
+
+    def new_lock(self) -> threading.Lock:
+        """Return a lock that a thread may hold while it waits for something."""
+        return threading.Lock()
+
+    def new_condition(self) -> threading.Condition:
+        """Return a condition variable."""
+        return threading.Condition()
+
+    # Blocking input and output. Sockets that never block need no world.
+
+    def new_socket(
+        self, family: int = -1, kind: int = -1, fileno: int | None = None
+    ) -> socket.socket:
+        """Return a socket whose calls block, like `socket.socket`."""
+        return socket.socket(family, kind, fileno=fileno)
+
+    def connect(
+        self, server: tuple[str, int], timeout_s: float, source: tuple[str, int] | None = None
+    ) -> socket.socket:
+        """Return a blocking TCP connection, like `socket.create_connection`."""
+        return socket.create_connection(server, timeout_s, source)
+
+    def await_input(self, descriptors: Iterable[int], timeout_s: float | None) -> list[int]:
+        """Return those of *descriptors* that have input or have ended, as soon as there is one.
+        Return none after *timeout_s*."""
+        poll = select.poll()
+        for each in descriptors:
+            poll.register(each, select.POLLIN)
+        return [each for each, _ in poll.poll(None if timeout_s is None else timeout_s * 1000)]
+
+    # Processes
+
+    start_helper = staticmethod(start_helper)
+    start_child = staticmethod(start_child)
+
+
+PENDING = World()

@@ -1,0 +1,30 @@
+"""The world and the reactor for tests of single parts. Whole nodes run in `tests.simulator`."""
+
+from twisted.internet.task import Clock
+from twisted.python.failure import Failure
+
+from dns_node.system.world import World
+
+WORLD = World()
+
+
+class InlineReactor(Clock):
+    """A reactor whose time stands still until a test advances it. It is its own thread pool, and
+    runs each job at once."""
+
+    def getThreadPool(self):  # noqa: N802
+        """Return this object."""
+        return self
+
+    def callFromThread(self, function, *arguments):  # noqa: N802
+        """Call *function* now."""
+        function(*arguments)
+
+    def callInThreadWithCallback(self, on_result, work, *arguments, **named):  # noqa: N802
+        """Run *work* now, and pass its result or failure to *on_result*."""
+        try:
+            result = work(*arguments, **named)
+        except Exception:
+            on_result(False, Failure())
+        else:
+            on_result(True, result)
