@@ -117,6 +117,12 @@ def start_helper(
             os.close(descriptor)
 
 
+def run_helper(module: str, start: Mapping[str, Any]) -> int:
+    """Run a helper that waits for nothing but the disk, and return its exit status. Its error
+    output is discarded. Raises OSError."""
+    return start_helper(module, start, stderr=subprocess.DEVNULL).wait()
+
+
 def init_helper(title: str) -> dict[str, Any]:
     """Set up a helper process to die with its parent, and return its start parameters."""
     start = read_start(os.environ)  # type: ignore[arg-type]
