@@ -6,11 +6,12 @@ its resolver. The node's own resolver is the fallback.
 """
 
 import socket
-import threading
 from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import suppress
 from typing import Final
+
+from dns_node.system.world import World
 
 SYSTEM_WAIT_S: Final = 2.0
 """The delay before the fallback is asked too. Some requests end before the machine's timeout."""
@@ -20,12 +21,12 @@ FallbackResolver = Callable[[str], Future[list[str]]]
 """Starts to look up a host name, from any thread. The result is empty if the lookup fails."""
 
 
-def look_up_host(host: str, fallback: FallbackResolver | None = None) -> list[str]:
+def look_up_host(world: World, host: str, fallback: FallbackResolver | None = None) -> list[str]:
     """Return the IP addresses of *host*, which may be an address itself. Blocks. If *fallback*
     finds none either, this raises the error of the machine's resolver: OSError or UnicodeError."""
     if fallback is None:
         return _ask_system(host)
-    system: Future[list[str]] = Future()
+    system: Future[list[str]] = world.new_future()
 
     def ask_system() -> None:
         try:
@@ -33,7 +34,7 @@ def look_up_host(host: str, fallback: FallbackResolver | None = None) -> list[st
         except (OSError, ValueError) as error:
             system.set_exception(error)
 
-    threading.Thread(target=ask_system, name="host-lookup", daemon=True).start()
+    world.start_thread("host-lookup", ask_system)
     with suppress(TimeoutError, socket.gaierror):
         return system.result(SYSTEM_WAIT_S)
     with suppress(TimeoutError):

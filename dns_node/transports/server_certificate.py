@@ -8,6 +8,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 from hashlib import sha256
 from pathlib import Path
+from random import Random
 from typing import Any, Final
 
 from cryptography import x509
@@ -24,11 +25,14 @@ from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.http_section import Http
 from dns_node.store.file_repair import read_from_disk, replace_damaged
 from dns_node.store.private_files import save_file
+from dns_node.system.world import PENDING
 from dns_node.transports.certificate import FILE_NAME, find_own_certificate
 
 PROTOCOLS: Final = [b"h2", b"http/1.1"]
 _VALID_FROM: Final = datetime(2020, 1, 1, tzinfo=UTC)
 _VALID_UNTIL: Final = datetime(2049, 12, 31, tzinfo=UTC)
+_SERIAL_END: Final = 1 << 159
+"""A serial number is positive and has at most 20 octets (RFC 5280)."""
 _UNUSABLE: Final = (
     OSError,
     ValueError,
@@ -59,13 +63,20 @@ class ServerCertificate:
     host *names*; the constructor raises InputError if that fails.
     """
 
-    def __init__(self, data_dir: str, names: list[str], settings: Callable[[], Section]):
+    def __init__(
+        self,
+        data_dir: str,
+        names: list[str],
+        settings: Callable[[], Section],
+        *,
+        rng: Random = PENDING.rng,
+    ):
         self._data_dir, self._settings = data_dir, settings
         self_signed = Path(data_dir) / FILE_NAME
         if (pem := read_from_disk(self_signed)) is None:
-            save_file(self_signed, _make(names))
+            save_file(self_signed, _make(names, rng))
         elif not is_intact(pem):
-            replace_damaged(self_signed, _make(names))
+            replace_damaged(self_signed, _make(names, rng))
             _log.warning("the self-signed certificate is new; clients must accept it again")
         self._stamp: Stamp = ()
         self._source = ""
@@ -135,12 +146,13 @@ def is_intact(pem: bytes) -> bool:
         return False
 
 
-def _make(names: list[str]) -> bytes:
+def _make(names: list[str], rng: Random) -> bytes:
     """Return a new key and a certificate for *names* (host names and addresses), as PEM."""
-    key = ec.generate_private_key(ec.SECP256R1())
+    curve = ec.SECP256R1()
+    key = ec.derive_private_key(rng.randrange(1, curve.group_order), curve)
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "dns-node")])
     builder = x509.CertificateBuilder().subject_name(subject).issuer_name(subject)
-    builder = builder.public_key(key.public_key()).serial_number(x509.random_serial_number())
+    builder = builder.public_key(key.public_key()).serial_number(rng.randrange(1, _SERIAL_END))
     # Validity dates add nothing to a self-signed certificate, and a wrong clock must not lock users
     # out.
     builder = builder.not_valid_before(_VALID_FROM)

@@ -8,8 +8,6 @@ import io
 import ipaddress
 import math
 import socket
-import threading
-import time
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
@@ -28,7 +26,8 @@ from urllib.request import (
 )
 
 from dns_node import __version__
-from dns_node.system.daemon_threads import run_in_thread
+from dns_node.system.threads import run_in_thread
+from dns_node.system.world import PENDING, World
 from dns_node.transports.client_tls import client_context
 from dns_node.transports.host_lookup import FallbackResolver, look_up_host
 
@@ -67,6 +66,7 @@ def fetch(
     headers: Mapping[str, str],
     body: bytes | None = None,
     *,
+    world: World = PENDING,
     method: str | None = None,
     timeout_s: float,
     size_octets_max: int,
@@ -91,11 +91,11 @@ def fetch(
     only within the origin of *url*.  With a *target*, the body is written there and not returned.
     *fallback* looks up the names for which the machine's resolver fails.
     """
-    with _Deadline(total_s) as deadline:
+    with _Deadline(world, total_s) as deadline:
         opener = build_opener(
             _Redirects(follows_redirects),
             ProxyHandler(None if uses_proxy else {}),
-            _Connector(deadline, is_public, verifies_certificate, fallback),
+            _Connector(world, deadline, is_public, verifies_certificate, fallback),
         )
         try:
             fields = {"User-Agent": USER_AGENT, **headers}
@@ -122,6 +122,7 @@ async def fetch_in_thread(
     headers: Mapping[str, str],
     body: bytes | None = None,
     *,
+    world: World = PENDING,
     total_s: float,
     **options: Any,
 ) -> Response:
@@ -130,9 +131,9 @@ async def fetch_in_thread(
     def time_out(*_: object) -> Response:
         raise _timeout_error(total_s)
 
-    done = run_in_thread(reactor, lambda: fetch(url, headers, body, total_s=total_s, **options))
+    send = partial(fetch, url, headers, body, world=world, total_s=total_s, **options)
     # The thread can miss its deadline, because a name lookup can't be interrupted.
-    return await done.addTimeout(total_s, reactor, time_out)
+    return await run_in_thread(world, reactor, send).addTimeout(total_s, reactor, time_out)
 
 
 def _read(reply: HTTPResponse, size_octets_max: int, target: IO[bytes] | None) -> Response:
@@ -154,13 +155,14 @@ class _Deadline(ExitStack):
     """Shuts down the connections of a request after *total_s*.  Socket timeouts alone would let a
     server prolong the request by sending one octet at a time."""
 
-    def __init__(self, total_s: float):
+    def __init__(self, world: World, total_s: float):
         super().__init__()
-        self._total_s, self._end_s = total_s, time.monotonic() + total_s
+        self._world = world
+        self._total_s, self._end_s = total_s, world.clock.monotonic() + total_s
 
     def check(self) -> None:
         """Raise FetchError if the deadline has passed."""
-        if time.monotonic() >= self._end_s:
+        if self._world.clock.monotonic() >= self._end_s:
             raise _timeout_error(self._total_s)
 
     def watch(self, connection: socket.socket) -> None:
@@ -169,16 +171,15 @@ class _Deadline(ExitStack):
             return
         self.check()
         duplicate = self.enter_context(connection.dup())  # TLS detaches the original.
+        ended = self._world.new_event()
 
         def shut_down() -> None:
-            with suppress(OSError):
-                duplicate.shutdown(socket.SHUT_RDWR)
+            if not ended.wait(self._end_s - self._world.clock.monotonic()):
+                with suppress(OSError):
+                    duplicate.shutdown(socket.SHUT_RDWR)
 
-        timer = threading.Timer(self._end_s - time.monotonic(), shut_down)
-        timer.daemon = True
-        timer.start()
-        self.callback(timer.join)
-        self.callback(timer.cancel)
+        self.callback(self._world.start_thread("request-deadline", shut_down).join)
+        self.callback(ended.set)
 
 
 class _Connector(HTTPHandler, HTTPSHandler):
@@ -190,6 +191,7 @@ class _Connector(HTTPHandler, HTTPSHandler):
 
     def __init__(
         self,
+        world: World,
         deadline: _Deadline,
         is_public: Callable[[str], bool],
         verifies_certificate: bool,
@@ -197,8 +199,8 @@ class _Connector(HTTPHandler, HTTPSHandler):
     ):
         HTTPHandler.__init__(self)  # HTTPSHandler would load certificates even for plain HTTP.
         self._verifies_certificate = verifies_certificate
-        self._deadline, self._is_public = deadline, is_public
-        self._resolve = partial(look_up_host, fallback=fallback)
+        self._world, self._deadline, self._is_public = world, deadline, is_public
+        self._resolve = partial(look_up_host, world, fallback=fallback)
         self._previous: str | None = None
         """The address of the previous server, or its name if a proxy connected to it."""
 
@@ -222,6 +224,7 @@ class _Connector(HTTPHandler, HTTPSHandler):
             def connect(self) -> None:
                 if is_proxied:
                     connector._check_proxied(urlsplit(request.full_url).hostname or "")
+                    self._create_connection = connector._world.connect  # The base class calls it.
                     super().connect()
                 else:
                     self.sock = connector._connect(self.host, self.port, request.timeout or 0)
@@ -233,7 +236,7 @@ class _Connector(HTTPHandler, HTTPSHandler):
         addresses = self._resolve(host)
         if self._was_public():
             self._require_public(addresses)
-        connection = _connect_to_any(addresses, port, timeout_s)
+        connection = _connect_to_any(self._world, addresses, port, timeout_s)
         connection.settimeout(timeout_s)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._previous = connection.getpeername()[0]
@@ -263,13 +266,15 @@ class _Connector(HTTPHandler, HTTPSHandler):
             raise PermissionError("it redirects to an address of this network")
 
 
-def _connect_to_any(addresses: list[str], port: int, timeout_s: float) -> socket.socket:
+def _connect_to_any(
+    world: World, addresses: list[str], port: int, timeout_s: float
+) -> socket.socket:
     """Try *addresses* in order.  All but the last get only a share of *timeout_s*, so that an
     unreachable address leaves time for the others."""
     for address in addresses[:-1]:
         with suppress(OSError):
-            return socket.create_connection((address, port), timeout_s / len(addresses))
-    return socket.create_connection((addresses[-1], port), timeout_s)
+            return world.connect((address, port), timeout_s / len(addresses))
+    return world.connect((addresses[-1], port), timeout_s)
 
 
 class _Redirects(HTTPRedirectHandler):
