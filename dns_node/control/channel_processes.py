@@ -10,8 +10,9 @@ from typing import Any
 
 from dns_node.control.control_channel import Channel
 from dns_node.system.pipe import make_pair, receive
-from dns_node.system.process import exit_reason, start_helper
+from dns_node.system.process import exit_reason
 from dns_node.system.restart_backoff import RestartBackoff
+from dns_node.system.world import PENDING, World
 
 RECOVERED_S = 60.0
 """A restarted process that has run for this long no longer counts as failing."""
@@ -34,7 +35,9 @@ class _ChannelProcess:
     """One supervised helper process. *on_message* is called with each message that the process
     sends."""
 
-    def __init__(self, reactor: Any, module: str, start: ProcessStart, on_message: Any):
+    def __init__(
+        self, world: World, reactor: Any, module: str, start: ProcessStart, on_message: Any
+    ):
         self.start = start
         self._reactor = reactor
         # Both ends stay open here: the reactor never sees an end of file.
@@ -42,7 +45,7 @@ class _ChannelProcess:
         self.channel = Channel(os.dup(self._pair.near.fileno()), on_message)
         descriptor = self._pair.far.fileno()
         description = {**start.description, "channel": descriptor}
-        self._process = start_helper(module, description, [descriptor, *start.descriptors])
+        self._process = world.start_helper(module, description, [descriptor, *start.descriptors])
         self.channel.send(start.message)
         reactor.addReader(self.channel)
 
@@ -81,9 +84,11 @@ class ChannelProcesses:
         module: str,
         purpose: str,
         on_message: Callable[[str, dict[str, Any]], None],
+        *,
+        world: World = PENDING,
     ):
         self._reactor, self._module, self._purpose = reactor, module, purpose
-        self._on_message = on_message
+        self._world, self._on_message = world, on_message
         self._running: dict[str, _ChannelProcess] = {}
         self._plans: dict[str, RestartBackoff] = {}
         self._next_s: dict[str, float] = {}
@@ -109,7 +114,9 @@ class ChannelProcesses:
         plan.on_start(self._reactor.seconds())
         on_message = partial(self._take, name)
         try:
-            self._running[name] = _ChannelProcess(self._reactor, self._module, start, on_message)
+            self._running[name] = _ChannelProcess(
+                self._world, self._reactor, self._module, start, on_message
+            )
         except OSError as error:
             _log.error("the process that %s %s can't be started: %s", self._purpose, name, error)
             self._next_s[name] = self._reactor.seconds() + plan.on_death(self._reactor.seconds())

@@ -5,19 +5,19 @@ All functions block, within `TransferLimits`: call them in a thread or a process
 else.
 """
 
-import secrets
 import ssl
-import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import chain
+from random import Random
 from typing import Final
 
 import dns.rcode
 from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import WireError
+from dns_node.system.world import PENDING, World
 from dns_node.transfers.certificate import start_tls
 from dns_node.transfers.parts import BadTransfer, Part, read_parts
 from dns_node.transports.dns_client import ClosedError, DeadlineError, Stream
@@ -82,16 +82,18 @@ def fetch_soa(
     primary: Primary,
     key: TsigKey | None = None,
     limits: TransferLimits = TransferLimits(),  # noqa: B008 (it is immutable)
+    *,
+    world: World = PENDING,
 ) -> SoaReply:
     """Query *primary* for the SOA record of the zone at *apex*. Raises TransferError if the query
     fails or the reply has no such record."""
-    query = _query(apex, SOA)
+    query = _query(apex, SOA, world.rng)
     edns = Edns(UDP_SIZE_OCTETS, 0, False, {EXPIRE: b""})
     try:
         try:
-            connection = _connect(primary, replace(query, edns=edns), key, limits)
+            connection = _connect(primary, replace(query, edns=edns), key, limits, world)
         except _NotUnderstood:
-            connection = _connect(primary, query, key, limits)
+            connection = _connect(primary, query, key, limits, world)
         with connection:
             connection.check_last_signature()
     except (WireError, OSError, ValueError) as error:
@@ -111,6 +113,8 @@ def transfer(
     key: TsigKey | None = None,
     soa: Record | None = None,
     limits: TransferLimits = TransferLimits(),  # noqa: B008 (it is immutable)
+    *,
+    world: World = PENDING,
 ) -> Iterator[Part]:
     """Transfer the zone from *primary*, yielding parts as they arrive (see `parts.read_parts`).
 
@@ -118,13 +122,13 @@ def transfer(
     still send the whole zone.  Don't use the parts until the iterator is exhausted: only then are
     they known to be complete and, with *key*, fully authenticated.  Raises TransferError.
     """
-    query = _query(apex, AXFR)
+    query = _query(apex, AXFR, world.rng)
     serial = None
     if soa is not None:
-        query = replace(_query(apex, IXFR), authority=(soa,))
+        query = replace(_query(apex, IXFR, world.rng), authority=(soa,))
         serial = int.from_bytes(soa.rdata[-20:-16], "big")
     try:
-        with _connect(primary, query, key, limits) as connection:
+        with _connect(primary, query, key, limits, world) as connection:
             messages = chain([connection.first_message], iter(connection.read_message, None))
             yield from read_parts(apex, serial, map(_answers, messages))
             connection.check_last_signature()
@@ -132,8 +136,8 @@ def transfer(
         raise TransferError(_reason(error)) from None
 
 
-def _query(apex: WireName, rrtype: int) -> Message:
-    return Message(secrets.randbelow(1 << 16), QUERY, question=Question(apex, rrtype))
+def _query(apex: WireName, rrtype: int, rng: Random) -> Message:
+    return Message(rng.randrange(1 << 16), QUERY, question=Question(apex, rrtype))
 
 
 def _answers(message: Message) -> list[Record]:
@@ -141,13 +145,13 @@ def _answers(message: Message) -> list[Record]:
 
 
 def _connect(
-    primary: Primary, query: Message, key: TsigKey | None, limits: TransferLimits
+    primary: Primary, query: Message, key: TsigKey | None, limits: TransferLimits, world: World
 ) -> "_Connection":
     """Send *query* to *primary* and return the connection. The source addresses are tried in turn
     until the primary accepts the query from one of them."""
     return primary.sources.attempt(
         primary.host,
-        lambda source: _Connection(primary, source, query, key, limits),
+        lambda source: _Connection(primary, source, query, key, limits, world),
         (OSError, BadTransfer),
     )
 
@@ -158,21 +162,23 @@ class _Connection:
 
     def __init__(
         self, primary: Primary, source: str, query: Message, key: TsigKey | None,
-        limits: TransferLimits,
+        limits: TransferLimits, world: World,
     ):  # fmt: skip
         self._query, self._key, self._limits = query, key, limits
-        self._deadline_s = time.monotonic() + limits.time_s
+        self._clock = world.clock
+        self._deadline_s = self._clock.monotonic() + limits.time_s
         self._octets = self._records = self._messages = self._unsigned_messages = 0
         self._unsigned = self._mac = b""
         octets = compose(query)
         if key is not None:
-            octets, self._mac = tsig.sign(octets, key, int(time.time()))
+            octets, self._mac = tsig.sign(octets, key, int(self._clock.time()))
         certificate = primary.certificate
         self._stream = Stream(
             (primary.host, primary.port),
             limits.silence_s,
             source=bind_address(source, primary.host),
             start_tls=None if certificate is None else partial(start_tls, certificate=certificate),
+            world=world,
         )
         try:
             self._stream.send(octets)
@@ -234,7 +240,7 @@ class _Connection:
                 self.check_last_signature()
             return
         tsig.check(
-            octets, message.tsig, self._key, int(time.time()), earlier_mac=self._mac,
+            octets, message.tsig, self._key, int(self._clock.time()), earlier_mac=self._mac,
             is_continuation=self._messages > 0, unsigned=self._unsigned,
         )  # fmt: skip
         self._mac, self._unsigned, self._unsigned_messages = message.tsig.mac, b"", 0

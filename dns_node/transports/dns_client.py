@@ -1,19 +1,21 @@
 """A small blocking DNS client: sends queries in wire format to one server, over UDP or TCP.
 
 The resolver has its own non-blocking path.  This module imports nothing heavy, because
-``dns-node health`` loads it every few seconds.  Deadlines are values of `time.monotonic`.
+``dns-node health`` loads it every few seconds.  Deadlines are values of `Clock.monotonic`.
 """
 
 import math
 import socket
-import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Final, Self
+from typing import TYPE_CHECKING, Final, Self
 
 from dns_node.system.local_addresses import socket_address
 from dns_node.transports.framing import frame, take_message
 from dns_node.wire.codes import HEADER_SIZE_OCTETS
+
+if TYPE_CHECKING:
+    from dns_node.system.world import Clock, World
 
 _READ_OCTETS: Final = 1 << 17
 
@@ -65,25 +67,27 @@ def ask_udp(
     *,
     tries: int = 1,
     source: Endpoint | None = None,
+    world: "World | None" = None,  # PENDING
 ) -> dict[int, bytes]:
     """Send *queries* at once from a new socket, and return the replies by the index of their query.
 
     Each of the *tries* sends the unanswered queries and waits up to *timeout_s*.  Datagrams that
     answer no query are ignored.  Raises OSError, but not for missing replies.
     """
+    world = world or _pending()  # PENDING
     waiting, replies = dict(enumerate(queries)), {}
     family = socket.AF_INET6 if ":" in server[0] else socket.AF_INET
-    with socket.socket(family, socket.SOCK_DGRAM) as link:
+    with world.new_socket(family, socket.SOCK_DGRAM) as link:
         if source is not None:
             link.bind(source)
         link.connect(socket_address(*server))
         for _ in range(tries):
             for query in waiting.values():
                 link.send(query)
-            deadline_s = time.monotonic() + timeout_s
+            deadline_s = world.clock.monotonic() + timeout_s
             with suppress(TimeoutError):
                 while waiting:
-                    octets = _receive(link, deadline_s)
+                    octets = _receive(link, world.clock, deadline_s)
                     index = next((n for n, sent in waiting.items() if is_reply(sent, octets)), None)
                     if index is not None:
                         replies[index] = octets
@@ -102,9 +106,11 @@ class Stream:
         *,
         source: Endpoint | None = None,
         start_tls: Callable[[socket.socket], socket.socket] | None = None,
+        world: "World | None" = None,  # PENDING
     ):
-        self._buffer = bytearray()
-        self._socket = socket.create_connection(server, timeout_s, source)
+        world = world or _pending()  # PENDING
+        self._buffer, self._clock = bytearray(), world.clock
+        self._socket = world.connect(server, timeout_s, source)
         try:
             self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if start_tls is not None:
@@ -138,15 +144,23 @@ class Stream:
     def receive(self, deadline_s: float, silence_s: float = math.inf) -> bytes:
         """Return the next message.  *silence_s* is the longest wait for the next octets."""
         while (message := take_message(self._buffer)) is None:
-            received = _receive(self._socket, deadline_s, silence_s)
+            received = _receive(self._socket, self._clock, deadline_s, silence_s)
             if not received:
                 raise ClosedError("the server closed the connection")
             self._buffer += received
         return message
 
 
-def _receive(link: socket.socket, deadline_s: float, silence_s: float = math.inf) -> bytes:
-    left_s = deadline_s - time.monotonic()
+def _pending() -> "World":  # PENDING
+    from dns_node.system.world import PENDING
+
+    return PENDING
+
+
+def _receive(
+    link: socket.socket, clock: "Clock", deadline_s: float, silence_s: float = math.inf
+) -> bytes:
+    left_s = deadline_s - clock.monotonic()
     if left_s <= 0:
         raise DeadlineError("timed out")
     link.settimeout(min(left_s, silence_s))
