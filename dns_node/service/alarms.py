@@ -2,7 +2,6 @@
 
 import errno
 import logging
-import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -18,6 +17,7 @@ from dns_node.diagnostics.alarm_text import AlarmText, summary_of
 from dns_node.diagnostics.errors import DamageError, DnsNodeError, StoreError
 from dns_node.service.features import Features, Function, declare
 from dns_node.service.reports.answer import Refused, Unknown
+from dns_node.system.world import PENDING, Clock
 
 PlaceKind = Literal[
     "accounts", "alias", "backups", "block_lists", "cluster", "dnssec", "history", "pool",
@@ -166,7 +166,8 @@ class Alarm:
 class Alarms:
     """The active alarms, by subject."""
 
-    def __init__(self) -> None:
+    def __init__(self, clock: Clock = PENDING.clock) -> None:
+        self._clock = clock
         self._alarms: dict[Subject, Alarm] = {}
         self._announced: set[Subject] = set()
         self.raised: Event[[Alarm]] = Event()
@@ -182,7 +183,7 @@ class Alarms:
         """
         before = self._alarms.pop(subject, None)
         if text:
-            since_ms = before.since_ms if before else time.time_ns() // 1_000_000
+            since_ms = before.since_ms if before else self._clock.time_ns() // 1_000_000
             self._alarms[subject] = Alarm(
                 str(subject), str(text), since_ms, summary_of(text), subject.kind, subject.place
             )

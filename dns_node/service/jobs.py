@@ -1,12 +1,13 @@
 """Long requests that run as background jobs. The most recent jobs are kept in memory."""
 
-import secrets
-import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from random import Random
 from typing import Any, Final
 
 from twisted.internet.defer import ensureDeferred
+
+from dns_node.system.world import Clock
 
 JOBS_MAX: Final = 100
 """Maximum number of jobs kept; the oldest finished jobs are dropped first."""
@@ -46,7 +47,8 @@ class Job:
 class Jobs:
     """Starts long requests as background jobs on this node, and keeps the most recent ones."""
 
-    def __init__(self) -> None:
+    def __init__(self, clock: Clock, rng: Random) -> None:
+        self._clock, self._rng = clock, rng
         self._jobs: dict[str, Job] = {}
 
     def has_room(self) -> bool:
@@ -66,7 +68,8 @@ class Jobs:
         A job that completes immediately is returned but not kept. *key* identifies the job when the
         same request is repeated.
         """
-        job = Job(secrets.token_hex(8), account, request, _now_ms(), key, identity=identity)
+        number = self._rng.randbytes(8).hex()
+        job = Job(number, account, request, self._now_ms(), key, identity=identity)
         ensureDeferred(self._run(job, run))
         if job.outcome is None:
             self._jobs[job.number] = job
@@ -77,7 +80,7 @@ class Jobs:
 
     async def _run(self, job: Job, run: Callable[[Job], Awaitable[Any]]) -> None:
         outcome = await run(job)
-        job.outcome, job.ended_at_ms = outcome, _now_ms()
+        job.outcome, job.ended_at_ms = outcome, self._now_ms()
 
     def find(self, number: str) -> Job | None:
         """Return the job with this number."""
@@ -91,6 +94,5 @@ class Jobs:
         """Return all kept jobs, newest first."""
         return list(self._jobs.values())[::-1]
 
-
-def _now_ms() -> int:
-    return time.time_ns() // 1_000_000
+    def _now_ms(self) -> int:
+        return self._clock.time_ns() // 1_000_000

@@ -1,7 +1,6 @@
 """The API of the running node for interfaces and features: its store, members, workers and
 status."""
 
-import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
@@ -95,17 +94,18 @@ class NodeApi:
             validation,
             keys=lambda: member.keys.keys,
             awaits_keys=self.awaits_keys,
-            find_known=KnownDomains(self.ask_workers).find,
+            find_known=KnownDomains(self.ask_workers, self.clock.monotonic).find,
             is_mute=member.is_mute,
             host=host,
         )
-        self.alarms, self.jobs, self.refusals = Alarms(), Jobs(), Refusals()
+        self.alarms, self.jobs = Alarms(self.clock), Jobs(self.clock, self.rng)
+        self.refusals = Refusals(self.clock.monotonic)
         self.helper_actors: dict[int, Actor] = {}
         """The client for whom a helper process works, by process id. The helper's commands on the
         control socket have that client's name and rights."""
         self.start_index = 0
         """The cluster's last log index at the time this node became ready."""
-        self._began_s = time.monotonic()
+        self._began_s = self.clock.monotonic()
         self._quiet_reason = NO_CLUSTER_YET
 
     @property
@@ -144,9 +144,7 @@ class NodeApi:
     ) -> dict[int, dict[str, Any]]:
         """Send *request* to this node's workers, or *only* to one; return the replies by worker
         number. Workers that do not reply in time are omitted."""
-        from twisted.internet import reactor
-
-        return await self._workers.ask(reactor, request, timeout_s, only)
+        return await self._workers.ask(self.reactor, request, timeout_s, only)
 
     # Members
 
@@ -213,7 +211,7 @@ class NodeApi:
             self.node_id,
             __version__,
             replica,
-            int(time.monotonic() - self._began_s),
+            int(self.clock.monotonic() - self._began_s),
             tuple(self._warnings(replica)),
             store,
             store_problem,

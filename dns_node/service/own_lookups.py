@@ -88,7 +88,7 @@ def fallback_resolver(reactor: Any, api: NodeApi) -> FallbackResolver:
             result.set_result([])
 
     def start(host: str) -> Future[list[str]]:
-        result: Future[list[str]] = Future()
+        result: Future[list[str]] = api.world.new_future()
         reactor.callFromThread(ensureDeferred, resolve(host, result))
         return result
 

@@ -1,13 +1,13 @@
 """Cooperative time slicing: long work pauses regularly so that the reactor can handle other
 events."""
 
-import time
 from collections.abc import Callable, Iterable
 from typing import Any, Final, TypeVar
 
 import msgspec
 from twisted.internet.task import deferLater
-from twisted.internet.threads import deferToThread
+
+from dns_node.system.threads import run_in_pool
 
 SLICE_S: Final = 0.01
 SORTED_AT_ONCE: Final = 2000
@@ -23,20 +23,27 @@ class Slices:
     """Divides long work into time slices of about *slice_s* (default `SLICE_S`). Await `rest` after
     each small step."""
 
-    def __init__(self, slice_s: float | None = None) -> None:
+    def __init__(self, reactor: Any = None, slice_s: float | None = None) -> None:  # PENDING
+        if isinstance(reactor, float):  # PENDING
+            reactor, slice_s = None, reactor  # PENDING
+        reactor = reactor or _pending_reactor()  # PENDING
+        self._reactor, self._seconds = reactor, reactor.seconds
         self._slice_s = SLICE_S if slice_s is None else slice_s
-        self._end_s = time.monotonic() + self._slice_s
+        self._end_s = self._seconds() + self._slice_s
 
     async def rest(self) -> None:
         """Yield to the reactor if the current time slice has expired."""
-        if time.monotonic() < self._end_s:
+        if self._seconds() < self._end_s:
             return
-        from twisted.internet import reactor as _reactor
+        await deferLater(self._reactor, 0)
+        self._end_s = self._seconds() + self._slice_s
 
-        reactor: Any = _reactor
-        if reactor.running:
-            await deferLater(reactor, 0)
-        self._end_s = time.monotonic() + self._slice_s
+
+def _pending_reactor() -> Any:  # PENDING
+    from twisted.internet import reactor
+    from twisted.internet.task import Clock
+
+    return reactor if getattr(reactor, "running", False) else Clock()
 
 
 def is_long(value: object) -> bool:
@@ -47,23 +54,19 @@ def is_long(value: object) -> bool:
         return True  # The parser reports what is wrong.
 
 
-async def run_step(step: Callable[[], Result], *, is_slow: bool) -> Result:
+async def run_step(step: Callable[[], Result], reactor: Any = None, *, is_slow: bool) -> Result:
     """Return the result of *step*. It runs in a thread if it *is_slow*, so it must use neither
     the reactor nor a snapshot."""
-    if is_slow:
-        from twisted.internet import reactor as _reactor
-
-        reactor: Any = _reactor
-        if reactor.running:
-            return await deferToThread(step)
-    return step()
+    if is_slow and reactor is None:  # PENDING
+        is_slow = hasattr(reactor := _pending_reactor(), "running")  # PENDING
+    return await run_in_pool(reactor, step) if is_slow else step()
 
 
-async def find_smallest(items: Iterable[T | None], count: int) -> list[T]:
+async def find_smallest(items: Iterable[T | None], count: int, reactor: Any = None) -> list[T]:
     """Return the *count* smallest of *items*, sorted, yielding to the reactor regularly. Items that
     are None are skipped; a slow iterator can produce them to give the reactor a chance to run."""
     found: list[T] = []
-    slices = Slices()
+    slices = Slices(reactor)
     for item in items:
         await slices.rest()
         if item is not None:

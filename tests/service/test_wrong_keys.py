@@ -33,6 +33,7 @@ from dns_node.wire.rrtypes import A
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, FakeNode
 from tests.service.background import run_tasks, signer_tasks
+from tests.worlds import WORLD
 
 APEX, WWW = parse_name("de.example"), parse_name("www.de.example")
 RRSET = RRset(A, 60, (bytes(4),))
@@ -43,7 +44,7 @@ def twins():
     """Two keys with the same algorithm and tag: among some hundred there are such."""
     found = {}
     while True:
-        key = make_key(ED25519)
+        key = make_key(WORLD.rng, ED25519)
         if key.name in found:
             return found[key.name], key
         found[key.name] = key
@@ -71,9 +72,9 @@ def records(node):
 
 
 def test_a_new_key_with_the_tag_of_another_is_discarded(twins, monkeypatch):
-    coming = [twins[1], make_key(ED25519)]
+    coming = [twins[1], make_key(WORLD.rng, ED25519)]
     monkeypatch.setattr(key_options, "make_key", lambda *_: coming.pop(0))
-    [made] = make_keys(ED25519, [CSK], [twins[0].dnskey])
+    [made] = make_keys(ED25519, [CSK], [twins[0].dnskey], rng=WORLD.rng)
     assert made not in twins and not coming
 
 
@@ -106,7 +107,7 @@ def test_signatures_are_told_apart_by_the_key_and_not_by_its_tag(twins):
 
 @pytest.mark.parametrize("algorithm", ALGORITHMS.values())
 def test_a_wrong_key_never_signs_although_the_right_one_has(algorithm):
-    right, other = make_key(algorithm), make_key(algorithm)
+    right, other = make_key(WORLD.rng, algorithm), make_key(WORLD.rng, algorithm)
     now, lifetime = SigningTime.at(10**12), Lifetime(86_400, 43_200)
     assert Signer(APEX, [right], now, lifetime).sign(WWW, RRSET, ())
     wrong = SigningKey(right.dnskey, other.private)

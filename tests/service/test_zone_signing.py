@@ -27,6 +27,7 @@ from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, FakeNode
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
 from tests.service.signed_node import are_done, compete
+from tests.worlds import WORLD
 
 APEX, WWW = parse_name("example.com"), parse_name("www.example.com")
 FORCE = Options(is_forced=True)
@@ -154,7 +155,7 @@ def test_undo_of_an_order_says_what_changes_the_signing(node):
 
 def test_a_zone_that_comes_back_with_another_key_too_is_signed_only_when_told_to(node):
     """Signatures made with that key would be left without it."""
-    ours, other = rdatas(node, APEX, DNSKEY), b"\1\0" + make_key(P256).dnskey[2:]
+    ours, other = rdatas(node, APEX, DNSKEY), b"\1\0" + make_key(WORLD.rng, P256).dnskey[2:]
     with node.store.snapshot() as snapshot:
         nodes = {owner: dict(each) for owner, each in snapshot.walk(snapshot.zone(APEX).zone_id)}
     nodes[APEX][DNSKEY] = msgspec.structs.replace(nodes[APEX][DNSKEY], rdatas=(other, *ours))
@@ -219,7 +220,7 @@ def test_names_of_a_signed_zone_that_is_dropped_go_to_the_zone_above(node, is_si
 
 def test_a_key_that_is_given_replaces_the_one_of_before(node):
     order(node, "off")
-    key = make_key(P256)
+    key = make_key(WORLD.rng, P256)
     order(node, "on", KeyOptions(given=(key,)))
     assert rdatas(node, APEX, DNSKEY) == (key.dnskey,)
 

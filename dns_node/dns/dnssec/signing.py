@@ -4,6 +4,7 @@ import hashlib
 import struct
 from collections.abc import Callable, Iterable
 from functools import lru_cache, partial
+from random import Random
 from typing import Any, Final
 
 import msgspec
@@ -123,15 +124,17 @@ class BadSignatureError(DnsNodeError):
     """A new signature does not verify with the published key, so nothing was signed."""
 
 
-def make_key(algorithm: int, role: str = CSK, rsa_bits: int = RSA_BITS) -> SigningKey:
+def make_key(rng: Random, algorithm: int, role: str = CSK, rsa_bits: int = RSA_BITS) -> SigningKey:
     """Return a new random key of *algorithm*, one of `ALGORITHMS`."""
     assert algorithm in ALGORITHMS.values()
     if algorithm in _CURVES:
-        return pair_of(ec.generate_private_key(_CURVES[algorithm]), role)
+        curve = _CURVES[algorithm]
+        return pair_of(ec.derive_private_key(rng.randrange(1, curve.group_order), curve), role)
     if algorithm == ED448:
-        return pair_of(ed448.Ed448PrivateKey.generate(), role)
+        return pair_of(ed448.Ed448PrivateKey.from_private_bytes(rng.randbytes(ED448_OCTETS)), role)
     if algorithm == ED25519:
-        return pair_of(ed25519.Ed25519PrivateKey.generate(), role)
+        secret = rng.randbytes(ED25519_OCTETS)
+        return pair_of(ed25519.Ed25519PrivateKey.from_private_bytes(secret), role)
     return pair_of(rsa.generate_private_key(EXPONENT, rsa_bits), role, rsa_algorithm=algorithm)
 
 

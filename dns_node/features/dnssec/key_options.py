@@ -2,11 +2,13 @@
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from random import Random
 from typing import Final
 
 from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import CSK, KSK, RSA_BITS, ZSK, SigningKey, make_key
 from dns_node.service.keys.zone_keys import ZoneKeys
+from dns_node.system.world import PENDING
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,13 +46,18 @@ ANY_KEYS: Final = KeyOptions()
 
 
 def make_keys(
-    algorithm: int, roles: Iterable[str], others: Iterable[bytes], rsa_bits: int = RSA_BITS
+    algorithm: int,
+    roles: Iterable[str],
+    others: Iterable[bytes],
+    rsa_bits: int = RSA_BITS,
+    *,
+    rng: Random = PENDING.rng,
 ) -> list[SigningKey]:
     """Return a new key for each of *roles*. Key tags serve as ids, so they are not 0, and differ
     from each other and from those of *others* (DNSKEY RDATA)."""
     tags, made = {0, *map(key_tag, others)}, []
     for role in roles:
-        while (fresh := make_key(algorithm, role, rsa_bits)).tag in tags:
+        while (fresh := make_key(rng, algorithm, role, rsa_bits)).tag in tags:
             pass
         tags.add(fresh.tag)
         made.append(fresh)

@@ -17,7 +17,7 @@ _log = logging.getLogger("dns_node.access")
 class Refusals:
     """The refusal log and counters of one node. *seconds* is a monotonic clock."""
 
-    def __init__(self, seconds: Callable[[], float] = time.monotonic):
+    def __init__(self, seconds: Callable[[], float]):
         self._seconds = seconds
         self._lines = LineLimit()
         self.counts: Counter[str] = Counter()

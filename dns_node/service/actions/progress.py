@@ -1,21 +1,22 @@
 """Shows the progress of a long-running console command on a terminal."""
 
 import contextlib
-import time
-from dataclasses import dataclass, field
+from collections.abc import Callable
 from typing import Final, TextIO
+
+from dns_node.system.world import PENDING
 
 SHOWN_EVERY_S: Final = 1.0
 
 
-@dataclass(slots=True)
 class Progress:
-    """Progress of work started at *began_s* (monotonic clock): *done* units out of *total*, which
-    is None if unknown."""
+    """Progress of work that starts now: *done* units out of *total*, which is None if unknown.
+    *seconds* is a monotonic clock."""
 
-    began_s: float = field(default_factory=time.monotonic)
-    done: int = 0
-    total: int | None = None
+    def __init__(self, seconds: Callable[[], float] = PENDING.clock.monotonic):
+        self._seconds, self.began_s = seconds, seconds()
+        self.done = 0
+        self.total: int | None = None
 
     def note(self, done: int, total: int | None = None) -> None:
         """Update the progress."""
@@ -24,7 +25,7 @@ class Progress:
     def describe(self) -> str:
         """Return the elapsed time and the percentage done, as text."""
         share = f", {self.done * 100 // self.total} % done" if self.total else ""
-        return f"working for {time.monotonic() - self.began_s:.0f} s{share} …"
+        return f"working for {self._seconds() - self.began_s:.0f} s{share} …"
 
 
 class ProgressLine:

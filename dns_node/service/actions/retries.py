@@ -1,6 +1,5 @@
 """Retries changes while there is no leader, for clients that do not retry by themselves."""
 
-import time
 from collections.abc import Awaitable, Callable
 from typing import Any, Final, TypeVar
 
@@ -16,20 +15,22 @@ PAUSE_S: Final = 0.25
 _Result = TypeVar("_Result", bound=Answer | None)
 
 
-async def retrying(attempt: Callable[[], Awaitable[_Result]]) -> _Result:
+async def retrying(attempt: Callable[[], Awaitable[_Result]], reactor: Any = None) -> _Result:
     """Call *attempt* and return its result. While the result is an unknown outcome or a temporary
     refusal, call it again, for up to `TIMEOUT_S`."""
-    end_s = time.monotonic() + TIMEOUT_S
+    if reactor is None:  # PENDING
+        from twisted.internet import reactor  # PENDING
+    end_s = reactor.seconds() + TIMEOUT_S
     while True:
         found = await attempt()
         is_open = isinstance(found, Unknown) or (isinstance(found, Refused) and found.is_temporary)
-        if not is_open or time.monotonic() >= end_s:
+        if not is_open or reactor.seconds() >= end_s:
             return found
-        await _pause()
+        await deferLater(reactor, PAUSE_S)
 
 
 async def change_with_retries(
-    change: Callable[[Options], Awaitable[Answer]], options: Options
+    change: Callable[[Options], Awaitable[Answer]], options: Options, reactor: Any = None
 ) -> Answer:
     """Call *change*, retrying temporary failures. Retries reuse the operation id, so the change is
     applied at most once."""
@@ -44,11 +45,4 @@ async def change_with_retries(
         is_temporary = isinstance(answer, Refused) and answer.is_temporary
         return unknown if unknown is not None and is_temporary else answer
 
-    return await retrying(attempt)
-
-
-async def _pause() -> None:
-    from twisted.internet import reactor as _reactor
-
-    reactor: Any = _reactor
-    await deferLater(reactor, PAUSE_S)
+    return await retrying(attempt, reactor)

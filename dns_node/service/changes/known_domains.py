@@ -1,6 +1,5 @@
 """Checks through this node's resolver which domains exist, with short timeouts."""
 
-import time
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from typing import Any, Final
 
@@ -31,7 +30,7 @@ AskWorkers = Callable[[CheckExistence, float, int], Awaitable[Mapping[int, dict[
 class KnownDomains:
     """Looks up domains through *ask_workers*. *now_s* is a monotonic clock."""
 
-    def __init__(self, ask_workers: AskWorkers, now_s: Callable[[], float] = time.monotonic):
+    def __init__(self, ask_workers: AskWorkers, now_s: Callable[[], float]):
         self._ask_workers, self._now_s = ask_workers, now_s
         self._silent_until_s = float("-inf")
         self._credit_s, self._credited_s = CREDIT_S, now_s()

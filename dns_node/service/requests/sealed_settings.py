@@ -5,10 +5,10 @@ Editing the setting therefore can't redirect the password to another server.
 """
 
 import json
-import os
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import asdict, replace
 from hashlib import sha256
+from random import Random
 from typing import Any, Final
 
 import msgspec
@@ -26,6 +26,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.service.requests.request import Edits
 from dns_node.store.rows import StoreSnapshot
+from dns_node.system.world import PENDING
 
 PLACE_OCTETS_MAX: Final = 200
 
@@ -126,7 +127,7 @@ def _of_list(url: str) -> str:
 
 
 def _seal_lists(
-    snapshot: StoreSnapshot, change: PutSetting, keys: Mapping[str, bytes]
+    snapshot: StoreSnapshot, change: PutSetting, keys: Mapping[str, bytes], rng: Random
 ) -> Iterator[Operation]:
     """Yield a secret for each new password in the URLs of *change*, then *change* without the
     passwords. Raises InputError."""
@@ -147,7 +148,9 @@ def _seal_lists(
             what = "this node does not have the key yet with which passwords are encrypted."
             raise InputError([Problem(change.name, what, "Try again in a few seconds.")])
         else:
-            yield PutSecret(name, seal(password.encode(), name, key, os.urandom(NONCE_SIZE_OCTETS)))
+            yield PutSecret(
+                name, seal(password.encode(), name, key, rng.randbytes(NONCE_SIZE_OCTETS))
+            )
     text = json.dumps(value, separators=(",", ":"))
     yield msgspec.structs.replace(change, value=text) if passwords else change
 
@@ -158,7 +161,9 @@ def find_list_password(snapshot: StoreSnapshot, url: str, keys: Mapping[str, byt
     return None if plain is None else plain.decode()
 
 
-def seal_settings(snapshot: StoreSnapshot, edits: Edits, keys: Mapping[str, bytes]) -> Edits:
+def seal_settings(
+    snapshot: StoreSnapshot, edits: Edits, keys: Mapping[str, bytes], rng: Random = PENDING.rng
+) -> Edits:
     """Return *edits* with the passwords in settings moved into encrypted secrets.
 
     *keys* are the cluster keys that this node has. Raises InputError if the required key is
@@ -171,14 +176,14 @@ def seal_settings(snapshot: StoreSnapshot, edits: Edits, keys: Mapping[str, byte
         if isinstance(operation, PutSetting) and _may_have_list_logins(
             operation.name, operation.value
         ):
-            operations += _seal_lists(snapshot, operation, keys)
+            operations += _seal_lists(snapshot, operation, keys, rng)
             continue
         if isinstance(operation, PutSetting) and operation.name in _SECRET_OF and operation.value:
             setting = operation.name
             value, passwords = take_passwords(setting, operation.value)
             _check_given(snapshot, setting, value, passwords)
             operations += (
-                PutSecret(name, seal_for_voters(snapshot, setting, name, plain.encode(), keys))
+                PutSecret(name, seal_for_voters(snapshot, setting, name, plain.encode(), keys, rng))
                 for name, plain in passwords.items()
             )
             operation = msgspec.structs.replace(operation, value=value)
@@ -187,7 +192,12 @@ def seal_settings(snapshot: StoreSnapshot, edits: Edits, keys: Mapping[str, byte
 
 
 def seal_for_voters(
-    snapshot: StoreSnapshot, where: str, name: str, plain: bytes, keys: Mapping[str, bytes]
+    snapshot: StoreSnapshot,
+    where: str,
+    name: str,
+    plain: bytes,
+    keys: Mapping[str, bytes],
+    rng: Random = PENDING.rng,
 ) -> str:
     """Encrypt *plain* as the secret *name* with the key that only voters have. Raises InputError,
     located at *where*, if this node lacks that key."""
@@ -201,7 +211,7 @@ def seal_for_voters(
             page="Do it on a voter; a new voter gets the key within seconds.",
         )
         raise InputError([Problem(where, what, hint)])
-    return seal(plain, name, key, os.urandom(NONCE_SIZE_OCTETS))
+    return seal(plain, name, key, rng.randbytes(NONCE_SIZE_OCTETS))
 
 
 def find_password(

@@ -18,6 +18,7 @@ from tests.interfaces.fake_node import ask
 from tests.interfaces.http.conftest import Client
 from tests.service.background import run_tasks
 from tests.service.signed_node import SignedNode
+from tests.worlds import WORLD
 
 PATH = "/v1/zones/example.com/dnssec"
 WWW = {"do": "add", "name": "www.example.com", "type": "A", "records": ["192.0.2.1"]}
@@ -26,7 +27,7 @@ WWW = {"do": "add", "name": "www.example.com", "type": "A", "records": ["192.0.2
 def test_a_zone_is_signed_with_given_keys_and_these_are_replaced_step_by_step(client, node):
     node.store.keys = lambda: first_keyring()[1]
     assert client.ask("POST", "/v1/changes", {"changes": [WWW]})[0] == 200
-    key = f"ED25519:{base64.b64encode(make_key(ED25519).private).decode()}"
+    key = f"ED25519:{base64.b64encode(make_key(WORLD.rng, ED25519).private).decode()}"
     for order in (
         {"order": "on", "private_keys": [key]},
         {"order": "manual"},

@@ -9,6 +9,7 @@ from dns_node.dns.dnssec.signing import ALGORITHMS, as_published, make_key, read
 from dns_node.features.dnssec.key_files import parse_key_files
 from dns_node.wire.dnssec_codes import P384, RSASHA256, RSASHA512
 from tests.service.signed_node import SignedNode
+from tests.worlds import WORLD
 
 
 @pytest.fixture
@@ -40,7 +41,7 @@ def test_a_new_key_has_the_requested_algorithm(node, name):
 
 
 def test_an_rsa_key_takes_its_hash_function_from_the_published_key():
-    key = make_key(RSASHA512)
+    key = make_key(WORLD.rng, RSASHA512)
     assert as_published(read_key(RSASHA256, key.private), [key.dnskey]) == key
     with pytest.raises(ValueError, match="algorithm"):
         read_key(P384, key.private)

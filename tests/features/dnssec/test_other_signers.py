@@ -17,9 +17,10 @@ from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrtypes import DNSKEY
 from tests.service.overlay_node import APEX, OverlayNode
 from tests.service.signed_node import HOUR_S
+from tests.worlds import WORLD
 
 ZONE = "example.com"
-KEY = make_key(P256).dnskey
+KEY = make_key(WORLD.rng, P256).dnskey
 TEXT = rdata_text(DNSKEY, KEY)
 
 
@@ -50,7 +51,7 @@ def test_the_key_outlasts_a_rollover_until_it_is_removed(node):
 
 
 def test_orders_that_would_break_validation_change_nothing(node):
-    before, other = node.nodes(ZONE), rdata_text(DNSKEY, make_key(ED25519).dnskey)
+    before, other = node.nodes(ZONE), rdata_text(DNSKEY, make_key(WORLD.rng, ED25519).dnskey)
     for order in ("off", "roll", f"add-key {other}", "add-key 256 3 13 AAAA", "add-key x"):
         assert node.say(f"DNSSEC {ZONE} {order}").exit_status != 0
     assert node.nodes(ZONE) == before
@@ -77,7 +78,7 @@ def test_forced_edits_change_the_keys_in_every_view(node):
 
 def test_the_right_to_update_records_adds_no_key(node):
     actor = Actor("http", rules=known_rules(("allow update",)))
-    edits = Edits((Add(APEX, DNSKEY, None, (make_key(P256).dnskey,)),))
+    edits = Edits((Add(APEX, DNSKEY, None, (make_key(WORLD.rng, P256).dnskey,)),))
     answer = asyncio.run(node.store.change(actor, edits, Options(is_forced=True)))
     assert isinstance(answer, Refused) and node.state(ZONE).other_keys == (TEXT,)
 
@@ -90,7 +91,7 @@ def test_signing_names_the_key_records_that_it_removes(node):
 
 @pytest.mark.parametrize("lost", ["", f"{ZONE}. DNSKEY", f"sub.{ZONE}. CDNSKEY"])
 def test_a_file_that_is_signed_again_names_the_keys_left_out(node, lost):
-    extra = lost and f"{lost} {rdata_text(DNSKEY, make_key(P256).dnskey)}\n"
+    extra = lost and f"{lost} {rdata_text(DNSKEY, make_key(WORLD.rng, P256).dnskey)}\n"
     nodes = read_master_file("file", node.text(ZONE) + extra, origin=APEX).nodes
     with node.store.snapshot() as snapshot:
         plan = plan_import(snapshot, SourceKey("0", "/file", APEX), nodes, b"", "replace")

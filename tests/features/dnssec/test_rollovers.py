@@ -24,6 +24,7 @@ from dns_node.wire.rrtypes import DNSKEY, NSEC, SOA, A
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ME, NOW_MS, FakeNode
 from tests.service.background import run_tasks, signer_tasks
+from tests.worlds import WORLD
 
 APEX, WWW = parse_name("example.com"), parse_name("www.example.com")
 DAY_MS = 86_400_000
@@ -167,7 +168,7 @@ def test_a_zone_that_is_signed_again_has_its_former_keys_unless_others_are_wante
 
 
 def test_several_keys_for_a_zone_without_signatures_are_refused(node):
-    wish = KeyOptions(given=(make_key(P256), make_key(P256)))
+    wish = KeyOptions(given=(make_key(WORLD.rng, P256), make_key(WORLD.rng, P256)))
     assert isinstance(order(node, "on", wish), Refused)
 
 

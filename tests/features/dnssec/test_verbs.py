@@ -9,8 +9,9 @@ from dns_node.dns.dnssec.keys import ED25519, P256, RSASHA256
 from dns_node.dns.dnssec.signing import ZSK, make_key
 from dns_node.features.dnssec.actions import key_options_of
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
+from tests.worlds import WORLD
 
-KEY = make_key(P256)
+KEY = make_key(WORLD.rng, P256)
 TEXT = base64.b64encode(KEY.private).decode()
 
 
