@@ -2,7 +2,6 @@
 
 import os
 import re
-import time
 from collections import deque
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -23,6 +22,7 @@ from dns_node.native_module import find_module
 from dns_node.store.reader import LmdbReader
 from dns_node.system.file_patterns import FileSearch, Omission, is_copy, is_pattern
 from dns_node.system.systemd_service import describe_file_error
+from dns_node.system.world import Clock
 
 SCAN_BATCH: Final = 2000
 SORTED_AT_ONCE: Final = 10_000
@@ -86,7 +86,7 @@ class FoundFiles:
 
 
 def find_files(
-    files: Sequence[ZoneFile], load: LoadRun, readings: FileReadings | None = None
+    files: Sequence[ZoneFile], load: LoadRun, clock: Clock, readings: FileReadings | None = None
 ) -> FoundFiles:
     """Expand *files* to distinct absolute paths, with large files last.
 
@@ -111,7 +111,7 @@ def find_files(
                 found.unchanged[path] = None
             else:
                 seen.add(path)
-                waiting.append(_waiting_file(path, file.origin, stamp))
+                waiting.append(_waiting_file(path, file.origin, stamp, clock))
         omitted = _omitted_by_both(search, load)
         _report_omissions(omitted, load)
         if not is_there and not any(each.kind == "unreadable" for each in omitted.values()):
@@ -184,12 +184,12 @@ def _with_large_last(files: Collection[WaitingFile]) -> deque[WaitingFile]:
     return deque((*small, *sorted(large, key=attrgetter("size_octets"))))
 
 
-def _waiting_file(path: str, origin: str | None, stamp: Stamp) -> WaitingFile:
+def _waiting_file(path: str, origin: str | None, stamp: Stamp, clock: Clock) -> WaitingFile:
     """Return the `WaitingFile` for *path*. Its *stamp*, the metadata used to detect changes, is
     omitted if the file was modified too recently for its timestamps to be reliable."""
     if stamp is None:
         return WaitingFile(path, origin)
-    is_settled = 0 <= stamp[4] < time.time_ns() - SETTLED_NS
+    is_settled = 0 <= stamp[4] < clock.time_ns() - SETTLED_NS
     return WaitingFile(path, origin, stamp[2], stamp if is_settled else None)
 
 

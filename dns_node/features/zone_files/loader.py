@@ -1,6 +1,5 @@
 """Loads managed zone files: reads them in a thread, plans on a snapshot, and proposes commands."""
 
-import secrets
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
 from dataclasses import replace
@@ -16,7 +15,6 @@ from twisted.internet.defer import (
     ensureDeferred,
     gatherResults,
 )
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.cluster.operations.comments import AT_ONCE_MAX, PutComments
@@ -43,6 +41,8 @@ from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Edits
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
+from dns_node.system.threads import run_in_pool
+from dns_node.system.world import PENDING, World
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -95,13 +95,19 @@ class Loader:
         discard: Discard = leave,
         readings: FileReadings | None = None,
         make_template: MakeTemplate = lambda _, apex: template(apex),
+        *,
+        world: World = PENDING,
+        reactor: Any = None,  # PENDING
     ):
+        if reactor is None:  # PENDING
+            from twisted.internet import reactor  # PENDING
+        self._world, self._reactor = world, reactor
         self._discard = discard
         self._readings = readings = readings or FileReadings()
         held: set[str] = set()
-        self.reader = ZoneFileReader(node_id, new_reader(), held, readings, make_template)
-        slow = ZoneFileReader(node_id, new_reader(), held, readings, make_template, for_slow=True)
-        self.readers = self.reader, slow
+        shared = held, readings, make_template, world.clock
+        self.reader = ZoneFileReader(node_id, new_reader(), *shared)
+        self.readers = self.reader, ZoneFileReader(node_id, new_reader(), *shared, for_slow=True)
         self._thread, self._slow_thread = DeferredLock(), DeferredLock()
         self._finding = DeferredLock()
         """Held while scanning for files, because concurrent scans only slow each other down."""
@@ -170,7 +176,7 @@ class Loader:
             what = f"the node is stopping, and has left {counted(len(waiting), 'file')} unread."
             load.findings.problems.append(Problem("", what, "Try again when the node is back."))
         if mode == "replace" and files_found > 1:
-            await deferToThread(_warn_of_shared_zones, load)
+            await run_in_pool(self._reactor, _warn_of_shared_zones, load)
         if not is_asked and not self.reader.is_stopping:
             await self._withdraw(load, propose)
         await self._in_thread(self._save_readings, load)
@@ -183,9 +189,10 @@ class Loader:
 
     async def _find(self, files: Sequence[ZoneFile], load: LoadRun) -> deque[WaitingFile]:
         """Expand *files*, and return those that need to be read."""
+        find = partial(find_files, files, load, self._world.clock)
         if load.is_asked or load.mode is not None:
-            return (await deferToThread(find_files, files, load)).waiting
-        found = await self._finding.run(deferToThread, find_files, files, load, self._readings)
+            return (await run_in_pool(self._reactor, find)).waiting
+        found = await self._finding.run(run_in_pool, self._reactor, find, self._readings)
         start = b""
         while found.unchanged and not self.reader.is_stopping:
             start = await self._in_thread(self.reader.skip_loaded, found, load, start)
@@ -199,9 +206,9 @@ class Loader:
         """Read the next batch of *waiting* files, or wait until another load releases one."""
         for reader, thread in zip(self.readers, (self._thread, self._slow_thread), strict=True):
             if any(map(reader.may_read, waiting)):
-                is_awaited = partial(bool, thread.waiting)
+                read = partial(reader.read, waiting, load, partial(bool, thread.waiting))
                 try:
-                    return await thread.run(deferToThread, reader.read, waiting, load, is_awaited)
+                    return await thread.run(run_in_pool, self._reactor, read)
                 except BaseException:
                     self._release(load.read)  # Others may wait for them.
                     raise
@@ -234,7 +241,7 @@ class Loader:
             loss = NO_LOSS  # The first command was checked against the total loss.
 
     def _in_thread(self, function: Callable[..., T], *arguments: Any) -> "Deferred[T]":
-        return self._thread.run(deferToThread, function, *arguments)
+        return self._thread.run(run_in_pool, self._reactor, function, *arguments)
 
     async def _finish(
         self, importing: Coroutine[Any, Any, None], together: Sequence[ReadZone],
@@ -332,7 +339,7 @@ class Loader:
         finally:
             nodes = read.contents.nodes
             if len(nodes) >= STAGED_NAMES_MIN:
-                await deferToThread(nodes.clear)
+                await run_in_pool(self._reactor, nodes.clear)
 
     async def _propose_import(
         self, read: ReadZone, operation: Import, propose: Propose, note_progress: ProgressCallback
@@ -341,7 +348,7 @@ class Loader:
         edits = Edits((operation, *comments), read.conditions, reason, read.loss)
         if not read.plan.is_staged:
             return await propose(edits)
-        stage, key = secrets.token_bytes(OPERATION_ID_OCTETS), read.key
+        stage, key = self._world.rng.randbytes(OPERATION_ID_OCTETS), read.key
         answer = await _stage_rows(stage, read, edits, propose, note_progress)
         if answer is None:
             publish = PublishRows(

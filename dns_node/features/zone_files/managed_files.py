@@ -6,11 +6,10 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import BinaryIO, Final
+from typing import Any, BinaryIO, Final
 
 from msgspec import structs
 from twisted.internet.defer import DeferredSemaphore
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations.conditions import ZoneIsFrom
 from dns_node.cluster.operations.members import Trim
@@ -43,6 +42,8 @@ from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.requests.rights import find_forbidden_import
 from dns_node.service.requests.zone_templates import file_template
 from dns_node.store.reader import LmdbReader
+from dns_node.system.threads import run_in_pool
+from dns_node.system.world import PENDING, World
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -73,7 +74,13 @@ class ManagedFiles:
         files: Sequence[ZoneFile] = (),
         reread: Callable[[], Sequence[str]] = lambda: (),
         data_dir: str | None = None,
+        *,
+        world: World = PENDING,
+        reactor: Any = None,  # PENDING
     ):
+        if reactor is None:  # PENDING
+            from twisted.internet import reactor  # PENDING
+        self._world, self._reactor = world, reactor
         self._data_dir = Path(data_dir or settings().node(node_id).data_dir)
         self._node_id, self._store, self._settings = node_id, store, settings
         self._alarms, self._reread = alarms, reread
@@ -121,7 +128,7 @@ class ManagedFiles:
         settings = self._settings()
         return await load_view_file(
             self._store, settings, actor, options, file, settings.zone_dir, view_name,
-            note_progress, sent,
+            self._world.clock, note_progress, sent,
         )  # fmt: skip
 
     async def load_text(
@@ -161,12 +168,12 @@ class ManagedFiles:
         self._uploads.add(path)
         await self._places.acquire()
         try:
-            await deferToThread(_write, path, text)
+            await run_in_pool(self._reactor, _write, path, text)
             file = ZoneFile(str(path), name_text(origin))
             if view_name:
                 report = await load_view_file(
                     self._store, self._settings(), actor, options, file, str(path.parent),
-                    view_name, note_progress,
+                    view_name, self._world.clock, note_progress,
                 )  # fmt: skip
             else:
                 report = await self._load(
@@ -297,7 +304,13 @@ class ManagedFiles:
             self._loaded_from = machine
             readings = FileReadings(self._data_dir / FILE_NAME)
             self._loader = Loader(
-                self._node_id, machine.writer.reader, self._discard, readings, self._template
+                self._node_id,
+                machine.writer.reader,
+                self._discard,
+                readings,
+                self._template,
+                world=self._world,
+                reactor=self._reactor,
             )
         limits = settings.limits
         for reader in self._loader.readers:

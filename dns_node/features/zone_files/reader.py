@@ -1,6 +1,5 @@
 """Reads managed zone files and plans their imports. Runs in a thread."""
 
-import time
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from hashlib import sha256
@@ -55,6 +54,7 @@ from dns_node.resolver.validator.whole_zone import verify_zone
 from dns_node.service.requests.mass_removal import NO_LOSS, Loss, count_lost, records_beyond
 from dns_node.store.reader import LmdbReader
 from dns_node.system import gc_pauses
+from dns_node.system.world import Clock
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ALIAS, NSEC, NSEC3, SOA, A
@@ -112,6 +112,7 @@ class ZoneFileReader:
         held: set[str],
         readings: FileReadings,
         make_template: MakeTemplate,
+        clock: Clock,
         *,
         for_slow: bool = False,
     ):
@@ -119,7 +120,7 @@ class ZoneFileReader:
         self._reader = reader
         # The snapshot is renewed for each use; an idle one would pin freed pages.
         reader.reset()
-        self._make_template = make_template
+        self._make_template, self._clock = make_template, clock
         self.limits = FileLimits()
         self.held, self._is_for_slow = held, for_slow
         self.is_stopping = False
@@ -162,13 +163,13 @@ class ZoneFileReader:
         else:
             return []
         found: list[tuple[str, list[ReadZone]]] = []
-        end_s = time.monotonic() + TURN_S
+        end_s = self._clock.monotonic() + TURN_S
         self._reader.renew()
         try:
             with gc_pauses.without_collection():
                 while files and self.may_read(files[0]):
                     if files[0].path not in self._small:  # Use what was read ahead.
-                        is_over = len(found) >= BATCH_FILES or time.monotonic() > end_s
+                        is_over = len(found) >= BATCH_FILES or self._clock.monotonic() > end_s
                         if found and (self._is_for_slow or is_over):
                             break
                         if files[0].is_quick and not load.sent.sizes:
@@ -233,7 +234,9 @@ class ZoneFileReader:
             small = self._small.pop(path, None)
             text = ""
             if small is None:
-                allowance = ReadBudget(self.limits, time.thread_time, is_postponed, sent=load.sent)
+                allowance = ReadBudget(
+                    self.limits, self._clock.thread_time, is_postponed, sent=load.sent
+                )
                 text = read_text(path, allowance)
             cause = _input_hash(file, text) if small is None else small.cause
             if before and cause == before.cause and self._is_loaded(path, before, load):

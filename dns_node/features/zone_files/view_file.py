@@ -1,6 +1,5 @@
 """Loads a zone file as one view's complete version of a zone."""
 
-import time
 from functools import partial
 
 from dns_node.cluster.operations.settings import zone_limits
@@ -18,19 +17,21 @@ from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.requests.request import Actor, Options
 from dns_node.store.reader import LmdbReader
+from dns_node.system.world import Clock
 from dns_node.wire.names import parse_name
 
 
 async def load_view_file(
     store: ReplicatedStore, settings: Settings, actor: Actor, options: Options,
-    file: ZoneFile, zone_dir: str | None, view_name: str,
+    file: ZoneFile, zone_dir: str | None, view_name: str, clock: Clock,
     note_progress: ProgressCallback = ignore_progress, sent: SentFiles = NOT_SENT,
 ) -> LoadReport:  # fmt: skip
     """Replace the records that the view *view_name* sees in a zone with those in *file*, whose
     includes are in *zone_dir*. The file is not tracked for reloading. Raises StoreError while the
     store is closed."""
+    read = partial(_read, settings, file, zone_dir, sent, clock)
     try:
-        zone = await store.plan(actor.name, partial(_read, settings, file, zone_dir, sent))
+        zone = await store.plan(actor.name, read)
     except InputError as error:
         return LoadReport(problems=tuple(error.problems))
     findings = Findings(list(zone.warnings), warned=zone.warned)
@@ -42,7 +43,12 @@ async def load_view_file(
 
 
 def _read(
-    settings: Settings, file: ZoneFile, zone_dir: str | None, sent: SentFiles, snapshot: LmdbReader
+    settings: Settings,
+    file: ZoneFile,
+    zone_dir: str | None,
+    sent: SentFiles,
+    clock: Clock,
+    snapshot: LmdbReader,
 ) -> ZoneContents:
     limits, native = settings.limits, find_module()
     allowed = FileLimits(limits.zone_file_records, limits.zone_file_mib << 20, limits.zone_file_s)
@@ -51,7 +57,7 @@ def _read(
         parse_name(file.origin) if file.origin else None,
         zone_dir,
         limits=zone_limits(snapshot),
-        allowance=ReadBudget(allowed, time.thread_time, sent=sent),
+        allowance=ReadBudget(allowed, clock.thread_time, sent=sent),
         may_be_legacy=False,
         records=None if native is None else native.ZoneRecords(),
     )
