@@ -4,6 +4,7 @@ import shutil
 import tempfile
 from pathlib import Path
 
+from twisted.internet import reactor
 from twisted.trial.unittest import TestCase
 
 from dns_node.config.nodes import ZoneFile
@@ -11,6 +12,7 @@ from dns_node.features.zone_files.loader import Loader
 from dns_node.service.requests.request import Actor, Options
 from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import FakeNode
+from tests.worlds import WORLD
 
 
 def zone_text(names):
@@ -31,7 +33,7 @@ class FileCase(TestCase):
         self.node = FakeNode(self.folder / "data")
         self.addCleanup(self.node.close)
         self.path = self.folder / "example.net.zone"
-        self.loader = Loader("0", self.node.machine.writer.reader)
+        self.loader = Loader("0", self.node.machine.writer.reader, world=WORLD, reactor=reactor)
         self.is_forced = False
 
     async def propose(self, edits):

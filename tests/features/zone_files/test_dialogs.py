@@ -3,6 +3,7 @@
 from dataclasses import replace
 from pathlib import Path
 
+from twisted.internet import reactor
 from twisted.internet.defer import Deferred
 
 from dns_node.config.launch import Arguments
@@ -16,6 +17,7 @@ from tests.features.settings.test_in_force import keeper_of
 from tests.features.zone_files.file_case import FileCase
 from tests.interfaces.fake_node import FakeNode, features_of
 from tests.resolver.signed_zone import SignedZone
+from tests.worlds import WORLD
 
 
 class DialogCase(FileCase):
@@ -30,7 +32,16 @@ class DialogCase(FileCase):
         """Talk to *node*, as after a start with these files in its configuration."""
         files = tuple(ZoneFile(str(self.folder / name), None) for name in listed)
         node.settings = replace(node.settings, zone_files=files)
-        managed = ManagedFiles("0", node.store, lambda: node.settings, node.alarms, files, reread)
+        managed = ManagedFiles(
+            "0",
+            node.store,
+            lambda: node.settings,
+            node.alarms,
+            files,
+            reread,
+            world=WORLD,
+            reactor=reactor,
+        )
         self.session = Session(Conversation(node, features_of(node, managed), Actor("ctl", "me")))
 
     def write(self, name: str, text: str) -> Path:

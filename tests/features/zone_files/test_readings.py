@@ -1,6 +1,7 @@
 """What was read is remembered, also by the next process."""
 
 import pytest
+from twisted.internet import reactor
 from twisted.internet.defer import Deferred
 
 from dns_node.diagnostics.errors import Problem
@@ -8,6 +9,7 @@ from dns_node.features.zone_files import found_files, reader, readings
 from dns_node.features.zone_files.loader import Loader
 from dns_node.features.zone_files.readings import FileReading, FileReadings
 from tests.features.zone_files.file_case import FileCase, zone_text
+from tests.worlds import WORLD
 
 
 def reading(number):
@@ -79,7 +81,9 @@ class RestartTest(FileCase):
         async def reads_after_a_start() -> int:
             read.clear()
             new_reader = self.node.machine.writer.reader
-            self.loader = Loader("0", new_reader, readings=FileReadings(file))
+            self.loader = Loader(
+                "0", new_reader, readings=FileReadings(file), world=WORLD, reactor=reactor
+            )
             report = await self.load()
             assert not report.problems, report
             return len(read)

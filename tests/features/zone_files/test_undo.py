@@ -2,6 +2,7 @@
 
 import re
 
+from twisted.internet import reactor
 from twisted.internet.defer import Deferred
 
 from dns_node.config.nodes import ZoneFile
@@ -11,6 +12,7 @@ from dns_node.service.reports.answer import Done
 from dns_node.service.requests.request import Actor, Undo
 from tests.cluster.operations.keyrings import first_keyring
 from tests.features.zone_files.test_dialogs import DialogCase
+from tests.worlds import WORLD
 
 HEAD = "$ORIGIN a.example.\n$TTL 60\n@ SOA ns h 1 2 {} 4 5\n@ NS ns\nns A 192.0.2.1\n"
 
@@ -159,7 +161,7 @@ class UndoTest(DialogCase):
 
     def test_another_node_does_not_bring_back_what_was_undone(self):
         async def story() -> None:
-            other = Loader("1", self.node.machine.writer.reader)
+            other = Loader("1", self.node.machine.writer.reader, world=WORLD, reactor=reactor)
             files = [ZoneFile(str(self.folder / "a.zone"), None)]
             await self.begin_with(["www A 192.0.2.180"])
             await other.load(files, None, None, self.propose, is_asked=False)
@@ -178,7 +180,7 @@ class UndoTest(DialogCase):
 
     def test_another_node_does_not_repeat_an_edit_over_later_changes(self):
         async def story() -> None:
-            other = Loader("1", self.node.machine.writer.reader)
+            other = Loader("1", self.node.machine.writer.reader, world=WORLD, reactor=reactor)
             files = [ZoneFile(str(self.folder / "a.zone"), None)]
             await self.begin_with(["www A 192.0.2.1", "mail A 192.0.2.2"])
             await other.load(files, None, None, self.propose, is_asked=False)

@@ -22,6 +22,7 @@ from dns_node.service.requests.request import NO_OPTIONS, Actor
 from dns_node.wire.names import parse_name
 from tests.features.zone_files.file_case import FileCase, zone_text
 from tests.interfaces.fake_node import ME, router_of
+from tests.worlds import WORLD
 
 APEX = parse_name("example.net.")
 VIEWER = Actor("http", "viewer", (parse_rule("allow read"),))
@@ -42,7 +43,9 @@ class UploadTest(FileCase):
         """Make the door for files."""
         super().setUp()
         node = self.node
-        self.files = ManagedFiles("0", node.store, lambda: node.settings, node.alarms)
+        self.files = ManagedFiles(
+            "0", node.store, lambda: node.settings, node.alarms, world=WORLD, reactor=reactor
+        )
         data_dir = node.settings.node("0").data_dir
         self.uploads = self.folder / data_dir / "uploads"
         self.node.replica.commands.clear()
@@ -76,7 +79,13 @@ class UploadTest(FileCase):
             self.uploads.rmdir()
             node, other = self.node, self.folder / "other"
             self.files = ManagedFiles(
-                "0", node.store, lambda: node.settings, node.alarms, data_dir=str(other)
+                "0",
+                node.store,
+                lambda: node.settings,
+                node.alarms,
+                data_dir=str(other),
+                world=WORLD,
+                reactor=reactor,
             )
             report = await self.send(zone_text(2))
             assert isinstance(report.answers[0], Done) and not report.problems, report

@@ -4,6 +4,7 @@ import asyncio
 from io import BytesIO
 
 import pytest
+from twisted.internet import reactor
 from twisted.internet.defer import Deferred
 
 from dns_node.config.shared_settings import in_force
@@ -15,6 +16,7 @@ from dns_node.wire.names import parse_name
 from tests.features.zone_files.file_case import FileCase, zone_text
 from tests.interfaces.fake_node import ME
 from tests.service.overlay_node import OverlayNode
+from tests.worlds import WORLD
 
 APEX = parse_name("example.net.")
 VIEWS = '[{"name": "office", "networks": ["10.0.0.0/8"]}]'
@@ -28,7 +30,9 @@ class ViewFileTest(FileCase):
         super().setUp()
         node = self.node
         node.settings = in_force(node.settings, {"views": VIEWS})
-        self.files = ManagedFiles("0", node.store, lambda: node.settings, node.alarms)
+        self.files = ManagedFiles(
+            "0", node.store, lambda: node.settings, node.alarms, world=WORLD, reactor=reactor
+        )
 
     async def send(self, text, view_name="office", **options):
         """Load *text* and return the report."""
@@ -93,7 +97,9 @@ def signed(tmp_path, monkeypatch):
 
 @pytest.mark.needs("dnssec-verify", "ldns-verify-zone", "kzonecheck")
 def test_a_view_of_a_signed_zone_is_loaded_from_an_export_and_emptied(signed, tmp_path):
-    files = ManagedFiles("0", signed.store, lambda: signed.settings, signed.alarms)
+    files = ManagedFiles(
+        "0", signed.store, lambda: signed.settings, signed.alarms, world=WORLD, reactor=reactor
+    )
     signed.do("ADD: nas.example.com A 10.0.0.7 view=office", "HIDE a.example.com view=office")
     signed.shown = "office"
     (tmp_path / "zone").write_text(signed.text("example.com"))

@@ -3,6 +3,7 @@
 from pathlib import Path
 
 import pytest
+from twisted.internet import reactor
 from twisted.internet.defer import Deferred
 
 from dns_node.cluster.operations.zone_files import Import
@@ -17,6 +18,7 @@ from dns_node.service.reports.answer import Done
 from dns_node.service.requests.request import Edits
 from dns_node.wire.names import name_text, parse_name
 from tests.features.zone_files.file_case import FileCase
+from tests.worlds import WORLD
 
 
 def zone_text(name: str, address: str = "192.0.2.1") -> str:
@@ -31,7 +33,10 @@ class WithdrawalTest(FileCase):
         """Write the files."""
         super().setUp()
         self.patch(found_files, "SETTLED_NS", 0)
-        self.loaders = {"0": self.loader, "1": Loader("1", self.node.machine.writer.reader)}
+        self.loaders = {
+            "0": self.loader,
+            "1": Loader("1", self.node.machine.writer.reader, world=WORLD, reactor=reactor),
+        }
         for name in "abcdef":
             self.file(name).write_text(zone_text(f"{name}.example"))
 
