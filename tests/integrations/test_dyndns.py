@@ -7,7 +7,7 @@ import pytest
 
 from dns_node.interfaces.http.router import HttpRequest
 from dns_node.transports.clients import UNKNOWN
-from tests.features.accounts.test_sessions import PASSWORD, Browser, at_once
+from tests.features.accounts.test_sessions import PASSWORD, Browser
 from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client
 from tests.interfaces.programs import Program
@@ -113,7 +113,6 @@ def test_a_client_on_this_machine_needs_a_token_too(router):
 
 
 def test_the_session_of_a_browser_is_not_accepted(router):
-    router.node.logins.in_thread = at_once
     browser = Browser(Client(router.node, "allow all"))
     browser.client.ask("PUT", "/v1/accounts/anna", {"rules": ["allow all"], "password": PASSWORD})
     assert browser.log_in() == 200

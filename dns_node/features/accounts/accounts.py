@@ -7,10 +7,10 @@ stores only its SHA-256 hash, which is sufficient for a random secret.
 
 import hmac
 import re
-import secrets
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from hashlib import sha256
+from random import Random
 
 from msgspec.structs import replace
 
@@ -27,6 +27,7 @@ from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options,
 from dns_node.service.requests.resources import Resource
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import OF_PROVIDER, AccountRow
+from dns_node.system.world import PENDING
 from dns_node.wire.account_names import display_name, is_mail_address
 from dns_node.wire.key_names import is_key_text
 
@@ -95,25 +96,26 @@ async def make_account(
     actor: Actor,
     name: str,
     rules: Sequence[str],
-    rng: bytes | None,
+    secret: bytes | None,
     password: str | None = None,
     resets_totp: bool = False,
     options: Options = NO_OPTIONS,
     *,
+    rng: Random = PENDING.rng,
     is_new: bool = False,
 ) -> NewAccount | Answer:
     """Create the account *name*, or replace its *rules*. With *is_new*, it must not exist yet.
 
-    *rng* is `SECRET_OCTETS` random octets for a new token, or None to keep the current token.
+    *secret* is `SECRET_OCTETS` random octets for a new token, or None to keep the current token.
     *password* is the hash of a new password, and *resets_totp* turns off one-time passwords.
     A dry run returns no token. A retry of a request that already created a token is
     refused, because a token is shown only once. Raises InputError for an invalid name or rule.
     """
     check_account(name, rules)
-    token = "" if rng is None else compose_token(name, rng)
+    token = "" if secret is None else compose_token(name, secret)
     texts = tuple(" ".join(rule.split()) for rule in rules)
 
-    identity = secrets.token_hex(IDENTITY_OCTETS)
+    identity = rng.randbytes(IDENTITY_OCTETS).hex()
 
     def edit(row: AccountRow | None) -> AccountRow:
         require_local(name, row)

@@ -1,6 +1,5 @@
 """Actions that list, create, change and delete accounts."""
 
-import secrets
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Annotated
@@ -184,12 +183,12 @@ class AccountActions:
         # A token would have no rights if all rules are for Kerberos principals.
         is_usable = not all(names_principals(rule) or is_denial(rule) for rule in rules)
         wants_token = before is None and is_usable if asked.token is None else asked.token
-        rng = secrets.token_bytes(accounts.SECRET_OCTETS) if wants_token else None
+        secret = call.api.rng.randbytes(accounts.SECRET_OCTETS) if wants_token else None
         password = None if asked.password is None else await self._logins.hash(asked.password)
         try:
             made = await accounts.make_account(
-                call.api.store, call.actor, name, rules, rng, password, asked.reset_totp,
-                options_of(call), is_new=is_new,
+                call.api.store, call.actor, name, rules, secret, password, asked.reset_totp,
+                options_of(call), rng=call.api.rng, is_new=is_new,
             )  # fmt: skip
         except InputError as error:
             raise ActionError(Code.INVALID, *error.problems, pointer="/rules") from error
@@ -251,11 +250,11 @@ async def _share_key(
         had_key = before is not None and snapshot.secret(f"{TSIG_SECRETS}{name}") is not None
     try:
         if text.lower() == MD5:
-            shared = new_secret(MD5)
+            shared = new_secret(call.api.rng, MD5)
         else:
-            shared = parse_secret(text) if text else new_secret()
+            shared = parse_secret(text) if text else new_secret(call.api.rng)
         made = await make_tsig_key(
-            call.api.store, call.actor, name, rules, shared, options, is_new=is_new
+            call.api, call.actor, name, rules, shared, options, is_new=is_new
         )
     except InputError as error:
         raise ActionError(Code.INVALID, *error.problems, pointer="/rules") from error

@@ -2,7 +2,6 @@
 
 import os
 import re
-import secrets
 from typing import Final
 
 from msgspec.structs import replace
@@ -54,7 +53,7 @@ class AutomationToken:
             raise InputError([Problem(self._file, what)])
         name, actor = found[1], Actor("environment", found[1])
         accounts.check_account(name, RULES)
-        identity = secrets.token_hex(accounts.IDENTITY_OCTETS)
+        identity = self._api.rng.randbytes(accounts.IDENTITY_OCTETS).hex()
 
         def edit(row: AccountRow | None) -> AccountRow:
             accounts.require_local(name, row)

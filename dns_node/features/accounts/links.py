@@ -5,8 +5,6 @@ memory of its node, so that it lets the operator in when nothing can be written.
 all of an account's links.
 """
 
-import os
-import time
 from contextlib import suppress
 from typing import Annotated, Final
 from urllib.parse import quote, unquote
@@ -99,17 +97,17 @@ class Links:
             raise ActionError.of(Code.INVALID, "reset_totp needs reset_password.")
         name, row = existing_account(call)
         require_local(name, row)
-        rng, valid_s = os.urandom(SECRET_OCTETS), wanted.valid_s or LINK_S
-        hashed = hash_of(compose_token(name, rng))
+        secret, valid_s = call.api.rng.randbytes(SECRET_OCTETS), wanted.valid_s or LINK_S
+        hashed = hash_of(compose_token(name, secret))
         if wanted == LinkOptions():
             self._local = dict(list(self._local.items())[1 - LOCAL_LINKS_MAX :])
-            self._local[hashed] = time.monotonic() + valid_s, version_of(row)
+            self._local[hashed] = call.api.clock.monotonic() + valid_s, version_of(row)
         else:
             refuse_own_session(call, name)
             until_ms = call.api.store.now_ms() + valid_s * 1000
             link = StoredLink(hashed, until_ms, wanted.reset_password, wanted.reset_totp)
             await _store_link(call, name, row.identity, link)
-        return LoginLink(compose_token(quote(display_name(name), safe=""), rng), valid_s)
+        return LoginLink(compose_token(quote(display_name(name), safe=""), secret), valid_s)
 
     @action("POST /v1/session/link", Me, right=Access.ANYBODY, body=Link)
     async def follow_link(self, call: Call[object, Link]) -> WithHeaders:
@@ -142,7 +140,8 @@ class Links:
         if link is not None:
             return await self._logins.begin(name, version_of(row), link=link)
         until_s, version = self._local.pop(hashed)
-        return await self._logins.begin(name, version) if time.monotonic() < until_s else _INVALID
+        is_valid = call.api.clock.monotonic() < until_s
+        return await self._logins.begin(name, version) if is_valid else _INVALID
 
 
 def _find_link(row: AccountRow, hashed: str, now_ms: int) -> StoredLink | None:

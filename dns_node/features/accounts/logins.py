@@ -9,11 +9,10 @@ host.  The second, the key, is known only to the web page served on this port.
 
 import hmac
 import logging
-import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Final
 
 from msgspec.structs import replace
 from twisted.internet.defer import DeferredLock
@@ -47,6 +46,7 @@ from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.request import Actor
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import AccountRow, LoginSession, StoredLink, totp_secret
+from dns_node.system.threads import run_in_pool
 
 SESSION_S: Final = 12 * 3600
 SKEW_S: Final = 3600
@@ -79,12 +79,6 @@ class LoginRefusal:
     name: str = ""
 
 
-async def _in_thread(function: Callable[..., Any], *arguments: Any) -> Any:
-    from twisted.internet.threads import deferToThread
-
-    return await deferToThread(function, *arguments)
-
-
 AccountVersion = tuple[str, str]
 """An account's identity and password hash; a change in either invalidates logins in progress."""
 
@@ -107,9 +101,8 @@ class Logins:
     """Authenticates users and manages their sessions. Use it on the reactor thread only."""
 
     def __init__(self, seconds: Callable[[], float], api: NodeApi):
-        self._store = api.store
+        self._store, self._reactor, self._rng = api.store, api.reactor, api.rng
         self._seconds = seconds
-        self.in_thread: Callable[..., Awaitable[Any]] = _in_thread
         self._limits = LoginLimits()
         self._checks = LoginQueue()
         self._local_sessions: dict[str, tuple[int, AccountVersion]] = {}
@@ -117,7 +110,7 @@ class Logins:
         An expiry of 0 marks a session that was logged out here."""
         self._steps: dict[str, int] = {}
         self._programs: dict[str, DeferredLock] = {}
-        self._hmac_key = os.urandom(32)
+        self._hmac_key = self._rng.randbytes(32)
         self._verified: dict[bytes, None] = {}
 
     def find_actor(
@@ -190,7 +183,7 @@ class Logins:
             self._limits.forgive(address, name)
             return LoginRefusal("Too many logins are in progress.", 1.0, name)
         try:
-            is_right = await self.in_thread(is_password, password, hashed)
+            is_right = await run_in_pool(self._reactor, is_password, password, hashed)
         finally:
             self._checks.leave()
         return None if is_right else self._refuse(name)
@@ -228,7 +221,10 @@ class Logins:
         Raises StaleAccountError if the account no longer matches *version*, or if the TOTP *step*
         or the *link* was already used. Raises ActionError if the link's use can't be stored.
         """
-        secret, now_ms = compose_token(name, os.urandom(SECRET_OCTETS)), self._store.now_ms()
+        secret, now_ms = (
+            compose_token(name, self._rng.randbytes(SECRET_OCTETS)),
+            self._store.now_ms(),
+        )
         session = LoginSession(hash_of(secret), now_ms + SESSION_S * 1000)
 
         def edit(row: AccountRow | None) -> AccountRow:
@@ -349,8 +345,8 @@ class Logins:
         """Return the hash of a new password. Raises InputError if the password is too short or too
         long."""
         check_new_password(password)
-        hashed: str = await self.in_thread(hash_password, password, os.urandom(SALT_OCTETS))
-        return hashed
+        salt = self._rng.randbytes(SALT_OCTETS)
+        return await run_in_pool(self._reactor, hash_password, password, salt)
 
     async def change_password(
         self, name: str, current: str, new: str, address: str
@@ -407,7 +403,7 @@ class Logins:
             return Refused.because(
                 Code.CONFLICT, "this node does not have the cluster key; do it on a voter"
             )
-        sealed = seal(secret, totp_secret(name), key, os.urandom(NONCE_SIZE_OCTETS))
+        sealed = seal(secret, totp_secret(name), key, self._rng.randbytes(NONCE_SIZE_OCTETS))
         return await change_account(
             self._store,
             Actor("http", name),

@@ -4,7 +4,6 @@ passwords."""
 import base64
 import binascii
 import math
-import os
 from typing import Annotated
 
 from msgspec import Meta, Struct
@@ -143,7 +142,7 @@ def _session_only(call: Call) -> list[Need]:
 async def offer_totp(call: Call) -> TotpSecret:
     """Generate a secret for one-time passwords, to be added to an authenticator app and then
     confirmed."""
-    secret = os.urandom(TOTP_SECRET_OCTETS)
+    secret = call.api.rng.randbytes(TOTP_SECRET_OCTETS)
     uri = totp_uri(secret, display_name(call.actor.name), _ISSUER)
     return TotpSecret(base64.b32encode(secret).decode(), uri)
 

@@ -7,10 +7,10 @@ encrypted with a key that only voters have, so edge nodes (non-voting replicas) 
 import base64
 import binascii
 import json
-import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from random import Random
 from typing import Final
 
 from msgspec.structs import replace
@@ -26,7 +26,7 @@ from dns_node.features.accounts.accounts import (
     require_local,
 )
 from dns_node.service.access.rule_warnings import check_new_rules
-from dns_node.service.changes.replicated_store import ReplicatedStore
+from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer
 from dns_node.service.requests.request import NO_OPTIONS, Actor, Options
 from dns_node.service.requests.sealed_settings import seal_for_voters
@@ -74,9 +74,9 @@ class SharedSecret:
         return f"{self.algorithm}:{name}:{self.text}"
 
 
-def new_secret(algorithm: str = ALGORITHM) -> SharedSecret:
+def new_secret(rng: Random, algorithm: str = ALGORITHM) -> SharedSecret:
     """Return a new random secret."""
-    return SharedSecret(algorithm, os.urandom(SECRET_OCTETS))
+    return SharedSecret(algorithm, rng.randbytes(SECRET_OCTETS))
 
 
 def parse_secret(text: str) -> SharedSecret:
@@ -98,7 +98,7 @@ def parse_secret(text: str) -> SharedSecret:
 
 
 async def make_tsig_key(
-    store: ReplicatedStore,
+    api: NodeApi,
     actor: Actor,
     name: str,
     rules: Sequence[str],
@@ -114,6 +114,7 @@ async def make_tsig_key(
     if not is_key_text(name):
         raise InputError([Problem(name[:63], "the name of a TSIG key must be a domain name.")])
     texts = tuple(" ".join(rule.split()) for rule in rules)
+    store = api.store
     await store.begin()
     with store.snapshot() as snapshot:
         if shared.algorithm == MD5 and (schema := snapshot.meta().schema) < MD5_SINCE:
@@ -122,7 +123,7 @@ async def make_tsig_key(
         require_local(name, before)
         check_account(name, rules or (() if before is None else before.rules))
         check_new_rules(texts, before.rules if before else ())
-        identity = before.identity if before else os.urandom(IDENTITY_OCTETS).hex()
+        identity = before.identity if before else api.rng.randbytes(IDENTITY_OCTETS).hex()
         plain = json.dumps([identity, shared.algorithm, shared.text]).encode()
         sealed = seal_for_voters(snapshot, name, TSIG_SECRETS + name, plain, store.keys())
 

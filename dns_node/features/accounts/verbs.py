@@ -2,7 +2,6 @@
 login link for the web page."""
 
 import re
-import secrets
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from difflib import get_close_matches
@@ -55,6 +54,7 @@ from dns_node.service.actions.verb import (
 from dns_node.service.local_networks import NetworkReader
 from dns_node.service.node import NodeApi
 from dns_node.service.requests.request import Actor
+from dns_node.system.threads import run_in_pool
 from dns_node.wire.account_names import account_name, display_name
 
 ACCOUNT: Final = Verb(
@@ -400,7 +400,12 @@ def _render_deleted(deleted: actions.AccountDeleted, call: Call) -> Iterator[str
 
 
 async def import_account(
-    api: NodeApi, logins: Logins, actor: Actor, name: str, password: str, rules: tuple[str, ...]
+    api: NodeApi,
+    logins: Logins,  # PENDING: unused
+    actor: Actor,
+    name: str,
+    password: str,
+    rules: tuple[str, ...],
 ) -> VerbReply:
     """Create the account *name* with a password carried over from another product, which is exempt
     from the minimum length. Refuse if the account exists with different rules."""
@@ -409,10 +414,10 @@ async def import_account(
     if known is not None and known.rules != rules:
         why = f"there is an account {name} with other rules"
         return refused(f"ACCOUNT {name}", f"{why}; delete it first: ACCOUNT remove {name}")
-    salt = secrets.token_bytes(SALT_OCTETS)
-    hashed = await logins.in_thread(hash_password, password, salt)
+    salt = api.rng.randbytes(SALT_OCTETS)
+    hashed = await run_in_pool(api.reactor, hash_password, password, salt)
     try:
-        made = await accounts.make_account(api.store, actor, name, rules, None, hashed)
+        made = await accounts.make_account(api.store, actor, name, rules, None, hashed, rng=api.rng)
     except InputError as error:
         return VerbReply(tuple(map(str, error.problems)), REFUSED)
     return reply_to(made.done if isinstance(made, NewAccount) else made, f"ACCOUNT {name}")
@@ -504,7 +509,9 @@ class LoginLinks:
             return VerbReply((f"OK would print a link for {who} (dry run: nothing was changed)",))
         if row is None:
             rules = TEMPLATES["administrator"]
-            made = await accounts.make_account(call.api.store, call.actor, name, rules, None)
+            made = await accounts.make_account(
+                call.api.store, call.actor, name, rules, None, rng=call.api.rng
+            )
             if not isinstance(made, NewAccount):
                 return reply_to(made, f"ACCOUNT {name}")
         issued = await self._links.make_link(call)

@@ -1,7 +1,6 @@
 """Sends alarms to the URL in `alarms.webhook`, in order, retrying until each is delivered."""
 
 import json
-import time
 from collections import deque
 from collections.abc import Callable
 from typing import Any, Final
@@ -85,7 +84,7 @@ class AlarmWebhook:
             "subject": alarm.subject,
             "state": state,
             "text": text,
-            "at_ms": time.time_ns() // 1_000_000,
+            "at_ms": self._api.clock.time_ns() // 1_000_000,
         }
         self._waiting.append(json.dumps(message).encode())
 
@@ -110,6 +109,7 @@ class AlarmWebhook:
             url,
             headers,
             body,
+            world=self._api.world,
             timeout_s=ANSWER_S,
             total_s=ANSWER_S,
             size_octets_max=0,

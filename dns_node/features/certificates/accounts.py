@@ -4,8 +4,6 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from twisted.internet import reactor as _reactor
-
 from dns_node.config.acme_section import AcmeSection
 from dns_node.diagnostics.messages import Message
 from dns_node.features.certificates.state import (
@@ -21,20 +19,17 @@ from dns_node.service.own_lookups import fallback_resolver
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.sealed_settings import find_password
 from dns_node.store.rows import StoreSnapshot
-from dns_node.system.daemon_threads import run_in_thread
+from dns_node.system.threads import run_in_thread
 
 if TYPE_CHECKING:
     from dns_node.features.certificates.authority import Authority
 
-reactor: Any = _reactor
 _Result = TypeVar("_Result")
 
 
-async def in_thread(work: Callable[..., _Result], *arguments: Any) -> _Result:
+async def in_thread(api: NodeApi, work: Callable[..., _Result], *arguments: Any) -> _Result:
     """Call the blocking function *work* without blocking the reactor, and return its result."""
-    if not reactor.running:
-        return work(*arguments)
-    return await run_in_thread(reactor, lambda: work(*arguments))
+    return await run_in_thread(api.world, api.reactor, lambda: work(*arguments))
 
 
 async def connect(section: AcmeSection, api: NodeApi) -> "Authority":
@@ -43,44 +38,43 @@ async def connect(section: AcmeSection, api: NodeApi) -> "Authority":
     def work() -> "Authority":
         from dns_node.features.certificates.authority import Authority  # Slow to load.
 
-        return Authority(section, fallback_resolver(reactor, api))
+        return Authority(api.world, section, fallback_resolver(api.reactor, api))
 
-    return await in_thread(work)
+    return await in_thread(api, work)
 
 
-async def log_in(
-    authority: "Authority", section: AcmeSection, store: ReplicatedStore
-) -> Edits | None:
+async def log_in(authority: "Authority", section: AcmeSection, api: NodeApi) -> Edits | None:
     """Use the cluster's account at *authority*. If there is none, register one, and return the
     change that stores its key. The store must be current. Raises OrderError or StoreError."""
-    name, external = account_secret(section), section.external_account
+    store, name, external = api.store, account_secret(section), section.external_account
     with store.snapshot() as snapshot:
         _voters_key(snapshot, store)  # Don't register an account whose key can't be stored.
         stored = read_secret(snapshot, name, store.keys())
         mac_key = find_password(snapshot, external, store.keys()) if external else ""
     if external and not mac_key and stored is None:
         raise OrderError("the key of the external account is missing; set its password again.")
-    key = await in_thread(authority.log_in, stored, mac_key or "")
-    return None if key == stored else write_key(key, section, store)
+    key = await in_thread(api, authority.log_in, stored, mac_key or "")
+    return None if key == stored else write_key(key, section, api)
 
 
 async def replace_key(section: AcmeSection, api: NodeApi) -> Edits:
     """Replace the account's key at the authority, and return the change that stores the new key.
     If the stored key does not work, register a new account. Raises OrderError or StoreError."""
-    authority, store = await connect(section, api), api.store
-    if registered := await log_in(authority, section, store):
+    authority = await connect(section, api)
+    if registered := await log_in(authority, section, api):
         note = Message.warning(
             "new_acme_account",
             "the authority knew no account with the old key; a new one is registered.",
         )
         return replace(registered, notes=(note,))
-    return write_key(await in_thread(authority.change_key), section, store)
+    return write_key(await in_thread(api, authority.change_key), section, api)
 
 
-def write_key(key: bytes, section: AcmeSection, store: ReplicatedStore) -> Edits:
+def write_key(key: bytes, section: AcmeSection, api: NodeApi) -> Edits:
     """Return the change that stores *key* for the account of *section*. Raises KeyMissingError."""
-    with store.snapshot() as snapshot:
-        return write_secret(snapshot, account_secret(section), key, _voters_key(snapshot, store))
+    with api.store.snapshot() as snapshot:
+        voters_key = _voters_key(snapshot, api.store)
+        return write_secret(snapshot, account_secret(section), key, voters_key, rng=api.rng)
 
 
 def _voters_key(snapshot: StoreSnapshot, store: ReplicatedStore) -> bytes:

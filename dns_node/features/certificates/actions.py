@@ -138,7 +138,7 @@ async def put_certificate(call: Call[ChangeOptions, CertificateSettings]) -> Ans
     try:
         authority = await connect(section, call.api)
         authority.check_profile()
-        account = None if options.is_dry_run else await log_in(authority, section, api.store)
+        account = None if options.is_dry_run else await log_in(authority, section, api)
     except OrderError as error:
         return Refused.because(Code.CONFLICT, str(error))
     if not options.is_dry_run:
@@ -205,7 +205,7 @@ async def renew_certificate(call: Call[ChangeOptions]) -> Answer:
             return Refused.because(Code.NEEDS_FORCE, what)
         attempts = structs.replace(attempts, order=None, problem="", retry_s=0.0, held_until_s=0.0)
         state = structs.replace(state, attempts=attempts, is_renewal_requested=True)
-        edits = write_state(snapshot, state, store.keys())
+        edits = write_state(snapshot, state, store.keys(), call.api.rng)
         notes = (Message.warning("quiet", _QUIET),) if call.api.quiet_reason() else ()
         return replace(edits, reason="certificate renewal requested", notes=notes)
 
@@ -233,7 +233,7 @@ async def replace_account_key(call: Call[ChangeOptions]) -> Answer:
         return Refused.because(Code.CONFLICT, "the cluster is quiet, and leaves the account alone.")
     # No request goes to the authority for a change that would be refused.
     actor, trial = _unrestricted(call), structs.replace(options, is_dry_run=True)
-    answer = await store.change(actor, write_key(b"", section, store), trial)
+    answer = await store.change(actor, write_key(b"", section, call.api), trial)
     if not isinstance(answer, Done) or options.is_dry_run:
         return answer
     try:

@@ -7,11 +7,11 @@ load; import this module only when it is needed.
 import io
 import logging
 import math
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC
 from email.utils import parsedate_to_datetime
+from random import Random
 from typing import Any, Final, NamedTuple, TypeVar
 from urllib.parse import urlsplit
 
@@ -27,6 +27,7 @@ from dns_node.config.acme_section import AcmeSection
 from dns_node.config.openid_section import is_on_this_machine
 from dns_node.diagnostics.printable import printable
 from dns_node.features.certificates.state import Order, OrderError
+from dns_node.system.world import World
 from dns_node.transports.host_lookup import FallbackResolver
 from dns_node.transports.http.client import USER_AGENT, FetchError, fetch
 
@@ -93,9 +94,9 @@ class _Transport(BaseAdapter):
     """Sends the library's requests with our HTTP client, which limits their time and size and
     trusts the machine's authorities. Keeps the last reply, which the library's errors omit."""
 
-    def __init__(self, fallback: FallbackResolver | None):
+    def __init__(self, world: World, fallback: FallbackResolver | None):
         super().__init__()
-        self._fallback = fallback
+        self._world, self._fallback = world, fallback
         self.last = requests.Response()
 
     def send(self, request: requests.PreparedRequest, *_: Any, **__: Any) -> requests.Response:
@@ -109,6 +110,7 @@ class _Transport(BaseAdapter):
             url,
             {"Content-Type": str(kind)} if kind else {},
             body.encode() if isinstance(body, str) else None,
+            world=self._world,
             method=request.method,
             timeout_s=TIMEOUT_S,
             total_s=TIMEOUT_S,
@@ -131,8 +133,11 @@ class _Transport(BaseAdapter):
 class Authority:
     """A session with the authority of *section*. The constructor fetches its directory."""
 
-    def __init__(self, section: AcmeSection, fallback: FallbackResolver | None = None):
-        self._section, self._transport = section, _Transport(fallback)
+    def __init__(
+        self, world: World, section: AcmeSection, fallback: FallbackResolver | None = None
+    ):
+        self._section, self._transport = section, _Transport(world, fallback)
+        self._clock, self._rng = world.clock, world.rng
         self._name = f"the certificate authority at {urlsplit(section.directory or '').netloc}"
         self._net = client.ClientNetwork(alg=jose.ES256, user_agent=USER_AGENT)
         self._due_s: dict[str, float] = {}
@@ -160,7 +165,8 @@ class Authority:
             if text.isdecimal():
                 return float(text)
             moment = parsedate_to_datetime(text)
-            return max(0.0, moment.replace(tzinfo=moment.tzinfo or UTC).timestamp() - time.time())
+            until_s = moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()
+            return max(0.0, until_s - self._clock.time())
         return 0.0
 
     def check_profile(self) -> None:
@@ -181,7 +187,7 @@ class Authority:
             except _RefusalError as error:
                 if error.code not in ("accountDoesNotExist", "unauthorized"):
                     raise
-        key = new_key()
+        key = new_key(self._rng)
         self._register(key, mac_key)
         return key
 
@@ -213,7 +219,7 @@ class Authority:
 
     def change_key(self) -> bytes:
         """Give the account a new private key, and return it (PEM). The old key stops working."""
-        key = new_key()
+        key = new_key(self._rng)
         with self._explained():
             url, signer = self._directory["keyChange"], jose.JWKEC.load(key)
             account, old = self._net.account, self._net.key
@@ -242,7 +248,7 @@ class Authority:
             # An abandoned order may have replaced it already, or another account has ordered it.
             return self.place_order(None)
         with self._explained():
-            return Order(reply.headers["Location"], new_key())
+            return Order(reply.headers["Location"], new_key(self._rng))
 
     def can_continue(self, order: Order) -> bool:
         """Return whether the authority still knows *order*, and may complete it."""
@@ -383,9 +389,10 @@ class Authority:
         return _RefusalError(text, code, wait_s)
 
 
-def new_key() -> bytes:
+def new_key(rng: Random) -> bytes:
     """Return a new P-256 key as PEM. Every authority and every transport supports this type."""
-    return ec.generate_private_key(ec.SECP256R1()).private_bytes(
+    curve = ec.SECP256R1()
+    return ec.derive_private_key(rng.randrange(1, curve.group_order), curve).private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
 

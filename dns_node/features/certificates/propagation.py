@@ -3,7 +3,6 @@
 import ipaddress
 import socket
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from enum import Enum, auto
 from functools import partial
@@ -22,6 +21,8 @@ from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import find_addresses
 from dns_node.store.rows import StoreSnapshot
+from dns_node.system.world import World
+from dns_node.transports.dns_client import Stream, ask_udp, is_truncated
 from dns_node.transports.source_addresses import Sources, bind_address
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -29,7 +30,7 @@ from dns_node.wire.rrtypes import AAAA, NS, TXT, A
 
 TIMEOUT_S: Final = 2.0
 THREADS_MAX: Final = 16
-_ERRORS: Final = (dns.exception.DNSException, OSError, EOFError)
+_ERRORS: Final = (dns.exception.DNSException, OSError)
 
 
 class Check(NamedTuple):
@@ -70,13 +71,13 @@ async def resolve_servers(api: NodeApi, checks: Iterable[Check]) -> dict[str, li
 
 
 def run_checks(
-    checks: Iterable[Check], resolved: Mapping[str, Sequence[str]], sources: Sources
+    world: World, checks: Iterable[Check], resolved: Mapping[str, Sequence[str]], sources: Sources
 ) -> dict[Check, Finding]:
     """Ask the servers of *checks*, and return what they answer. The system's resolver is asked for
     a server that has no addresses in *resolved*. Blocks."""
-    run = partial(_run_check, resolved, sources)
+    run = partial(_run_check, world, resolved, sources)
     checks = list(checks)
-    with ThreadPoolExecutor(THREADS_MAX) as threads:
+    with world.new_pool("challenge-check", THREADS_MAX) as threads:
         return dict(zip(checks, threads.map(run, checks), strict=True))
 
 
@@ -94,7 +95,9 @@ def _name_servers(snapshot: StoreSnapshot, apex: WireName) -> Iterator[str]:
             yield name_text(name)
 
 
-def _run_check(resolved: Mapping[str, Sequence[str]], sources: Sources, check: Check) -> Finding:
+def _run_check(
+    world: World, resolved: Mapping[str, Sequence[str]], sources: Sources, check: Check
+) -> Finding:
     if not (addresses := set(resolved.get(check.server.host, ()))):
         with suppress(OSError, UnicodeError):
             rows = socket.getaddrinfo(check.server.host, None, type=socket.SOCK_DGRAM)
@@ -102,18 +105,23 @@ def _run_check(resolved: Mapping[str, Sequence[str]], sources: Sources, check: C
     findings = set()
     for address in addresses:
         with suppress(*_ERRORS):
-            findings.add(sources.attempt(address, partial(_ask, check, address), _ERRORS))
+            findings.add(sources.attempt(address, partial(_ask, world, check, address), _ERRORS))
     if Finding.BEHIND in findings:
         return Finding.BEHIND
     return Finding.SERVED if Finding.SERVED in findings else Finding.SILENT
 
 
-def _ask(check: Check, address: str, source: str) -> Finding:
-    from dns.query import udp_with_fallback  # Late, because it loads libraries for HTTP and QUIC.
-
-    query = dns.message.make_query(name_text(check.challenge.owner), "TXT", flags=0)
-    local, _ = bind_address(source, address)
-    reply, _ = udp_with_fallback(query, address, TIMEOUT_S, check.server.port, local)
+def _ask(world: World, check: Check, address: str, source: str) -> Finding:
+    owner, number = name_text(check.challenge.owner), world.rng.getrandbits(16)
+    query = dns.message.make_query(owner, "TXT", id=number, flags=0).to_wire()
+    server, local = (address, check.server.port), bind_address(source, address)
+    octets = ask_udp(server, [query], TIMEOUT_S, source=local, world=world).get(0)
+    if octets is None:
+        raise TimeoutError
+    if is_truncated(octets):
+        with Stream(server, TIMEOUT_S, source=local, world=world) as stream:
+            octets = stream.ask(query, world.clock.monotonic() + TIMEOUT_S)
+    reply = dns.message.from_wire(octets)
     if not reply.flags & dns.flags.AA:
         return Finding.SILENT
     rdatas = (each.to_wire() for rrset in reply.answer if rrset.rdtype == TXT for each in rrset)

@@ -6,16 +6,14 @@ which records to remove.
 """
 
 import logging
-import random
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace as replace_fields
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 from msgspec.structs import replace
-from twisted.internet import reactor as _reactor
 from twisted.internet.task import deferLater
 
 from dns_node.cluster.operations.needs import plain
@@ -48,8 +46,6 @@ from dns_node.service.requests.request import Actor, Edits
 if TYPE_CHECKING:
     from dns_node.features.certificates.authority import Authority, Proof
 
-reactor: Any = _reactor
-
 PROPAGATION_S: Final = 300.0
 """Maximum wait for members and secondary servers to serve a challenge."""
 SILENCE_S: Final = 10.0
@@ -72,21 +68,12 @@ class SupersededError(Exception):
     """The settings, the stored state or the leader have changed during a step."""
 
 
-async def _sleep(seconds: float) -> None:
-    await deferLater(reactor, seconds)
-
-
 class Renewal:
     """Keeps the certificate of the cluster current while *is_leading()*. Calls of `step` must not
-    overlap. *sleep* waits for a number of seconds."""
+    overlap."""
 
-    def __init__(
-        self,
-        api: NodeApi,
-        is_leading: Callable[[], bool],
-        sleep: Callable[[float], Awaitable[None]] = _sleep,
-    ):
-        self._api, self._store, self._is_leading, self._sleep = api, api.store, is_leading, sleep
+    def __init__(self, api: NodeApi, is_leading: Callable[[], bool]):
+        self._api, self._store, self._is_leading = api, api.store, is_leading
         self._actor = Actor.of_node("acme", api.node_id)
         self._section, self._state = AcmeSection(), State()
         """The settings and the stored state on which the current step is based."""
@@ -137,22 +124,22 @@ class Renewal:
         self._place_challenges([(name, "") for name in section.ordered_names])
         self._require_current()
         authority = await connect(section, self._api)
-        if account := await log_in(authority, section, self._store):
+        if account := await log_in(authority, section, self._api):
             account = replace_fields(account, reason="account at the certificate authority")
             _require_done(await self._store.change(self._actor, account))
         order, names = attempts.order, ", ".join(section.names)
-        if order is not None and await in_thread(authority.can_continue, order):
+        if order is not None and await in_thread(self._api, authority.can_continue, order):
             _log.info("continuing the order of a certificate for %s", names)
         else:
             _log.info("ordering a certificate for %s", names)
             self._require_current()
-            order = await in_thread(authority.place_order, self._replaced_certificate())
+            order = await in_thread(self._api, authority.place_order, self._replaced_certificate())
             state = replace(self._state, attempts=replace(attempts, order=order))
             await self._save(state, "certificate ordered", must_lead=False)
-        if proofs := await in_thread(authority.find_proofs, order):
+        if proofs := await in_thread(self._api, authority.find_proofs, order):
             await self._publish(proofs, is_strict=attempts.failures < STRICT_ATTEMPTS)
             self._require_current()
-            await in_thread(authority.answer, proofs, self._now_s())
+            await in_thread(self._api, authority.answer, proofs, self._now_s())
         chain = await self._await_chain(authority, order)
         issued = _accept(section, order, chain, self._now_s())
         await self._save(State(issued, challenges=self._state.challenges), "certificate issued")
@@ -180,10 +167,11 @@ class Renewal:
             revision = snapshot.revision()
             checks = list_checks(snapshot, self._api.settings, challenges)
         resolved = await resolve_servers(self._api, checks)
+        world, sources = self._api.world, self._api.sources
         began_s, answering, behind = self._now_s(), set(), list[str]()
         for pause_s in self._pauses(PROPAGATION_S):
             visibility = await self._store.wait_visible(revision, "all")
-            findings = await in_thread(run_checks, checks, resolved, self._api.sources)
+            findings = await in_thread(self._api, run_checks, world, checks, resolved, sources)
             answering |= {each for each in checks if findings[each] is Finding.BEHIND}
             checks = {each for each in checks if findings[each] is not Finding.SERVED}
             if self._now_s() - began_s >= SILENCE_S:
@@ -204,7 +192,9 @@ class Renewal:
             if wait_s > ISSUANCE_S:
                 break
             await self._pause(max(pause_s, wait_s))
-            chain, wait_s, problem = await in_thread(authority.advance, order, self._now_s())
+            chain, wait_s, problem = await in_thread(
+                self._api, authority.advance, order, self._now_s()
+            )
             if chain is not None:
                 return chain
             if problem and not is_reported:  # The text may vary, and each save is a revision.
@@ -224,7 +214,7 @@ class Renewal:
             pause_s = min(2 * pause_s, POLL_S_MAX)
 
     async def _pause(self, seconds: float) -> None:
-        await self._sleep(seconds)
+        await deferLater(self._api.reactor, seconds)
         self._require_current()
 
     async def _note_failure(self, error: OrderError | InputError) -> None:
@@ -240,7 +230,7 @@ class Renewal:
         assert issued is not None
         try:
             authority = await connect(self._section, self._api)
-            window = await in_thread(authority.find_window, issued.certificate())
+            window = await in_thread(self._api, authority.find_window, issued.certificate())
             wait_s = authority.wait_s
         except OrderError as error:
             _log.info("no renewal information for the certificate: %s", error)
@@ -248,7 +238,7 @@ class Renewal:
         # RFC 9773 section 4.3.2
         wait_s = min(max(wait_s or WINDOW_CHECK_S, WINDOW_CHECK_S_MIN), schedule.DAY_S)
         if window is not None and window != issued.window:
-            share = random.random()  # noqa: S311
+            share = self._api.rng.random()
             renew_s = schedule.renewal_time(issued.obtained_s, issued.expires_s, window, share)
             state = replace(self._state, issued=replace(issued, window=window, renew_s=renew_s))
             await self._save(state, f"certificate renewal at {schedule.time_text(renew_s)}")
@@ -262,7 +252,7 @@ class Renewal:
         async def plan() -> Edits:
             self._require_current(must_lead=must_lead)
             snapshot, before = self._store.shared_snapshot(), self._state.challenges
-            edits = write_state(snapshot, state, self._store.keys())
+            edits = write_state(snapshot, state, self._store.keys(), self._api.rng)
             gone = (each for each in before if each not in state.challenges)
             added = additions(each for each in state.challenges if each not in before)
             operations = (*edits.operations, *added, *removals(snapshot, gone))

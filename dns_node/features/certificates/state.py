@@ -5,10 +5,10 @@ key that all members have, because edges serve TLS too. The key of the account a
 another secret, which only voters can open.
 """
 
-import os
 from collections.abc import Mapping
 from dataclasses import fields, replace
 from hashlib import sha256
+from random import Random
 from typing import Final, Self
 
 import msgspec
@@ -24,6 +24,7 @@ from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.diagnostics.errors import StoreError
 from dns_node.service.requests.request import Edits
 from dns_node.store.rows import StoreSnapshot
+from dns_node.system.world import PENDING
 from dns_node.wire.rrset import WireName
 
 SECRET: Final = "acme certificate"  # noqa: S105
@@ -158,11 +159,13 @@ def read_state(snapshot: StoreSnapshot, keys: Mapping[str, bytes]) -> State:
     return State() if plain is None else msgspec.msgpack.decode(plain, type=State)
 
 
-def write_state(snapshot: StoreSnapshot, state: State, keys: Mapping[str, bytes]) -> Edits:
+def write_state(
+    snapshot: StoreSnapshot, state: State, keys: Mapping[str, bytes], rng: Random
+) -> Edits:
     """Return the change that replaces the state in *snapshot*. Raises KeyMissingError."""
     keyring = snapshot.keyring()
     key = keys.get(keyring.members) if keyring else None
-    return write_secret(snapshot, SECRET, msgspec.msgpack.encode(state), key)
+    return write_secret(snapshot, SECRET, msgspec.msgpack.encode(state), key, rng=rng)
 
 
 def read_secret(snapshot: StoreSnapshot, name: str, keys: Mapping[str, bytes]) -> bytes | None:
@@ -174,12 +177,19 @@ def read_secret(snapshot: StoreSnapshot, name: str, keys: Mapping[str, bytes]) -
     return None if sealed is None else unseal(sealed, name, keys)
 
 
-def write_secret(snapshot: StoreSnapshot, name: str, plain: bytes, key: bytes | None) -> Edits:
+def write_secret(
+    snapshot: StoreSnapshot,
+    name: str,
+    plain: bytes,
+    key: bytes | None,
+    *,
+    rng: Random = PENDING.rng,
+) -> Edits:
     """Return the change that replaces the secret *name* in *snapshot* with *plain*, sealed with
     *key*. Raises KeyMissingError if there is no key."""
     if key is None:
         raise KeyMissingError
-    sealed = seal(plain, name, key, os.urandom(NONCE_SIZE_OCTETS))
+    sealed = seal(plain, name, key, rng.randbytes(NONCE_SIZE_OCTETS))
     return Edits((PutSecret(name, sealed),), (SecretIs(name, snapshot.secret(name)),))
 
 

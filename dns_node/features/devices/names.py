@@ -1,7 +1,6 @@
 """Finds the names of clients: in `devices` or `local_names`, by reverse lookup, or in our zones."""
 
-import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from ipaddress import ip_address
 from itertools import islice
@@ -45,14 +44,14 @@ _Owners = dict[str, list[tuple[WireName, WireName]]]
 
 
 class DeviceNames:
-    """The names of clients. *seconds* is a monotonic clock.
+    """The names of clients.
 
     A name may come from any zone, so only accounts that may read everything get names. Parents
     get those in the setting `devices`.
     """
 
-    def __init__(self, api: NodeApi, seconds: Callable[[], float] = time.monotonic):
-        self._api, self._seconds = api, seconds
+    def __init__(self, api: NodeApi):
+        self._api, self._seconds = api, api.reactor.seconds
         self._looked_up: dict[str, tuple[str, float]] = {}
         """For each address, its name (or '') and the time at which to look it up again."""
         self._in_zones: _Owners = {}

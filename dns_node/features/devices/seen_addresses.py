@@ -4,7 +4,6 @@ Workers look up MAC addresses only while a setting lists some, and the top lists
 client by its IP address. So a device's queries from before it was named have only that address.
 """
 
-import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from math import inf
@@ -30,8 +29,8 @@ class SeenAddresses:
 
     def __init__(
         self,
+        seconds: Callable[[], float],
         read: Callable[[], Iterable[Neighbour]] = read_neighbours,
-        seconds: Callable[[], float] = time.monotonic,
     ):
         self._read = read
         self._seconds = seconds

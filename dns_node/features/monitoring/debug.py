@@ -3,21 +3,21 @@
 import cProfile
 import io
 import pstats
-import time
 import tracemalloc
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Final, Literal
 
 from msgspec import Meta, Struct
 from twisted.internet.defer import DeferredLock
 from twisted.internet.task import deferLater
-from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call, Text
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.node import NodeApi
 from dns_node.system.process import PACKAGE_ROOT
+from dns_node.system.threads import run_in_pool
 
 ROWS: Final = 40
 TRACED_OCTETS_MAX: Final = 16 << 20
@@ -46,21 +46,21 @@ async def profile(call: Call[ProfileQuery]) -> Text:
     await _profiling.acquire()
     try:
         make = _profile_cpu if call.query.kind == "cpu" else _profile_memory
-        text = await make(call.query.seconds)
+        text = await make(call.api, call.query.seconds)
     finally:
         _profiling.release()
     return Text(text.replace(f"{PACKAGE_ROOT}/", "").encode())
 
 
-async def _profile_cpu(seconds: int) -> str:
+async def _profile_cpu(api: NodeApi, seconds: int) -> str:
     # Measure thread CPU time, so that time spent waiting is not counted.
-    found = cProfile.Profile(time.thread_time)
+    found = cProfile.Profile(api.clock.thread_time)
     found.enable()
     try:
-        await _wait(seconds)
+        await deferLater(api.reactor, seconds)
     finally:
         found.disable()
-    return await deferToThread(_cpu_text, found, seconds)
+    return await run_in_pool(api.reactor, _cpu_text, found, seconds)
 
 
 def _cpu_text(found: cProfile.Profile, seconds: int) -> str:
@@ -74,18 +74,18 @@ def _cpu_text(found: cProfile.Profile, seconds: int) -> str:
     return out.getvalue()
 
 
-async def _profile_memory(seconds: int) -> str:
-    began_s = time.monotonic()
+async def _profile_memory(api: NodeApi, seconds: int) -> str:
+    began_s = api.clock.monotonic()
     tracemalloc.start()
     try:
-        while (elapsed_s := time.monotonic() - began_s) < seconds:
+        while (elapsed_s := api.clock.monotonic() - began_s) < seconds:
             if tracemalloc.get_traced_memory()[0] > TRACED_OCTETS_MAX:
                 break
-            await _wait(POLL_S)
+            await deferLater(api.reactor, POLL_S)
         snapshot = tracemalloc.take_snapshot()
     finally:
         tracemalloc.stop()
-    return await deferToThread(_memory_text, snapshot, elapsed_s)
+    return await run_in_pool(api.reactor, _memory_text, snapshot, elapsed_s)
 
 
 def _memory_text(snapshot: tracemalloc.Snapshot, seconds: float) -> str:
@@ -104,10 +104,3 @@ def _memory_text(snapshot: tracemalloc.Snapshot, seconds: float) -> str:
         ),
     ]
     return "\n".join([*lines, ""])
-
-
-async def _wait(seconds: float) -> None:
-    from twisted.internet import reactor
-
-    clock: Any = reactor
-    await deferLater(clock, seconds)

@@ -3,7 +3,6 @@
 from collections import defaultdict
 
 import msgspec
-from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.pools.state import PoolStates
@@ -16,6 +15,7 @@ from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.missing_addresses import is_unreachable
 from dns_node.service.node import NodeApi
 from dns_node.service.single_flight import SingleFlight
+from dns_node.system.threads import run_in_pool
 
 OK = Text(b"ok\n")
 
@@ -55,9 +55,8 @@ class MetricsActions:
         form = OPENMETRICS if prefers_openmetrics(call.headers.get("accept", "")) else CLASSIC
 
         async def compose() -> bytes:
-            return await deferToThread(
-                prepare_metrics(call.api, self._pools, await list_rows(call.api), form)
-            )
+            render = prepare_metrics(call.api, self._pools, await list_rows(call.api), form)
+            return await run_in_pool(call.api.reactor, render)
 
         if call.query.zones:
             octets = await self._with_zones[form.content_type].result(compose)

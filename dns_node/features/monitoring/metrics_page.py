@@ -1,7 +1,6 @@
 """Renders the metrics of one node in the classic Prometheus text format or in OpenMetrics. Both
 formats have the same series."""
 
-import time
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -75,12 +74,14 @@ def prepare_metrics(
     """
     host = read_host(node.launch.node)
     alarms, of_pools = node.alarms.by_subject(), list(pool_families(pools))
-    return partial(compose_metrics, node.status(), alarms, host, zones, form, of_pools)
+    now_ms = node.clock.time_ns() // 1_000_000
+    return partial(compose_metrics, node.status(), alarms, now_ms, host, zones, form, of_pools)
 
 
 def compose_metrics(
     status: NodeStatus,
     alarms: Collection[str],
+    now_ms: int,
     host: HostReadings | None = None,
     zones: Iterable[ZoneRow] = (),
     form: Format = OPENMETRICS,
@@ -93,13 +94,17 @@ def compose_metrics(
     series.
     """
     registry = CollectorRegistry()
-    families = _families(status, alarms, host or HostReadings(), list(zones))
+    families = _families(status, alarms, now_ms, host or HostReadings(), list(zones))
     registry.register(_Page([*families, *pools]))
     return form.write(registry)
 
 
 def _families(
-    status: NodeStatus, alarms: Collection[str], host: HostReadings, zones: Collection[ZoneRow]
+    status: NodeStatus,
+    alarms: Collection[str],
+    now_ms: int,
+    host: HostReadings,
+    zones: Collection[ZoneRow],
 ) -> Iterator[Metric]:
     labels = {"version": status.version, "node": status.node}
     yield info("build", "The release that runs, and the id of the node", labels)
@@ -113,7 +118,7 @@ def _families(
     if status.store is not None:
         yield from _store_families(status.store)
     yield from _process_families(status)
-    yield from _backend_families(status.backends)
+    yield from _backend_families(status.backends, now_ms)
     yield from worker_families(status.counters)
     asked = "Transfers, updates, notices and bad signatures of other servers and clients"
     yield by_label("exchange_requests_total", asked, "kind", status.exchanged)
@@ -203,8 +208,7 @@ def _process_families(status: NodeStatus) -> Iterator[Metric]:
             yield single(name, documentation, number)
 
 
-def _backend_families(backends: Collection[BackendState]) -> Iterator[Metric]:
-    now_ms = time.time_ns() // 1_000_000
+def _backend_families(backends: Collection[BackendState], now_ms: int) -> Iterator[Metric]:
     for name, documentation, value in (
         ("backend_zones", "Zones that a backend has", lambda one: one.zones),
         ("backend_pending_zones", "Zones of a backend that are not up to date",

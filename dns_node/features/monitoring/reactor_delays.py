@@ -1,13 +1,12 @@
 """Measures pauses of the node process: how late its reactor runs a timer."""
 
-import time
 from collections import deque
-from collections.abc import Callable
 from typing import Any, Final
 
 from dns_node.cluster.replication.ticker import until_next
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.status import NodeStatus, reports
+from dns_node.system.world import Clock
 
 GRAIN_S: Final = 0.01
 """Pauses shorter than this are ignored."""
@@ -27,13 +26,12 @@ class Pauses:
     timer was due, so it can be underestimated by up to one interval.
 
     Sampling is more frequent for `RECENT_S` after any second in which the process used more than
-    `LATE_S` of CPU time. *cpu_seconds()* returns the CPU time of all threads of the process. Only
-    the CPU time used during a pause is attributed to the process; for the rest of the pause, the
-    process was not running.
+    `LATE_S` of CPU time, in all its threads. Only the CPU time used during a pause is attributed to
+    the process; for the rest of the pause, the process was not running.
     """
 
-    def __init__(self, reactor: Any, cpu_seconds: Callable[[], float] = time.process_time):
-        self._clock, self._cpu_seconds = reactor, cpu_seconds
+    def __init__(self, reactor: Any, clock: Clock):
+        self._reactor, self._cpu_seconds = reactor, clock.process_time
         self._longest_s = self._longest_own_s = 0.0
         self._late = self._own_late = 0
         self._recent: deque[tuple[int, float, float]] = deque(maxlen=int(RECENT_S))
@@ -44,17 +42,17 @@ class Pauses:
     @on(NodeEvent.STARTED)
     def start(self) -> None:
         """Start measuring."""
-        now_s, cpu_s = self._clock.seconds(), self._cpu_seconds()
+        now_s, cpu_s = self._reactor.seconds(), self._cpu_seconds()
         self._second, self._busy_until_s = (int(now_s), cpu_s), now_s + 1
         self._schedule(now_s, cpu_s)
 
     def _schedule(self, now_s: float, cpu_s: float) -> None:
         is_busy = now_s < self._busy_until_s
         delay_s = BUSY_INTERVAL_S if is_busy else until_next(now_s, IDLE_INTERVAL_S)
-        self._clock.callLater(delay_s, self._sample, now_s + delay_s, cpu_s)
+        self._reactor.callLater(delay_s, self._sample, now_s + delay_s, cpu_s)
 
     def _sample(self, due_s: float, previous_cpu_s: float) -> None:
-        now_s, cpu_s = self._clock.seconds(), self._cpu_seconds()
+        now_s, cpu_s = self._reactor.seconds(), self._cpu_seconds()
         if (late_s := now_s - due_s) >= GRAIN_S:
             self._note(now_s, late_s, min(late_s, cpu_s - previous_cpu_s))
         second, first_cpu_s = self._second
@@ -80,7 +78,7 @@ class Pauses:
         """Return the longest pause since the start and in the last ten seconds, in milliseconds,
         and the number of pauses over 50 ms. The ``own`` entries count only the CPU time that this
         process used during a pause."""
-        since = int(self._clock.seconds()) - RECENT_S
+        since = int(self._reactor.seconds()) - RECENT_S
         recent = [(late_s, own_s) for second, late_s, own_s in self._recent if second > since]
         return {
             "longest pause ms": _ms(self._longest_s),

@@ -88,7 +88,8 @@ class StatusReport(Result):
 
 
 def _render_status(report: StatusReport, call: Call) -> VerbReply:
-    lines = list(status_lines(report.state, call.api.settings, is_full=report.is_full))
+    now_ms = call.api.clock.time_ns() // 1_000_000
+    lines = list(status_lines(report.state, call.api.settings, now_ms, is_full=report.is_full))
     if missing := ", ".join(map(str, missing_addresses(call.api.launch.node))):
         lines.append(f"waiting for addresses that this machine does not have now: {missing}")
     return VerbReply(tuple(lines), REFUSED if report.state.alarms else DONE)

@@ -1,6 +1,5 @@
 """Formats the output of the console command STATUS."""
 
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
@@ -33,7 +32,9 @@ _SINGULAR = {
 }  # fmt: skip
 
 
-def status_lines(state: NodeStatus, settings: Settings, *, is_full: bool) -> Iterator[str]:
+def status_lines(
+    state: NodeStatus, settings: Settings, now_ms: int, *, is_full: bool
+) -> Iterator[str]:
     """Yield the output of STATUS: ``healthy`` or the alarms, then ``key: value`` lines. A table,
     such as the members, is printed as its row count followed by one line per row."""
     first, *others = state.alarms or ("healthy",)
@@ -41,7 +42,7 @@ def status_lines(state: NodeStatus, settings: Settings, *, is_full: bool) -> Ite
     yield from (f"alarm: {text}" for text in others)
     if state.refused_clients:
         yield warning_line(state.refused_clients)
-    for key, value in _describe(state, settings).items():
+    for key, value in _describe(state, settings, now_ms).items():
         if not is_full and key not in BRIEF:
             continue
         if not isinstance(value, Mapping):
@@ -58,7 +59,7 @@ def describe_member(member: MemberStatus | None) -> str:
     return "" if member is None else _pairs(_member_row(member))
 
 
-def _describe(state: NodeStatus, settings: Settings) -> dict[str, Any]:
+def _describe(state: NodeStatus, settings: Settings, now_ms: int) -> dict[str, Any]:
     """Return the status values by key, in display order. A mapping of mappings is a table."""
     replica = state.replica
     found: dict[str, Any] = {
@@ -86,11 +87,15 @@ def _describe(state: NodeStatus, settings: Settings) -> dict[str, Any]:
     if advice := advise_sites(settings.members.sites, voters):
         found["advice"] = advice
     if state.backends:
-        found["backends"] = {backend.name: _backend_row(backend) for backend in state.backends}
+        found["backends"] = {
+            backend.name: _backend_row(backend, now_ms) for backend in state.backends
+        }
     if state.copies:
         found["secondary zones"] = _count_copies(state.copies)
     if state.secondaries:
-        found["secondaries"] = {each.server: _secondary_row(each) for each in state.secondaries}
+        found["secondaries"] = {
+            each.server: _secondary_row(each, now_ms) for each in state.secondaries
+        }
     if state.kept_out:
         found["kept out"] = state.kept_out
     found |= _limit_rows(state.counters, settings.rate_limit.mode)
@@ -137,8 +142,8 @@ def _member_row(member: MemberStatus) -> dict[str, Any]:
     }
 
 
-def _backend_row(backend: BackendState) -> dict[str, Any]:
-    lag_s = backend.lag_s(time.time_ns() // 1_000_000)
+def _backend_row(backend: BackendState, now_ms: int) -> dict[str, Any]:
+    lag_s = backend.lag_s(now_ms)
     return {
         "type": backend.type,
         "zones": "unknown" if backend.zones is None else backend.zones,
@@ -158,8 +163,8 @@ def _count_copies(copies: Sequence[CopyState]) -> str:
     return ", ".join([str(len(copies)), *(f"{n} {what}" for what, n in counts.items() if n)])
 
 
-def _secondary_row(secondary: SecondaryState) -> dict[str, Any]:
-    lag_s = secondary.lag_s(time.time_ns() // 1_000_000)
+def _secondary_row(secondary: SecondaryState, now_ms: int) -> dict[str, Any]:
+    lag_s = secondary.lag_s(now_ms)
     return {
         "zones": secondary.zones,
         "behind": f"{secondary.behind} for {lag_s} s" if secondary.behind else 0,

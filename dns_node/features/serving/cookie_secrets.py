@@ -7,8 +7,8 @@ minutes later. The old secret is accepted until its last cookie expires (RFC 787
 """
 
 import json
-import os
 from collections.abc import Callable
+from random import Random
 
 from msgspec import structs
 
@@ -25,6 +25,7 @@ from dns_node.dns.answer.shared_block import TimedSecret
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
+from dns_node.system.world import PENDING
 
 NAME = "cookies"
 
@@ -92,12 +93,12 @@ def _is_misdated(secret: TimedSecret, now_s: int) -> bool:
     return secret.used_from_s > now_s + 2 * STAGED_S
 
 
-def rewrites(now_ms: Callable[[], int]) -> dict[str, Rewrite]:
+def rewrites(now_ms: Callable[[], int], *, rng: Random = PENDING.rng) -> dict[str, Rewrite]:
     """Return the rewrite with which a renewal of the cluster keys replaces all cookie secrets by a
     new one, because whoever has the old keys may know them."""
 
     def replaced(plain: bytes) -> bytes:
-        following = rolled((), now_ms() // 1000, os.urandom(SECRET_SIZE_OCTETS), is_at_once=True)
+        following = rolled((), now_ms() // 1000, rng.randbytes(SECRET_SIZE_OCTETS), is_at_once=True)
         assert following is not None
         return compose_secrets(following)
 
@@ -120,9 +121,11 @@ class CookieSecretManager:
         put: Callable[[tuple[TimedSecret, ...]], None],
         is_leading: Callable[[], bool],
         age_max_d: Callable[[], int],
+        *,
+        rng: Random = PENDING.rng,
     ):
         self._actor = Actor.of_node("cookies", node)
-        self._store, self._keys, self._put = store, keys, put
+        self._store, self._keys, self._put, self._rng = store, keys, put, rng
         self._is_leading, self._age_max_d = is_leading, age_max_d
         self.secrets: tuple[TimedSecret, ...] = ()
         self._sealed: str | None = None
@@ -194,12 +197,13 @@ class CookieSecretManager:
         is_at_once: bool = False,
         options: Options = NO_OPTIONS,
     ) -> Answer:
-        following = rolled(secrets, self._now_s(), os.urandom(SECRET_SIZE_OCTETS), is_at_once)
+        secret = self._rng.randbytes(SECRET_SIZE_OCTETS)
+        following = rolled(secrets, self._now_s(), secret, is_at_once)
         if following is None:
             return Refused.because(
                 Code.CONFLICT, "a roll-over is under way; add `now` to replace the secret anyway"
             )
-        fresh = seal(compose_secrets(following), NAME, key, os.urandom(NONCE_SIZE_OCTETS))
+        fresh = seal(compose_secrets(following), NAME, key, self._rng.randbytes(NONCE_SIZE_OCTETS))
         edits = Edits((PutSecret(NAME, fresh),), (SecretIs(NAME, sealed),))
         answer = await self._store.change(self._actor, edits, options)
         if isinstance(answer, Done) and options.is_dry_run:

@@ -29,7 +29,7 @@ class DnsCertificate:
         self._has_quic = any(launch.node.encrypted.get(each.name) for each in (QUIC, HTTP3))
         if any(launch.node.encrypted.values()):
             names = ["localhost", *launch.node.hosts]
-            self._found = ServerCertificate(launch.node.data_dir, names, self._section)
+            self._found = ServerCertificate(launch.node.data_dir, names, self._section, rng=api.rng)
 
     @property
     def is_used(self) -> bool:
@@ -57,7 +57,8 @@ class DnsCertificate:
             # The expiry of the cluster's own certificate has its own alarm.
             is_issued = issued.is_enabled and not path
             return self._found.problem or (_check_name(issued.names, name) if is_issued else "")
-        return evaluate(self._found.certificate, name, datetime.now(UTC))
+        now = datetime.fromtimestamp(self._api.clock.time(), UTC)
+        return evaluate(self._found.certificate, name, now)
 
 
 def evaluate(certificate: x509.Certificate, name: str | None, now: datetime) -> str:

@@ -63,7 +63,8 @@ class KeyRotation:
         voter can do this. Export the new key afterwards."""
         store = self._api.store
         # Keys of an earlier, failed request are not used: they may have leaked since.
-        renewal = KeyRenewal(store, self._member.keys, cookie_secrets.rewrites(store.now_ms))
+        rewrites = cookie_secrets.rewrites(store.now_ms, rng=self._api.rng)
+        renewal = KeyRenewal(store, self._member.keys, rewrites)
         notes: tuple[Message, ...] = ()
 
         async def plan() -> Edits | Answer:

@@ -43,7 +43,7 @@ class Protection:
             api.store,
             member.keys,
             member.log.is_leading,
-            rewrites(api.store.now_ms),
+            rewrites(api.store.now_ms, rng=api.rng),
         )
         self._is_settled = False
         self._keeper = CookieSecretManager(
@@ -53,6 +53,7 @@ class Protection:
             block.put_secrets,
             member.log.is_leading,
             lambda: api.settings.cookies.secret_age_max_d,
+            rng=api.rng,
         )
         self._notices = NoticeLog(block, lambda: _prefixes(api), _log.warning)
 

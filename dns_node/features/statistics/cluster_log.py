@@ -7,7 +7,6 @@ from typing import Any, Final
 
 import msgspec
 from twisted.internet.defer import DeferredLock, ensureDeferred
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.typed_values import for_node
@@ -22,6 +21,7 @@ from dns_node.query_log.lines import rotated_files
 from dns_node.query_log.query_search import Found, NoFile, Search, search_log
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import never, task
+from dns_node.system.threads import run_in_pool
 
 NO_LOG: Final = "it keeps no query log"
 NOT_FOR_EDGES: Final = "an edge can't read the queries of other nodes"
@@ -56,7 +56,7 @@ class ClusterLog:
                 # The log must not be the reason why the node refuses changes.
                 2 * settings.limits.disk_reserve_mib << 20,
             )  # fmt: skip
-        await deferToThread(delete)
+        await run_in_pool(self._reactor, delete)
 
     async def search(self, search: Search, cursor: Cursor) -> Page:
         """Run *search* on the nodes of *cursor* at the same time, and return the next page."""
@@ -94,7 +94,7 @@ class ClusterLog:
                 paths = rotated_files(for_node(settings.query_log, self._api.node_id))
             else:
                 return NO_LOG
-            found: Found = await deferToThread(search_log, paths, search, ignored)
+            found = await run_in_pool(self._reactor, search_log, paths, search, ignored)
         except (NoFile, OSError) as error:
             return f"it can't read its query log: {error}"
         return found

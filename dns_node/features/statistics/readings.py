@@ -4,9 +4,8 @@ Members exchange these values as `Readings`.
 """
 
 import os
-import time
 from collections import deque
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Annotated, Final
 
 import msgspec
@@ -21,6 +20,7 @@ from dns_node.diagnostics.metrics import (
 )
 from dns_node.service.workers import Workers
 from dns_node.system.memory_use import MemoryUse
+from dns_node.system.world import Clock
 from dns_node.transfers.backend_state import BackendState
 from dns_node.transfers.secondary_state import SERVERS_SHOWN, SecondaryState
 
@@ -127,10 +127,10 @@ def add_readings(every: Iterable[Readings]) -> Readings:
     )
 
 
-def read_cpu_s(pid: int) -> float | None:
+def read_cpu_s(clock: Clock, pid: int) -> float | None:
     """Return the CPU time of the process *pid*; None if it is unavailable."""
     try:
-        return time.clock_gettime(~pid << 3 | 2)  # As clock_getcpuclockid(3), which Python lacks.
+        return clock.clock_gettime(~pid << 3 | 2)  # As clock_getcpuclockid(3), which Python lacks.
     except OSError:
         return None
 
@@ -146,13 +146,8 @@ class OwnStatistics:
     """Computes this node's readings from recent samples of the counters of *workers*. Call `sample`
     once per second."""
 
-    def __init__(
-        self,
-        workers: Workers,
-        seconds: Callable[[], float] = time.monotonic,
-        find_cpu_s: Callable[[int], float | None] = read_cpu_s,
-    ):
-        self._workers, self._seconds, self._find_cpu_s = workers, seconds, find_cpu_s
+    def __init__(self, workers: Workers, clock: Clock):
+        self._workers, self._clock = workers, clock
         self._samples: deque[_Sample] = deque(maxlen=RECENT_S + 1)
         self._memory = MemoryUse()
         self._memory_octets: int | None = None
@@ -163,8 +158,9 @@ class OwnStatistics:
         self._memory_octets = None
 
     def _take(self) -> _Sample:
-        cpu_s = {pid: self._find_cpu_s(pid) for pid in (os.getpid(), *self._workers.pids())}
-        return _Sample(self._seconds(), without_uncounted(self._workers.totals(_SAMPLED)), cpu_s)
+        cpu_s = {pid: read_cpu_s(self._clock, pid) for pid in (os.getpid(), *self._workers.pids())}
+        counters = without_uncounted(self._workers.totals(_SAMPLED))
+        return _Sample(self._clock.monotonic(), counters, cpu_s)
 
     def memory_octets(self) -> int:
         """Return the memory used by all processes of this node. The value is cached until the

@@ -1,14 +1,12 @@
 """Schedules the recording and saving of this node's traffic, and exchanges reports with peers."""
 
 import logging
-import time
 from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import msgspec
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.devices_section import Sender
@@ -24,6 +22,7 @@ from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.workers import Workers
+from dns_node.system.threads import run_in_pool
 
 _log = logging.getLogger("dns_node.statistics")
 
@@ -39,7 +38,7 @@ class TrafficStatistics:
         self._exchange = member.serve_questions("traffic", self._answer)
         self._recorder = Recorder(
             TrafficFiles(Path(api.launch.node.data_dir)), partial(workers.totals, READ),
-            api.ask_workers, lambda: api.store.now_ms() / 1000, time.monotonic,
+            api.ask_workers, lambda: api.store.now_ms() / 1000, api.clock.monotonic,
             own.memory_octets,
         )  # fmt: skip
         self._has_started = self._is_unrecorded = self._is_unsaved = False
@@ -70,7 +69,7 @@ class TrafficStatistics:
         """Write the history to disk when that is due, or has failed."""
         if self._is_unsaved or self._recorder.is_save_due():
             try:
-                await deferToThread(self._recorder.prepare_save())
+                await run_in_pool(self._reactor, self._recorder.prepare_save())
             except Exception:
                 self._is_unsaved = True
                 self._recorder.note_unsaved()

@@ -5,10 +5,10 @@ import ssl
 from typing import Any, Final
 from urllib.parse import urlencode
 
-from twisted.internet.threads import deferToThread
-
 from dns_node.config.directadmin_section import DirectAdminServer
 from dns_node.integrations.directadmin.domain_list import ListError, read_page, take_page
+from dns_node.system.threads import run_in_pool
+from dns_node.system.world import PENDING, World
 from dns_node.transports.http.client import FetchError, Response, fetch_in_thread
 from dns_node.wire.rrset import WireName
 
@@ -22,7 +22,10 @@ _LIST: Final = "CMD_DNS_ADMIN"
 class PanelClient:
     """HTTP client that logs in to the DirectAdmin *server* with *password*."""
 
-    def __init__(self, reactor: Any, server: DirectAdminServer, password: str):
+    def __init__(
+        self, reactor: Any, server: DirectAdminServer, password: str, *, world: World = PENDING
+    ):
+        self._world = world
         self._reactor, self._server, self._password = reactor, server, password
         credentials = f"{server.username}:{password}".encode()
         self._access = ("Authorization", f"Basic {base64.b64encode(credentials).decode()}")
@@ -39,7 +42,7 @@ class PanelClient:
                 await self._log_in(target)
                 continue
             # Parse in a thread: a large page must not block the leader's reactor.
-            page = await deferToThread(read_page, response.status, response.body)
+            page = await run_in_pool(self._reactor, read_page, response.status, response.body)
             take_page(found, page)
             number, pages = number + 1, page.pages
         return frozenset(found)
@@ -63,7 +66,7 @@ class PanelClient:
             response = await fetch_in_thread(
                 self._reactor, f"{self._server.url.rstrip('/')}/{target}", headers, form,
                 timeout_s=ANSWER_S, total_s=2 * ANSWER_S, size_octets_max=PAGE_OCTETS_MAX,
-                verifies_certificate=self._server.verify_certificate,
+                verifies_certificate=self._server.verify_certificate, world=self._world,
             )  # fmt: skip
         except FetchError as error:
             if isinstance(error.cause, ssl.SSLCertVerificationError):

@@ -130,7 +130,8 @@ class PanelComparison:
         # Imported late: the import is slow, and most clusters don't use DirectAdmin.
         from dns_node.integrations.directadmin.client import PanelClient
 
-        return await PanelClient(self._reactor, server, password).list_domains()
+        client = PanelClient(self._reactor, server, password, world=self._api.world)
+        return await client.list_domains()
 
     async def _find_owned(self, panel: Panel) -> Owned:
         owned, slices = {}, Slices()

@@ -9,7 +9,6 @@ import io
 import json
 import os
 from collections.abc import Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from operator import itemgetter
 from pathlib import Path
 from typing import Any, Final
@@ -30,6 +29,7 @@ from dns_node.integrations.directadmin.gateway_zones import StoredZone, read_zon
 from dns_node.integrations.directadmin.requests import DNS_ADMIN
 from dns_node.interfaces.console.ctl import ask_node, run_ctl
 from dns_node.service.access.rules import TEMPLATES
+from dns_node.system.world import PENDING, World
 from dns_node.transports.http.client import FetchError, fetch
 from dns_node.wire.soa import is_later
 
@@ -44,7 +44,9 @@ Serials = Mapping[tuple[str, str], int]
 """Maps (zone name, host name of the DirectAdmin server that sent it) to the zone's serial."""
 
 
-def import_gateway(node: NodeSettings, file: str | None) -> Iterator[str]:
+def import_gateway(
+    node: NodeSettings, file: str | None, *, world: World = PENDING
+) -> Iterator[str]:
     """Import the gateway configured in *file* (None: in the environment only) into the running
     *node*. Yields messages for the user. Raises InputError."""
     if not node.directadmin_loc:
@@ -61,7 +63,7 @@ def import_gateway(node: NodeSettings, file: str | None) -> Iterator[str]:
         _run(node.data_dir, f"SETTINGS {name} {json.dumps(value)}")
         yield f"Set: {name}"
     serials = _find_serials(node.data_dir, gateway.username)
-    yield from _send_zones(node.directadmin_loc[0], gateway, zones, serials)
+    yield from _send_zones(world, node.directadmin_loc[0], gateway, zones, serials)
     if gateway.name_server is not None:
         yield _import_name_server(node, gateway.name_server)
 
@@ -132,12 +134,12 @@ def _is_here(zone: StoredZone, serials: Serials) -> bool:
 
 
 def _send_zones(
-    place: Address, gateway: Gateway, zones: list[StoredZone], serials: Serials
+    world: World, place: Address, gateway: Gateway, zones: list[StoredZone], serials: Serials
 ) -> Iterator[str]:
     new = [zone for zone in zones if not _is_here(zone, serials)]
     stored = [zone for zone in new if zone.text]
-    with ThreadPoolExecutor(SENT_AT_ONCE) as pool:
-        problems = list(pool.map(lambda zone: _send(place, gateway, zone), stored))
+    with world.new_pool("zone-sender", SENT_AT_ONCE) as pool:
+        problems = list(pool.map(lambda zone: _send(world, place, gateway, zone), stored))
     refused = [why for why in problems if why]
     yield f"{counted(len(stored) - len(refused), 'zone')} taken over."
     if old := len(zones) - len(new):
@@ -147,7 +149,7 @@ def _send_zones(
         yield f"No contents are stored; DirectAdmin has to send them again: {', '.join(missing)}"
 
 
-def _send(place: Address, gateway: Gateway, zone: StoredZone) -> str:
+def _send(world: World, place: Address, gateway: Gateway, zone: StoredZone) -> str:
     """Send one zone to the node; return the error message, or '' on success."""
     fields = {
         "action": "rawsave", "domain": zone.domain, "hostname": zone.hostname,
@@ -160,7 +162,7 @@ def _send(place: Address, gateway: Gateway, zone: StoredZone) -> str:
         # The address belongs to this machine, so nobody can intercept the connection.
         response = fetch(
             url, headers, zone.text.encode(errors="surrogateescape"), timeout_s=ANSWER_S,
-            size_octets_max=REPLY_OCTETS_MAX, verifies_certificate=False,
+            size_octets_max=REPLY_OCTETS_MAX, verifies_certificate=False, world=world,
         )  # fmt: skip
     except FetchError as error:
         return f"{zone.domain}: {error}"

@@ -6,7 +6,6 @@ A reply with ``error=0`` means that the change is committed, and survives any la
 import base64
 import binascii
 import logging
-import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import partial
@@ -15,7 +14,6 @@ from typing import Final
 
 from twisted.internet.defer import DeferredLock
 from twisted.internet.task import deferLater
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
@@ -50,6 +48,7 @@ from dns_node.service.alarms import REMOVAL
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Refused, Unknown
 from dns_node.service.requests.request import Actor, Edits, Options
+from dns_node.system.threads import run_in_pool
 from dns_node.transports.clients import LOOPBACK
 from dns_node.wire.account_names import account_name
 from dns_node.wire.rrset import WireName
@@ -134,7 +133,7 @@ class PanelRouter:
         arguments = request.method, request.target, request.body
         wanted: PanelRequest
         if len(request.body) > SHORT_OCTETS:
-            wanted = await deferToThread(parse_request, *arguments)
+            wanted = await run_in_pool(self._api.reactor, parse_request, *arguments)
         else:
             wanted = parse_request(*arguments)
         match wanted:
@@ -153,15 +152,15 @@ class PanelRouter:
     async def _wait_for_store(self) -> None:
         """Wait until the store is open; it is closed while a Raft snapshot is installed. Raises
         StoreError after `TIMEOUT_S`."""
-        end_s = time.monotonic() + TIMEOUT_S
+        end_s = self._api.clock.monotonic() + TIMEOUT_S
         while True:
             try:
                 self._api.store.open_machine()
                 return
             except StoreError:
-                if time.monotonic() >= end_s:
+                if self._api.clock.monotonic() >= end_s:
                     raise
-            await _pause(PAUSE_S)
+            await deferLater(self._api.reactor, PAUSE_S)
 
     async def _authenticate(self, request: HttpRequest) -> Actor:
         """Return the authenticated actor of *request*. Raises PanelError if authentication
@@ -276,15 +275,15 @@ class PanelRouter:
         for apex in sorted(apexes):  # Lock in a fixed order to avoid deadlock.
             await self._locks.setdefault(apex, DeferredLock()).acquire()
         try:
-            end_s = time.monotonic() + TIMEOUT_S
+            end_s = self._api.clock.monotonic() + TIMEOUT_S
             while behind := await self._api.store.refuse_if_behind():
-                if time.monotonic() >= end_s:
+                if self._api.clock.monotonic() >= end_s:
                     raise PanelError(503, "; ".join(behind.reasons))
-                await _pause(PAUSE_S)
+                await deferLater(self._api.reactor, PAUSE_S)
             before = {apex: self._version(apex) for apex in apexes}
             answer = await change(before, False)
-            while _should_retry(answer) and time.monotonic() < end_s:
-                await _pause(PAUSE_S)
+            while _should_retry(answer) and self._api.clock.monotonic() < end_s:
+                await deferLater(self._api.reactor, PAUSE_S)
                 answer = await change(before, True)
         finally:
             for apex in apexes:
@@ -300,12 +299,6 @@ class PanelRouter:
 
 def _should_retry(answer: Answer) -> bool:
     return isinstance(answer, Unknown) or (isinstance(answer, Refused) and answer.is_temporary)
-
-
-async def _pause(seconds: float) -> None:
-    from twisted.internet import reactor
-
-    await deferLater(reactor, seconds)
 
 
 def _credentials(headers: Mapping[str, str]) -> tuple[str, str]:

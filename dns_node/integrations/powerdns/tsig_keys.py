@@ -97,7 +97,7 @@ async def create_key(call: Call) -> HttpReply:
     with call.api.store.snapshot() as snapshot:
         if len(name.encode(errors="replace")) <= ACCOUNT_OCTETS_MAX and snapshot.account(name):
             raise ActionError.of(Code.ALREADY_EXISTS, "Conflict")
-    shared = _parse(_member(call, "algorithm"), _member(call, "key", new_secret().text))
+    shared = _parse(_member(call, "algorithm"), _member(call, "key", new_secret(call.api.rng).text))
     await _store(call, name, shared, is_new=True)
     return replies.reply(_describe(name, shared, has_secret=True), 201)
 
@@ -142,7 +142,7 @@ async def _store(call: Call, name: str, shared: SharedSecret, *, is_new: bool) -
     rules, made_by = (NO_RIGHT,) if is_new else (), call.actor.name + _MADE_HERE
     try:
         answer = await make_tsig_key(
-            call.api.store, call.actor, name, rules, shared, options_of(call),
+            call.api, call.actor, name, rules, shared, options_of(call),
             is_new=is_new, made_by=made_by,
         )  # fmt: skip
     except InputError as error:

@@ -7,7 +7,6 @@ from tempfile import SpooledTemporaryFile
 from typing import Any, Final, Protocol, TypeVar
 
 import msgspec
-from twisted.internet import reactor as _reactor
 from twisted.internet.defer import Deferred
 
 from dns_node.diagnostics.refusal_codes import Code
@@ -19,8 +18,6 @@ from dns_node.interfaces.refusal_statuses import CONTENT_TYPE, problem_document
 from dns_node.service.actions.errors import ActionError
 from dns_node.transports.clients import HttpClient, has_forwarding_fields, is_http_1_0
 from dns_node.transports.http.messages import HttpResponse, Refusal
-
-reactor: Any = _reactor
 
 BODY_OCTETS_MAX: Final = 16 << 20
 FILE_OCTETS_MAX: Final = 256 << 20
@@ -45,16 +42,11 @@ _LATIN_1: Final = repeat("latin-1")
 _TOO_SLOW: Final = HttpResponse(408, ())
 _TOO_MANY: Final = HttpResponse(503, ())
 
-
-def _call_soon(function: Any) -> None:
-    reactor.callLater(0, function)
-
-
-REQUESTS: Final = SharedLimit(2000, _call_soon)
+REQUESTS: Final = SharedLimit(2000)
 """Limit on concurrent requests. One HTTP/2 connection can have a hundred of them."""
-BODIES: Final = SharedLimit(512 << 20, _call_soon)
+BODIES: Final = SharedLimit(512 << 20)
 """Limit on the total size of all request bodies. Those above `SPOOLED_OCTETS` are kept on disk."""
-REPLIES: Final = SharedLimit(64 << 20, _call_soon)
+REPLIES: Final = SharedLimit(64 << 20)
 """Limit on the total size of replies held in memory because clients have not read them yet."""
 
 
@@ -74,6 +66,7 @@ class Carrier(Protocol):
 
     requests: "dict[ClientRequest, None]"
     service: Service
+    reactor: Any
 
     def identify(self, head: "Head") -> HttpClient:
         """Return the client of the request with the headers *head*, honouring trusted proxies."""
@@ -131,7 +124,7 @@ class ClientRequest:
         self, connection: Carrier, stream: int, method: bytes, target: bytes, head: Head,
         size_octets: int | None,
     ):  # fmt: skip
-        self.connection, self.stream = connection, stream
+        self.connection, self.stream, self.reactor = connection, stream, connection.reactor
         self.method, self.target = method.decode("latin-1"), target.decode("latin-1")
         self.headers, self.is_file = head.headers, head.is_file
         self.client = connection.identify(head)
@@ -186,14 +179,14 @@ class ClientRequest:
         """Start the upload timer, unless the whole body arrived with the headers, as it usually
         does."""
         if not self.is_whole and not self.is_lost:
-            self._deadline = reactor.callLater(ARRIVAL_S, self._check_progress)
+            self._deadline = self.reactor.callLater(ARRIVAL_S, self._check_progress)
 
     def _check_progress(self) -> None:
         if self._size_octets - self._checked_octets < ARRIVAL_OCTETS_MIN:
             self.connection.cut(self, _TOO_SLOW)
             return
         self._checked_octets = self._size_octets
-        self._deadline = reactor.callLater(ARRIVAL_S, self._check_progress)
+        self._deadline = self.reactor.callLater(ARRIVAL_S, self._check_progress)
 
     def _end_wait(self) -> None:
         if self._deadline.active():

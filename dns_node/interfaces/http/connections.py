@@ -5,7 +5,6 @@ from functools import cached_property
 from itertools import islice
 from typing import Any, Final
 
-from twisted.internet import reactor as _reactor
 from twisted.internet.defer import Deferred
 from twisted.internet.interfaces import IPushProducer
 from twisted.internet.protocol import Factory, Protocol, connectionDone
@@ -22,8 +21,6 @@ from dns_node.transports.http.messages import HttpResponse
 from dns_node.transports.http.server import Server, begin_server
 from dns_node.transports.proxy import ProxyHeaderError, read_header
 from dns_node.transports.proxy_log import log_problem
-
-reactor: Any = _reactor
 
 CONNECTIONS_MAX: Final = 500
 CLOSED_AT_ONCE: Final = 10
@@ -64,6 +61,7 @@ class Connection(Protocol):
 
     def __init__(self, factory: "Connections", network: str):
         self.factory, self.service, self._network = factory, factory.service, network
+        self.reactor = factory.reactor
         self.requests: dict[ClientRequest, None] = {}
         self._begun: list[ClientRequest] = []
         """The requests whose headers have just been read."""
@@ -116,8 +114,8 @@ class Connection(Protocol):
         """The peer, or the client that its PROXY header names."""
         self.has_proxy_header = False
         self.is_at_loopback = LOOPBACK.lists(own.host)
-        self._active_s = reactor.seconds()
-        self._timer = reactor.callLater(IDLE_S, self._check_idle)
+        self._active_s = self.reactor.seconds()
+        self._timer = self.reactor.callLater(IDLE_S, self._check_idle)
 
     def dataReceived(self, data: bytes) -> None:  # noqa: N802
         """Pass the client's *data* to TLS or to the HTTP parser. The first octet distinguishes HTTP
@@ -183,10 +181,10 @@ class Connection(Protocol):
         # Reset the idle timer neither in the middle of the headers, nor while replies are blocked
         # and the client is not reading them.
         if not (blocked_octets or http.is_in_head):
-            self._active_s = reactor.seconds()
+            self._active_s = self.reactor.seconds()
         http.receive(data)
         if blocked_octets and http.blocked_octets < blocked_octets:
-            self._active_s = reactor.seconds()
+            self._active_s = self.reactor.seconds()
         self._take_requests(http)
         if self._waiting:
             self._wake()
@@ -242,7 +240,7 @@ class Connection(Protocol):
 
     def finish(self) -> None:
         """After a reply has been flushed, close the connection or process the next requests."""
-        self._active_s, http = reactor.seconds(), self.http
+        self._active_s, http = self.reactor.seconds(), self.http
         if http.is_over:
             self._close_if_over(None)
         elif (http.unread_octets or self._is_paused) and not self._is_closing:
@@ -253,7 +251,7 @@ class Connection(Protocol):
         whether it can."""
         if self.is_stuck(request) and not request.is_lost:
             waiting = self._waiting[request] = Deferred()
-            timer = reactor.callLater(timeout_s, self._resume, request)
+            timer = self.reactor.callLater(timeout_s, self._resume, request)
             await waiting
             if timer.active():
                 timer.cancel()
@@ -282,7 +280,7 @@ class Connection(Protocol):
     def resumeProducing(self) -> None:  # noqa: N802
         """Resume sending replies, because the send buffer has drained."""
         self._is_full = False
-        self._active_s = reactor.seconds()
+        self._active_s = self.reactor.seconds()
         self._wake()
 
     def stopProducing(self) -> None:  # noqa: N802
@@ -309,13 +307,13 @@ class Connection(Protocol):
                 self._resume(request)
 
     def _check_idle(self) -> None:
-        now_s = reactor.seconds()
+        now_s = self.reactor.seconds()
         is_blocked = self._http is not None and self._http.blocked_octets > 0
         if not is_blocked and any(request.is_whole for request in self.requests):
             self._active_s = now_s
         left_s = self._active_s + IDLE_S - now_s
         if left_s > 0:
-            self._timer = reactor.callLater(left_s, self._check_idle)
+            self._timer = self.reactor.callLater(left_s, self._check_idle)
         elif self._http is None or is_blocked:
             self.transport.abortConnection()
         else:
@@ -332,7 +330,7 @@ class Connection(Protocol):
         if self._timer.active():
             self._timer.cancel()
         if timeout_s is not None:
-            self._timer = reactor.callLater(timeout_s, self.transport.abortConnection)
+            self._timer = self.reactor.callLater(timeout_s, self.transport.abortConnection)
         self._carrier.unregisterProducer()
         self._carrier.loseConnection()
 
@@ -356,13 +354,19 @@ class Connections(Factory):
 
     noisy = False
 
-    def __init__(self, service: Service, proxies: Callable[[], Proxies], certificate: Any = None):
-        self.service, self.proxies = service, proxies
+    def __init__(
+        self,
+        reactor: Any,
+        service: Service,
+        proxies: Callable[[], Proxies],
+        certificate: Any = None,
+    ):
+        self.reactor, self.service, self.proxies = reactor, service, proxies
         self.tls: Any = None
         self.protocols: dict[Connection, None] = {}
         if certificate is not None:
             decrypted: Any = Factory.forProtocol(_Decrypted)
-            self.tls = TLSMemoryBIOFactory(certificate, False, decrypted)
+            self.tls = TLSMemoryBIOFactory(certificate, False, decrypted, reactor)
             self.tls.noisy = False
 
     def buildProtocol(self, addr: Any) -> Any:  # noqa: N802

@@ -90,8 +90,6 @@ class EventStream:
             _followers[call.actor.name] -= 1
 
     async def _events(self, call: Call) -> AsyncGenerator[bytes, None]:
-        from twisted.internet import reactor
-
         alarms: list[str] | None = None
         jobs = _jobs(call)
         with call.api.store.snapshot() as snapshot:
@@ -125,7 +123,7 @@ class EventStream:
                     yield _event("job", job)
             # Clients that may not read statistics get an empty keep-alive event.
             yield _event("stats", self._statistics(call)) if may_read_all else _event("alive", {})
-            await deferLater(reactor, EVERY_S)
+            await deferLater(call.api.reactor, EVERY_S)
 
     def _rights(self, call: Call, snapshot: LmdbReader) -> Any:
         """Return a value that changes whenever the account's rules, token or session change.

@@ -4,7 +4,6 @@ from collections.abc import AsyncGenerator, Callable, Mapping
 from functools import lru_cache
 from typing import Any, Final, Protocol
 
-from twisted.internet import reactor as _reactor
 from twisted.internet.defer import ensureDeferred
 
 from dns_node.diagnostics.errors import DnsNodeError
@@ -17,8 +16,6 @@ from dns_node.interfaces.listening import Ports
 from dns_node.transports.clients import LOOPBACK, NO_PROXIES, Proxies
 from dns_node.transports.http.messages import Field, HttpResponse
 from dns_node.transports.server_certificate import ServerCertificate
-
-reactor: Any = _reactor
 
 STUCK_S: Final = 60.0
 """A download is aborted if the client reads nothing for this long."""
@@ -53,7 +50,9 @@ class Answerer(Protocol):
 class _Service:
     """Passes requests to *router*, and sends its replies to the clients."""
 
-    def __init__(self, router: Answerer, proxies: Callable[[], Proxies], *, redirects: bool):
+    def __init__(
+        self, reactor: Any, router: Answerer, proxies: Callable[[], Proxies], *, redirects: bool
+    ):
         self._router, self._proxies, self._redirects = router, proxies, redirects
         self.find_account = router.find_account
         self._queue = RequestQueue(reactor)
@@ -196,6 +195,7 @@ class HttpListener:
 
     def __init__(
         self,
+        reactor: Any,
         router: Answerer,
         ports: Ports,
         certificate: ServerCertificate | None = None,
@@ -203,8 +203,9 @@ class HttpListener:
         *,
         redirects: bool = True,
     ):
-        service = _Service(router, proxies, redirects=redirects and certificate is not None)
-        self._factory = Connections(service, proxies, certificate)
+        redirects = redirects and certificate is not None
+        service = _Service(reactor, router, proxies, redirects=redirects)
+        self._factory = Connections(reactor, service, proxies, certificate)
         self.ports = ports
 
     def start(self) -> list[int]:

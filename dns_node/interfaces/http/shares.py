@@ -1,10 +1,10 @@
 """Fair sharing of limited resources: over the limit, the heaviest user's requests are aborted
 first."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from heapq import heapify, heappop, heapreplace
 from operator import itemgetter
-from typing import Final, Protocol, TypeVar
+from typing import Any, Final, Protocol, TypeVar
 
 KNOWN_WEIGHT: Final = 1
 UNAUTHENTICATED_WEIGHT: Final = 20
@@ -41,6 +41,8 @@ def eviction_order(held: Mapping[H, tuple[str, int]]) -> Iterator[H]:
 class Holder(Protocol):
     """A request that holds part of a `SharedLimit` resource."""
 
+    reactor: Any
+
     @property
     def owner(self) -> str:
         """The client that sent the request: its account or, if unauthenticated, its network."""
@@ -54,12 +56,11 @@ class Holder(Protocol):
 
 
 class SharedLimit:
-    """A resource of which all requests together may hold at most *limit*. *call_soon* schedules a
-    function for the next reactor iteration."""
+    """A resource of which all requests together may hold at most *limit*."""
 
-    def __init__(self, limit: int, call_soon: Callable[[Callable[[], None]], object]):
+    def __init__(self, limit: int):
         self.total = 0
-        self._limit, self._call_soon, self._is_short = limit, call_soon, False
+        self._limit, self._is_short = limit, False
         self._held: dict[Holder, int] = {}
 
     def take(self, holder: Holder, amount: int = 1) -> None:
@@ -69,7 +70,7 @@ class SharedLimit:
         self.total += amount
         if self.total > self._limit and not self._is_short:
             self._is_short = True
-            self._call_soon(self._evict)
+            holder.reactor.callLater(0, self._evict)
 
     def leave(self, holder: Holder) -> None:
         """Release everything that *holder* holds."""

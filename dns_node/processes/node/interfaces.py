@@ -68,12 +68,14 @@ class Listeners:
             self._listeners.append(self._make_http_listener(ports["http"]))
         if "metrics" in ports:
             router = route_metrics(self._api, self._features)
-            self._listeners.append(HttpListener(router, ports["metrics"], None, self._proxies))
+            self._listeners.append(
+                HttpListener(self._reactor, router, ports["metrics"], None, self._proxies)
+            )
         if "directadmin" in ports:
             panels = PanelRouter(self._api, self._files, self._features.get(Logins))
             https = self._make_certificate(), self._proxies
             self._listeners.append(
-                HttpListener(panels, ports["directadmin"], *https, redirects=False)
+                HttpListener(self._reactor, panels, ports["directadmin"], *https, redirects=False)
             )
         for listener in self._listeners:
             listener.start()
@@ -98,11 +100,12 @@ class Listeners:
         )
         self._say(f"HTTP at {', '.join(urls)}")
         router = Interfaces(self._api, self._files, self._features)
-        return HttpListener(router, ports, self._make_certificate(), self._proxies)
+        return HttpListener(self._reactor, router, ports, self._make_certificate(), self._proxies)
 
     def _make_certificate(self) -> ServerCertificate:
         node, settings = self._node, lambda: self._api.settings.http
-        return ServerCertificate(node.data_dir, ["localhost", *node.hosts], settings)
+        names = ["localhost", *node.hosts]
+        return ServerCertificate(node.data_dir, names, settings, rng=self._api.rng)
 
     def _proxies(self) -> Proxies:
         settings = self._api.settings

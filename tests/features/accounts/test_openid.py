@@ -8,8 +8,8 @@ from functools import cache
 import pytest
 from joserfc import jws, jwt
 from joserfc.jwk import OctKey
-from twisted.internet.defer import Deferred, ensureDeferred
-from twisted.internet.task import Clock
+from twisted.internet.defer import ensureDeferred
+from twisted.python.failure import Failure
 
 from dns_node.config.shared_settings import in_force
 from dns_node.features.accounts.accounts import check_account
@@ -19,10 +19,11 @@ from dns_node.features.accounts.openid.people import account_name
 from dns_node.features.accounts.passwords import SALT_OCTETS, hash_password
 from tests.cluster.operations.keyrings import first_keyring
 from tests.features.accounts.identity_provider import CLIENT, SECRET, IdentityProvider, new_key
-from tests.features.accounts.test_sessions import PASSWORD, Browser, at_once
+from tests.features.accounts.test_sessions import PASSWORD, Browser
 from tests.interfaces.fake_node import NOW_MS, ask, session_at
 from tests.interfaces.http.conftest import Client
 from tests.service.background import run_tasks
+from tests.worlds import InlineReactor
 
 PATH = "/v1/session/openid"
 NOW_S = NOW_MS // 1000
@@ -45,9 +46,10 @@ def hash_of(password):
     return hash_password(password, bytes(SALT_OCTETS))
 
 
-def hash_once(work, *arguments):
-    """Like `at_once`, but all tests share the hash of a password."""
-    return at_once(hash_of, arguments[0]) if work is hash_password else at_once(work, *arguments)
+def hash_once(on_result, work, *arguments):
+    """Run a job of the thread pool at once. All tests share the hash of a password."""
+    job = (hash_of, arguments[0]) if work is hash_password else (work, *arguments)
+    InlineReactor().callInThreadWithCallback(on_result, *job)
 
 
 @pytest.fixture
@@ -61,7 +63,7 @@ def provider():
 @pytest.fixture
 def client(node, provider):
     """An administrator at a node that knows the provider, and where Anna has a password."""
-    node.logins.in_thread, node.openid.clock = hash_once, Clock()
+    node.reactor.callInThreadWithCallback = hash_once
     node.store.keys = lambda: first_keyring()[1]
     client = Client(node, "allow all")
     anna = {"rules": ["allow all"], "token": False, "password": PASSWORD}
@@ -317,12 +319,12 @@ def test_spellings_of_other_programs_are_refused(client, provider, keys):
 
 def test_a_provider_that_hangs_takes_one_thread(client):
     threads = []
-    client.node.logins.in_thread = lambda *_: threads.append(Deferred()) or threads[-1]
+    client.node.reactor.callInThreadWithCallback = lambda on_result, *_: threads.append(on_result)
     request = client.request("POST", PATH, b'{"origin": "https://dns.test"}')
     replies = [ensureDeferred(client.router.answer(request)) for _ in range(50)]
     while threads:
         assert len(threads) == 1
-        threads.pop().errback(ProviderError("it does not answer"))
+        threads.pop()(False, Failure(ProviderError("it does not answer")))
     assert {reply.result.status for reply in replies} == {503}
 
 

@@ -7,6 +7,7 @@ from http.cookies import SimpleCookie
 import pytest
 from cryptography.hazmat.primitives.hashes import SHA1
 from cryptography.hazmat.primitives.twofactor.totp import TOTP
+from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.features.accounts.login_limits import NETWORK_FREE
@@ -18,7 +19,7 @@ from tests.system_clock import YEAR_S
 PASSWORD = "correct horse battery"
 
 
-async def at_once(function, *arguments):
+async def at_once(function, *arguments):  # PENDING: delete when nobody imports it
     """Do in this thread what the node does in another."""
     return function(*arguments)
 
@@ -52,7 +53,6 @@ class Browser:
 @pytest.fixture
 def client(node):
     """A client that may do everything, at a node where Anna has a password."""
-    node.logins.in_thread = at_once
     node.store.keys = lambda: first_keyring()[1]
     client = Client(node, "allow all")
     anna = {"rules": ["allow read, update"], "token": False, "password": PASSWORD}
@@ -177,16 +177,17 @@ def test_a_token_can_not_make_itself_a_password(client):
 
 
 def test_an_old_password_is_worth_nothing_once_it_is_changed(client):
-    async def change_first(function, *arguments):
+    def change_first(on_result, function, *arguments):
         result = function(*arguments)
-        client.node.logins.in_thread = at_once
+        del client.node.reactor.callInThreadWithCallback
         anna = {"rules": ["allow read"], "token": False, "password": "another one entirely"}
         request = client.request("PUT", "/v1/accounts/anna", json.dumps(anna).encode())
-        assert (await client.router.answer(request)).status == 200
-        return result
+        changes.append(ensureDeferred(client.router.answer(request)).result.status)
+        on_result(True, result)
 
-    client.node.logins.in_thread = change_first
-    assert Browser(client).log_in() == 401
+    changes = []
+    client.node.reactor.callInThreadWithCallback = change_first
+    assert Browser(client).log_in() == 401 and changes == [200]
 
 
 def test_without_a_majority_a_login_holds_on_this_node(client):

@@ -11,6 +11,7 @@ from dns_node.config.cluster_settings import QUIET
 from dns_node.features.alarms.webhook import WAITING_MAX, AlarmWebhook
 from dns_node.service.alarms import AlarmKind, Alarms
 from tests.service.background import run_tasks
+from tests.worlds import WORLD
 
 URL = "https://hooks.example/secret"
 
@@ -22,10 +23,10 @@ class Hook:
     node_id = "0"
 
     def __init__(self):
-        self.clock, self.alarms = Clock(), Alarms()
+        self.reactor, self.clock, self.alarms = Clock(), WORLD.clock, Alarms()
         self.status, self.taken, self.tries = 200, [], 0
         self.url = URL
-        self.webhook = AlarmWebhook(self.clock, self, self.post)
+        self.webhook = AlarmWebhook(self.reactor, self, self.post)
 
     @property
     def settings(self):

@@ -16,6 +16,7 @@ from dns_node.config.http_section import Http
 from dns_node.transports.server_certificate import FILE_NAME, ServerCertificate
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
+from tests.worlds import WORLD
 
 KEY_ID, MAC_KEY = "customer-1", "zWNDZM6eQGHWpSRTPal5eIUYFTu7EajVIoguysqZ9wG44nMEtx3MUAsUDkMTQ12W"
 ACCOUNT, ORDER, CHALLENGE = "/sign-me-up", "/order-plz", "/chalZ/"
@@ -39,7 +40,7 @@ class Authority:
     def __init__(
         self, folder: Path, lifetime_s: int, dns_port: int | None = None, *, binds: bool = False
     ):
-        ServerCertificate(str(folder), ["127.0.0.1"], Http)
+        ServerCertificate(str(folder), ["127.0.0.1"], Http, rng=WORLD.rng)
         self.trusted = str(folder / FILE_NAME)
         self._port, self._management, front, unused = free_ports(4)
         self.url = f"https://127.0.0.1:{front}/dir"

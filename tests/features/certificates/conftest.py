@@ -6,10 +6,12 @@ import math
 import time
 
 import pytest
+from twisted.internet.defer import ensureDeferred
 
 from dns_node.features.certificates.renewal import Renewal
 from dns_node.features.certificates.schedule import DAY_S
 from dns_node.features.certificates.state import read_state
+from dns_node.system.world import World
 from dns_node.wire.names import name_text
 from dns_node.wire.rrtypes import TXT
 from tests.cluster.operations.keyrings import first_keyring
@@ -21,13 +23,24 @@ NAME = "dns.example.com"
 LIFETIME_S = int(90 * DAY_S)
 
 
+async def _result_of(done):
+    return await done
+
+
+class InlineWorld(World):
+    """Runs the work of `run_in_thread` at once. Other threads are real."""
+
+    def start_thread(self, name, work):
+        return work() if name == "blocking-work" else super().start_thread(name, work)
+
+
 class Node(FakeNode):
     """A node that has the cluster keys. Its clock is *ahead_s* ahead, and sleeping moves it."""
 
     def __init__(self, folder, **settings):
         super().__init__(folder, data_dir=str(folder), **settings)
         self.store.keys().update(first_keyring()[1])
-        self.ahead_s, self.is_leading = 0.0, True
+        self.world, self.ahead_s, self.is_leading = InlineWorld(), 0.0, True
         self.replica.progress.now_ms = lambda: int(self.now_s() * 1000)
 
     def now_s(self):
@@ -47,14 +60,19 @@ class Node(FakeNode):
             assert reply.exit_status == 0, reply
         return reply.lines
 
-    def step(self):
-        """Run one step as a leader that has just been elected, and so knows only the store."""
-
-        async def sleep(seconds):
-            self.ahead_s += seconds
-
-        asyncio.run(Renewal(self, lambda: self.is_leading, sleep).step())
+    def step(self, sleep=None):
+        """Run one step as a leader that has just been elected, and so knows only the store.
+        *sleep* is called with the length of each pause; by default, the clock moves on."""
+        done = ensureDeferred(Renewal(self, lambda: self.is_leading).step())
+        while calls := self.reactor.getDelayedCalls():
+            pause_s = calls[0].getTime() - self.reactor.seconds()
+            (sleep or self._sleep)(pause_s)
+            self.reactor.advance(pause_s)
+        asyncio.run(_result_of(done))
         return self.state()
+
+    def _sleep(self, seconds):
+        self.ahead_s += seconds
 
     def state(self):
         with self.store.snapshot() as snapshot:

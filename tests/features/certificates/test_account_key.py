@@ -7,6 +7,7 @@ from dns_node.features.certificates.state import account_secret, effective_secti
 from tests.features.certificates.authority import ACCOUNT, KEY_CHANGE, problem
 from tests.features.certificates.conftest import NAME
 from tests.interfaces.http.conftest import Client
+from tests.worlds import WORLD
 
 LINE, PATH = "CERTIFICATE account-key", "/v1/certificate/account-key"
 
@@ -26,7 +27,7 @@ def account(node):
 
 
 def works(section, key):
-    return Authority(section).log_in(key, "") == key
+    return Authority(WORLD, section).log_in(key, "") == key
 
 
 def test_rfc8555_7_3_5_the_account_stays_and_the_old_key_stops_working(node, authority):
@@ -39,7 +40,7 @@ def test_rfc8555_7_3_5_the_account_stays_and_the_old_key_stops_working(node, aut
 
 def test_if_somebody_else_has_changed_the_key_a_new_account_is_registered(node):
     section, key = account(node)
-    other = Authority(section)
+    other = Authority(WORLD, section)
     other.log_in(key, "")
     other.change_key()
     assert any("warning" in line for line in node.do(LINE))

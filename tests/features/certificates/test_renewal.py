@@ -149,13 +149,12 @@ def test_a_rotation_of_the_cluster_key_does_not_end_an_order(node, authority):
         keys.update({key_id(key): key for key in (made.members, made.voters)})
         await node.apply(change)
 
-    async def sleep(seconds):
+    def sleep(seconds):
         keys = node.store.keys()
         if key_id(fresh(1, True).voters) not in keys:
-            await rotate()
+            asyncio.run(rotate())
 
-    asyncio.run(Renewal(node, lambda: True, sleep).step())
-    assert node.state().issued
+    assert node.step(sleep).issued
 
 
 def test_failures_pause_longer_and_longer_and_leave_no_records(node, authority):
@@ -203,15 +202,14 @@ def test_no_attempt_waits_for_the_date_of_a_clock_that_was_ahead(node, authority
 
 
 def test_an_order_does_not_poll_until_the_date_of_a_clock_that_was_ahead(node, authority):
-    async def sleep(seconds):
+    def sleep(seconds):
         pauses.append(seconds)
         node.ahead_s = sum(pauses)
         assert node.ahead_s < HOUR_S
 
     authority.hooks[paths.CHALLENGE] = lambda: (200, {"Replay-Nonce": "AAAA"}, b"{}")
     node.ahead_s, pauses = YEAR_S, []
-    asyncio.run(Renewal(node, lambda: True, sleep).step())
-    assert node.state().attempts.failures == 1
+    assert node.step(sleep).attempts.failures == 1
 
 
 def test_renewal_information_is_requested_after_a_clock_was_ahead(node, authority):
@@ -367,7 +365,7 @@ def follower(node):
 
 def test_files_take_precedence_and_undo_brings_the_certificate_back(node, authority, tmp_path):
     issued, section = node.step().issued.certificate().fingerprint(SHA256()).hex(), Http()
-    served = ServerCertificate(str(tmp_path), ["localhost"], lambda: section)
+    served = ServerCertificate(str(tmp_path), ["localhost"], lambda: section, rng=node.rng)
     self_signed = served.fingerprint
 
     def fingerprint():

@@ -122,8 +122,7 @@ def test_a_given_name_goes_before_a_reverse_lookup_and_that_before_a_zone(node):
     with node.store.snapshot() as snapshot:
         settings = in_force(node.settings, dict(snapshot.settings()))
     node.launch = replace(node.launch, settings=settings)
-    now_s, call = 0.0, Call(node, ME)
-    names = DeviceNames(node, lambda: now_s)
+    names, call = DeviceNames(node), Call(node, ME)
 
     def find():
         senders = [Sender("10.0.0.7"), Sender("10.0.0.8")]
@@ -133,9 +132,10 @@ def test_a_given_name_goes_before_a_reverse_lookup_and_that_before_a_zone(node):
     assert find() == ["Kim's TV", "nas.home.example"]
     node.workers.replies = {0: {"name": "storage.lan"}}
     assert find() == ["Kim's TV", "nas.home.example"]
-    now_s += KEPT_S
+    node.reactor.advance(KEPT_S)
     assert find() == ["Kim's TV", "storage.lan"]
-    now_s, node.workers.replies = now_s + KEPT_S, {}
+    node.reactor.advance(KEPT_S)
+    node.workers.replies = {}
     assert find() == ["Kim's TV", "storage.lan"]
     assert names.search(call, "Storage.lan") == {"10.0.0.8"}
     assert names.search(call, "tv") == {"10.0.0.7"}

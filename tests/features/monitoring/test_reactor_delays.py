@@ -1,5 +1,7 @@
 """What the node reports about pauses of its reactor."""
 
+from types import SimpleNamespace
+
 from twisted.internet.task import Clock
 
 from dns_node.features.monitoring.reactor_delays import BUSY_INTERVAL_S, RECENT_S, Pauses
@@ -10,7 +12,7 @@ class Machine:
 
     def __init__(self):
         self.clock, self.cpu_s = Clock(), 0.0
-        self.pauses = Pauses(self.clock, lambda: self.cpu_s)
+        self.pauses = Pauses(self.clock, SimpleNamespace(process_time=lambda: self.cpu_s))
         self.pauses.start()
 
     def _until_due_s(self):

@@ -8,6 +8,7 @@ from cryptography import x509
 from dns_node.config.http_section import Http
 from dns_node.features.serving.dns_certificate import evaluate
 from dns_node.transports.server_certificate import FILE_NAME, ServerCertificate
+from tests.worlds import WORLD
 
 
 @pytest.fixture(scope="module")
@@ -15,7 +16,7 @@ def certificate(tmp_path_factory):
     """Return a certificate for some names, which ends with the year 2049."""
     directory = tmp_path_factory.mktemp("certificate")
     names = ["dns.example.net", "*.example.org", "192.0.2.1"]
-    ServerCertificate(str(directory), names, lambda: Http(None, None, ()))
+    ServerCertificate(str(directory), names, lambda: Http(None, None, ()), rng=WORLD.rng)
     (found,) = x509.load_pem_x509_certificates((directory / FILE_NAME).read_bytes())
     return found
 

@@ -19,7 +19,7 @@ DEVICES = read(
 
 def test_an_address_stays_with_a_device_until_another_host_has_it():
     table = [Neighbour(ADDRESS, 1, MAC, False), Neighbour("10.0.0.2", 1, MAC, False)]
-    seen = SeenAddresses(table.copy, count(step=60).__next__)
+    seen = SeenAddresses(count(step=60).__next__, table.copy)
     assert seen.macs_of(Devices(DEVICES)) == {ADDRESS: MAC}
     table.clear()
     assert seen.macs_of(Devices(DEVICES)) == {ADDRESS: MAC}

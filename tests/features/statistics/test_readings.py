@@ -36,7 +36,8 @@ def test_rates_and_latencies_are_those_of_the_last_seconds():
     clock, cpu_s = Clock(), 0.0
     counters = dict.fromkeys(NAMES, 0)
     workers = SimpleNamespace(totals=lambda names: dict(counters), pids=list)
-    own = OwnStatistics(workers, clock.seconds, lambda pid: cpu_s)
+    clocks = SimpleNamespace(monotonic=clock.seconds, clock_gettime=lambda _: cpu_s)
+    own = OwnStatistics(workers, clocks)
     for queries, latency in [(100, "latency_512us")] * 20 + [(7, "latency_8us")] * 20:
         own.sample()
         clock.advance(1.0)
@@ -52,8 +53,8 @@ def test_rates_and_latencies_are_those_of_the_last_seconds():
 def test_processor_time_is_read_of_processes_that_run():
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as other:
         before_s = time.process_time()
-        assert 0 <= read_cpu_s(other.pid) < before_s <= read_cpu_s(os.getpid())
-    assert read_cpu_s(other.pid) is None
+        assert 0 <= read_cpu_s(time, other.pid) < before_s <= read_cpu_s(time, os.getpid())
+    assert read_cpu_s(time, other.pid) is None
 
 
 @given(st.binary() | st.sampled_from([b"{}", b"[]", compose_readings(NOTHING)[:-1]]))

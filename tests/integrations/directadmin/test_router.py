@@ -2,10 +2,9 @@
 
 import asyncio
 import base64
-import secrets
 
 import pytest
-from twisted.internet.defer import Deferred, ensureDeferred
+from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.operations.command import NotTaken
 from dns_node.cluster.operations.zone_files import Import
@@ -27,15 +26,10 @@ FAR, HERE = "192.0.2.7", "127.0.0.1"
 RULES = TEMPLATES["directadmin"]
 
 
-async def at_once(function, *arguments):
-    return function(*arguments)
-
-
 @pytest.fixture
 def node(tmp_path):
-    """A node where checking a password takes no thread."""
+    """A node with an empty store."""
     found = FakeNode(tmp_path, data_dir=str(tmp_path))
-    found.logins.in_thread = at_once
     yield found
     found.close()
 
@@ -49,18 +43,24 @@ def router(node):
 
 def account(node, *rules, name="panel", password=None):
     """Return the token of an account."""
-    rng = None if password else secrets.token_bytes(SECRET_OCTETS)
+    secret = None if password else node.rng.randbytes(SECRET_OCTETS)
     hashed = password and hash_password(password, bytes(SALT_OCTETS))
-    return asyncio.run(make_account(node.store, ME, name, rules or RULES, rng, hashed)).token
+    making = make_account(node.store, ME, name, rules or RULES, secret, hashed, rng=node.rng)
+    return asyncio.run(making).token
 
 
 def ask(router, secret, target=TEST, name="panel", address=HERE, method="POST", **more):
     """Return status and body of a reply."""
+    reply = asyncio.run(begin(router, secret, target, name, address, method, **more))
+    return reply.status, reply.octets.decode()
+
+
+def begin(router, secret, target, name="panel", address=HERE, method="POST", **more):
+    """Return the coroutine that answers a request."""
     headers = {"authorization": "Basic " + base64.b64encode(f"{name}:{secret}".encode()).decode()}
     headers |= more.pop("headers", {})
     request = HttpRequest(method, target, headers, more.pop("body", b""), address, **more)
-    reply = asyncio.run(router.answer(request))
-    return reply.status, reply.octets.decode()
+    return router.answer(request)
 
 
 def test_elsewhere_a_token_needs_https_unless_the_account_may_do_without(node, router):
@@ -87,11 +87,11 @@ def test_an_account_with_a_password_can_be_used_as_before(node, router):
     account(node, password="changeme")
     checked = []
 
-    async def check(function, *arguments):
+    def check(on_result, function, *arguments):
         checked.append(arguments)
-        return function(*arguments)
+        on_result(True, function(*arguments))
 
-    node.logins.in_thread = check
+    node.reactor.callInThreadWithCallback = check
     assert [ask(router, "changeme")[0] for _ in range(5)] == [200] * 5
     assert len(checked) == 1, "the others are quick"
     account(node, password="changed-it")
@@ -103,7 +103,7 @@ def test_a_password_that_is_known_waits_for_no_check_of_strangers(node):
     account(node, password="changeme")
     known, strange = ("panel", "changeme", "directadmin", FAR), ("x", "?", "directadmin", "::2")
     asyncio.run(node.logins.authenticate_program(*known))
-    node.logins.in_thread = lambda *_: Deferred()
+    node.reactor.callInThreadWithCallback = lambda *_: None
     assert not ensureDeferred(node.logins.authenticate_program(*strange)).called
     assert ensureDeferred(node.logins.authenticate_program(*known)).result.name == "panel"
 
@@ -159,18 +159,18 @@ def test_the_token_of_a_server_changes_nothing_through_the_http_interface(node):
 
 def test_what_can_not_be_made_now_is_tried_again(node, router, monkeypatch):
     token, outcomes = account(node), [NotTaken(("no leader",)), NotTaken(("no leader",))]
-    propose, pauses = node.replica.propose, []
+    propose = node.replica.propose
 
     async def refuse_first(command, deadline_s=5.0, **options):
         return outcomes.pop() if outcomes else await propose(command, deadline_s)
 
-    async def pause(seconds):
-        pauses.append(seconds)
-
-    monkeypatch.setattr(module, "_pause", pause)
     node.replica.propose = refuse_first
     target = f"{ADMIN}?action=delete&domain=example.com"
-    assert ask(router, token, target) == (200, "error=0") and len(pauses) == 2
+    reply = ensureDeferred(begin(router, token, target))
+    for _ in range(2):
+        assert not reply.called
+        node.reactor.advance(module.PAUSE_S)
+    assert (reply.result.status, reply.result.octets) == (200, b"error=0")
     node.replica.is_lost = True
     monkeypatch.setattr(module, "TIMEOUT_S", 0.0)
     status, reply = ask(router, token, target)
@@ -190,16 +190,14 @@ def test_a_panel_learns_only_of_the_zones_that_it_may_create(node, router):
     assert ask(router, token, f"{ADMIN}?action=exists&domain=b.test")[0] == 403
 
 
-def test_a_repeated_deletion_spares_a_zone_that_was_sent_meanwhile(node, router, monkeypatch):
-    async def send_zone(seconds):
-        node.replica.is_lost = False
-        source = SourceKey("", compose_owner(Panel("panel", "da.test")), APEX)
-        await node.apply(Import(source, "replace", BASE, (), b""))
-
-    token = account(node)
-    monkeypatch.setattr(module, "_pause", send_zone)
+def test_a_repeated_deletion_spares_a_zone_that_was_sent_meanwhile(node, router):
+    token, target = account(node), f"{ADMIN}?action=delete&domain=example.com&hostname=da.test"
     node.replica.is_lost = True
-    assert (
-        ask(router, token, f"{ADMIN}?action=delete&domain=example.com&hostname=da.test")[0] != 200
-    )
+    reply = ensureDeferred(begin(router, token, target))
+    assert not reply.called
+    node.replica.is_lost = False
+    source = SourceKey("", compose_owner(Panel("panel", "da.test")), APEX)
+    asyncio.run(node.apply(Import(source, "replace", BASE, (), b"")))
+    node.reactor.advance(module.PAUSE_S)
+    assert reply.result.status != 200
     assert node.count_zones() == 1

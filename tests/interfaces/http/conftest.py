@@ -23,7 +23,8 @@ class Client:
         self.node = node
         files = ManagedFiles("0", node.store, lambda: node.settings, node.alarms)
         self.router = router_of(node, files)
-        made = asyncio.run(make_account(node.store, ME, name, rules, bytes(SECRET_OCTETS)))
+        secret = bytes(SECRET_OCTETS)
+        made = asyncio.run(make_account(node.store, ME, name, rules, secret, rng=node.rng))
         assert isinstance(made, NewAccount)
         self.token = made.token
 

@@ -10,6 +10,7 @@ from dns_node.features.monitoring.host_readings import HostReadings
 from dns_node.features.monitoring.metrics_page import compose_metrics
 from dns_node.service.status import NodeStatus
 from dns_node.transfers.backend_state import BackendState
+from tests.worlds import WORLD
 
 PAUSES = {"recent pause ms": 30, "recent own ms": 20, "over 50 ms": 2, "own over 50 ms": 1}
 BACKEND = BackendState("ns1", "bind", "0", zones=5, pending=2, behind_since_ms=1)
@@ -36,4 +37,7 @@ def full_page(status: NodeStatus) -> bytes:
     """Return a page with every family that there is."""
     full = replace(status, pauses=PAUSES, kept_out={"tls_failed": 4}, refused={"http": 1},
                    backends=(BACKEND,))  # fmt: skip
-    return compose_metrics(full, {"disk": "DISK LOW: …"}, HOST, [("example.com.", 5, 2026122101)])
+    now_ms = WORLD.clock.time_ns() // 1_000_000
+    return compose_metrics(
+        full, {"disk": "DISK LOW: …"}, now_ms, HOST, [("example.com.", 5, 2026122101)]
+    )

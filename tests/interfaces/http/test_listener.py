@@ -4,13 +4,10 @@ from datetime import UTC, datetime
 from types import SimpleNamespace
 
 import pytest
-import twisted.internet
 from twisted.internet.defer import Deferred
 from twisted.internet.protocol import connectionDone
-from twisted.internet.task import Clock
 
-from dns_node.interfaces.http import client_request, connections
-from dns_node.interfaces.http import listener as listener
+from dns_node.interfaces.http import client_request
 from dns_node.interfaces.http.client_request import (
     ARRIVAL_OCTETS_MIN,
     ARRIVAL_S,
@@ -29,19 +26,15 @@ STRANGER, OWN = "192.0.2.1", "127.0.0.1"
 
 
 @pytest.fixture
-def clock(monkeypatch):
+def clock(node):
     """The time of the node."""
-    clock = Clock()
-    monkeypatch.setattr(twisted.internet, "reactor", clock)
-    for module in (client_request, connections, listener):
-        monkeypatch.setattr(module, "reactor", clock)
-    return clock
+    return node.reactor
 
 
 @pytest.fixture
 def served(client, clock):
     """The door of a node."""
-    made = HttpListener(client.router, SimpleNamespace())
+    made = HttpListener(clock, client.router, SimpleNamespace())
     yield made
     for connection in list(made._factory.protocols):
         connection.connectionLost(connectionDone)
@@ -99,7 +92,7 @@ def test_replies_that_nobody_takes_are_given_up_when_there_are_too_many(
     served, clock, client, monkeypatch
 ):
     size_octets = len(client.raw("GET", DOCUMENT).octets)
-    replies = SharedLimit(size_octets * 10, client_request._call_soon)
+    replies = SharedLimit(size_octets * 10)
     monkeypatch.setattr(client_request, "REPLIES", replies)
     modest = Http2Client(served, clock, "192.0.2.2", 1)
     modest.ask(1, DOCUMENT)
@@ -135,7 +128,7 @@ def test_strangers_can_not_displace_an_upload(served, clock, client):
 def test_the_greediest_account_gives_way_when_bodies_fill_the_disk(
     served, clock, client, monkeypatch
 ):
-    bodies = SharedLimit(1 << 20, client_request._call_soon)
+    bodies = SharedLimit(1 << 20)
     monkeypatch.setattr(client_request, "BODIES", bodies)
     greedy = type(client)(client.node, "allow read", name="viewer")
     held = [Wire(served, clock, OWN) for _ in range(3)]

@@ -15,6 +15,7 @@ from twisted.python.failure import Failure
 from dns_node.transports.http import client
 from dns_node.transports.http.client import FetchError
 from tests.resolver.pipeline.certificates import write_certificate
+from tests.worlds import WORLD
 
 LARGE_OCTETS = 1 << 20
 
@@ -65,7 +66,7 @@ def url():
 
 def blocking(url, body=None, **options):
     options = {"timeout_s": 10, "size_octets_max": 1000} | options
-    return client.fetch(url, {"X-Key": "key"}, body, **options)
+    return client.fetch(url, {"X-Key": "key"}, body, world=WORLD, **options)
 
 
 def on_reactor(url, body=None, **options):
@@ -74,7 +75,7 @@ def on_reactor(url, body=None, **options):
 
     def send():
         sent = ensureDeferred(
-            client.fetch_in_thread(reactor, url, {"X-Key": "key"}, body, **options)
+            client.fetch_in_thread(reactor, url, {"X-Key": "key"}, body, world=WORLD, **options)
         )
         sent.addBoth(results.append).addBoth(lambda _: reactor.stop())
 
@@ -137,7 +138,7 @@ def test_a_waiting_request_does_not_keep_the_process_alive():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         url, before = f"http://127.0.0.1:{silent.getsockname()[1]}", set(threading.enumerate())
         limits = {"timeout_s": 60, "total_s": 60, "size_octets_max": 0}
-        ensureDeferred(client.fetch_in_thread(SelectReactor(), url, {}, **limits))
+        ensureDeferred(client.fetch_in_thread(SelectReactor(), url, {}, world=WORLD, **limits))
         with silent.accept()[0]:
             assert {thread.daemon for thread in set(threading.enumerate()) - before} == {True}
 

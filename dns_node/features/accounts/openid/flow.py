@@ -7,15 +7,13 @@ PKCE verifier: an authorization code is useless without the ticket of the browse
 
 import hmac
 import logging
-import os
-import secrets
-import time
+from base64 import urlsafe_b64encode
 from collections.abc import Callable
+from random import Random
 from typing import Any, Final
 
 import msgspec
 from msgspec.structs import replace
-from twisted.internet import reactor
 
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, key_id, seal, unseal
 from dns_node.config.openid_section import Provider
@@ -40,6 +38,7 @@ from dns_node.service.requests.request import Actor
 from dns_node.service.requests.sealed_settings import find_password
 from dns_node.service.scheduler import task
 from dns_node.store.rows import AccountRow
+from dns_node.system.threads import run_in_pool
 
 ATTEMPT_S: Final = 900
 LOOK_AGAIN_S: Final = 30.0
@@ -66,7 +65,6 @@ class ProviderLogins:
 
     def __init__(self, api: NodeApi, logins: Logins):
         self._api, self._store, self._alarms, self._logins = api, api.store, api.alarms, logins
-        self.clock: Any = reactor
         self._queue, self._lines = LoginQueue(), LineLimit()
         self._is_watching = False
         self._wrong_setup: tuple[object, str, float] | None = None
@@ -77,11 +75,11 @@ class ProviderLogins:
         """Return the URL at which a person logs in, and the ticket for `finish`."""
         key = await self._ticket_key()
         metadata = await self._ask(provider, address, discover)
-        state, nonce, verifier = (secrets.token_urlsafe(32) for _ in range(3))
+        state, nonce, verifier = (_random_text(self._api.rng) for _ in range(3))
         until_ms = self._store.now_ms() + ATTEMPT_S * 1000
         attempt = Attempt(redirect_uri, state, nonce, verifier, until_ms)
-        plain, rng = msgspec.json.encode(attempt), os.urandom(NONCE_SIZE_OCTETS)
-        ticket = seal(plain, _ticket_name(provider), key, rng)
+        plain, salt = msgspec.json.encode(attempt), self._api.rng.randbytes(NONCE_SIZE_OCTETS)
+        ticket = seal(plain, _ticket_name(provider), key, salt)
         return compose_login_url(provider, metadata, attempt), ticket
 
     async def finish(
@@ -132,19 +130,20 @@ class ProviderLogins:
     ) -> Any:
         """Call *function* with *provider* in a thread, and return its result.  Calls run one at a
         time, so an unresponsive provider blocks only one thread, and password logins still work."""
+        api = self._api
         if not await self._queue.enter(network_of(address), is_known=False):
             raise StoreError("Too many logins are in progress; try again.")
         try:
-            return await self._logins.in_thread(function, provider, *arguments)
+            return await run_in_pool(api.reactor, function, api.world, provider, *arguments)
         except StaleCodeError:
             raise
         except ProviderError as error:
             text = _failure(provider, error)
-            for line in self._lines.lines(text, text, time.monotonic()):
+            for line in self._lines.lines(text, text, api.clock.monotonic()):
                 _log.warning("%s", line)
             if isinstance(error, SetupError):
                 setup = provider, self._read_secret(provider)
-                self._wrong_setup = setup, text, self.clock.seconds()
+                self._wrong_setup = setup, text, self._api.reactor.seconds()
             self._is_watching = True
             raise StoreError(text) from None
         finally:
@@ -159,7 +158,7 @@ class ProviderLogins:
         provider, text = self._api.settings.openid.provider, ""
         try:
             if provider is not None:
-                await self._logins.in_thread(discover, provider)
+                await run_in_pool(self._api.reactor, discover, self._api.world, provider)
                 text = self._recall_wrong_setup(provider)
         except ProviderError as error:
             assert provider is not None
@@ -174,7 +173,7 @@ class ProviderLogins:
         if self._wrong_setup is None:
             return ""
         setup, why, tried_s = self._wrong_setup
-        is_recent = self.clock.seconds() < tried_s + SETUP_ALARM_S
+        is_recent = self._api.reactor.seconds() < tried_s + SETUP_ALARM_S
         return why if is_recent and setup == (provider, self._read_secret(provider)) else ""
 
     # The account
@@ -232,6 +231,10 @@ def _account_error(name: str, rules: tuple[str, ...]) -> str:
     except InputError as error:
         return f"The groups of {name} can't be used: {error}"
     return ""
+
+
+def _random_text(rng: Random) -> str:
+    return urlsafe_b64encode(rng.randbytes(32)).rstrip(b"=").decode()
 
 
 def _ticket_name(provider: Provider) -> str:

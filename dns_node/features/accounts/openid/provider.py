@@ -24,6 +24,7 @@ from dns_node.features.accounts.openid.errors import (
 )
 from dns_node.features.accounts.openid.people import Person, read_person
 from dns_node.features.accounts.openid.tokens import check_claims, check_signature
+from dns_node.system.world import World
 from dns_node.transports.http.client import FetchError, fetch
 
 ANSWER_S: Final = 5.0
@@ -54,12 +55,12 @@ class Attempt:
     until_ms: int
 
 
-def discover(provider: Provider) -> Metadata:
+def discover(world: World, provider: Provider) -> Metadata:
     """Fetch and validate the discovery document of *provider*. Raises ProviderError if the request
     fails or the document is invalid."""
     url = f"{provider.issuer.rstrip('/')}/.well-known/openid-configuration"
     try:
-        found = msgspec.convert(_fetch(url), Metadata)
+        found = msgspec.convert(_fetch(world, url), Metadata)
     except msgspec.ValidationError as error:
         raise ProviderError(f"{url} does not describe a provider: {error}") from None
     if found.issuer.rstrip("/") != provider.issuer.rstrip("/"):
@@ -95,14 +96,16 @@ def compose_login_url(provider: Provider, metadata: Metadata, attempt: Attempt) 
     return f"{url}{'&' if '?' in url else '?'}{urlencode(query)}"
 
 
-def find_person(provider: Provider, secret: str, attempt: Attempt, code: str, now_s: int) -> Person:
+def find_person(
+    world: World, provider: Provider, secret: str, attempt: Attempt, code: str, now_s: int
+) -> Person:
     """Redeem the authorization *code* and return the authenticated user. Raises ProviderError if
     the provider is unreachable, rejects the request, or sends an invalid reply."""
-    metadata = discover(provider)
-    tokens = _redeem(provider, metadata, secret, attempt, code)
+    metadata = discover(world, provider)
+    tokens = _redeem(world, provider, metadata, secret, attempt, code)
     if not isinstance(tokens.get("id_token"), str):
         raise ProviderError("it sent no ID token; allow the scope openid for this client")
-    keys = _fetch(metadata.jwks_uri)
+    keys = _fetch(world, metadata.jwks_uri)
     claims = check_signature(tokens["id_token"], keys)
     check_claims(claims, metadata.issuer, provider.client_id, attempt.nonce, now_s)
     person = read_person(provider, metadata.issuer, claims)
@@ -110,7 +113,7 @@ def find_person(provider: Provider, secret: str, attempt: Attempt, code: str, no
         return person
     # Some providers keep the ID token small (OpenID Connect Core section 5.4).
     try:
-        more = _fetch_user(metadata.userinfo_endpoint, tokens.get("access_token"), keys)
+        more = _fetch_user(world, metadata.userinfo_endpoint, tokens.get("access_token"), keys)
     except ProviderError as error:
         missing = provider.groups_claim if person.name else provider.name_claim
         raise ProviderError(
@@ -122,18 +125,20 @@ def find_person(provider: Provider, secret: str, attempt: Attempt, code: str, no
     return read_person(provider, metadata.issuer, claims, more)
 
 
-def _fetch_user(url: str, access_token: Any, keys: Mapping[str, Any]) -> dict[str, Any]:
+def _fetch_user(
+    world: World, url: str, access_token: Any, keys: Mapping[str, Any]
+) -> dict[str, Any]:
     """Return the user information, which may be signed (OpenID Connect Core section 5.3.2)."""
     if not isinstance(access_token, str) or not re.fullmatch("[ -~]+", access_token):
         raise ProviderError("it sent no valid access token")  # RFC 6749 appendix A.12
-    status, octets = _request(url, {"Authorization": f"Bearer {access_token}"})
+    status, octets = _request(world, url, {"Authorization": f"Bearer {access_token}"})
     if status == 200 and _JWT.fullmatch(octets):
         return check_signature(octets.decode().strip(), keys)
     return _read_reply(url, status, octets)
 
 
 def _redeem(
-    provider: Provider, metadata: Metadata, secret: str, attempt: Attempt, code: str
+    world: World, provider: Provider, metadata: Metadata, secret: str, attempt: Attempt, code: str
 ) -> dict[str, Any]:
     """Exchange the authorization *code* at the provider's token endpoint, and return the token
     response (RFC 6749 sections 2.3.1 and 4.1.3)."""
@@ -149,25 +154,25 @@ def _redeem(
         pair = f"{quote_plus(provider.client_id)}:{quote_plus(secret)}"
         basic = {"Authorization": f"Basic {b64encode(pair.encode()).decode()}"}
         try:
-            return _fetch(url, basic, urlencode(form).encode())
+            return _fetch(world, url, basic, urlencode(form).encode())
         except ClientRefusedError:
             # Some providers offer both methods, but allow only one for each client.
             if not may_post:
                 raise
     form |= {"client_id": provider.client_id} | ({"client_secret": secret} if secret else {})
-    return _fetch(url, None, urlencode(form).encode())
+    return _fetch(world, url, None, urlencode(form).encode())
 
 
 def _fetch(
-    url: str, headers: Mapping[str, str] | None = None, form: bytes | None = None
+    world: World, url: str, headers: Mapping[str, str] | None = None, form: bytes | None = None
 ) -> dict[str, Any]:
     """Return the JSON object at *url*. Raises ProviderError if the request fails or the reply is
     not a JSON object."""
-    return _read_reply(url, *_request(url, headers, form))
+    return _read_reply(url, *_request(world, url, headers, form))
 
 
 def _request(
-    url: str, headers: Mapping[str, str] | None, form: bytes | None = None
+    world: World, url: str, headers: Mapping[str, str] | None, form: bytes | None = None
 ) -> tuple[int, bytes]:
     """Return the status and body of the HTTP response. Raises ProviderError if no usable response
     arrives."""
@@ -176,7 +181,7 @@ def _request(
         reply = fetch(
             url, {"Accept": "application/json", **(headers or {})}, form, timeout_s=ANSWER_S,
             total_s=ANSWER_S, size_octets_max=REPLY_OCTETS_MAX,
-            uses_proxy=not is_on_this_machine(url),
+            uses_proxy=not is_on_this_machine(url), world=world,
         )  # fmt: skip
     except FetchError as error:
         raise ProviderError(_reason(error.cause)) from None
