@@ -23,10 +23,10 @@ class Hook:
     node_id = "0"
 
     def __init__(self):
-        self.reactor, self.clock, self.alarms = Clock(), WORLD.clock, Alarms()
+        self.clock, self.alarms = WORLD.clock, Alarms(WORLD.clock)
         self.status, self.taken, self.tries = 200, [], 0
         self.url = URL
-        self.webhook = AlarmWebhook(self.reactor, self, self.post)
+        self.webhook = AlarmWebhook(Clock(), self, self.post)
 
     @property
     def settings(self):

@@ -68,7 +68,7 @@ def test_an_alarm_shows_until_it_ends(node):
 def test_a_node_without_a_store_has_a_page():
     counters = dict.fromkeys(NAMES, 0)
     found = series(compose_metrics(NodeStatus("0", "1", ReplicaStatus("0", "waiting"), 0,
-                                              counters=counters), ()))  # fmt: skip
+                                              counters=counters), (), 0))  # fmt: skip
     assert found["dns_node_store_open",] == 0 and found["dns_node_has_majority",] == 0
     assert ("dns_node_store_revision",) not in found
 

@@ -29,10 +29,8 @@ def test_only_clients_on_other_machines_need_it(is_secure, client, path, needed)
 
 def test_a_missing_certificate_is_reported_with_its_substitute(tmp_path: Path):
     section = Http(str(tmp_path / "absent.pem"), None, ())
-    assert (
-        FILE_NAME
-        in ServerCertificate(str(tmp_path), ["localhost"], lambda: section, rng=WORLD.rng).problem
-    )
+    found = ServerCertificate(str(tmp_path), ["localhost"], lambda: section, rng=WORLD.rng)
+    assert FILE_NAME in found.problem
 
 
 def test_a_new_certificate_is_taken_up_and_a_bad_one_changes_nothing(tmp_path: Path):
