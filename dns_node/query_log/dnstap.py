@@ -11,11 +11,11 @@ import os
 import socket
 import sys
 import termios
-import time
 from collections.abc import Sequence
 from typing import Final
 
 from dns_node.query_log.events import Event
+from dns_node.system.world import World
 
 CONTENT_TYPE: Final = b"protobuf:dnstap.Dnstap"
 AUTH_QUERY: Final = 1
@@ -42,9 +42,16 @@ class Dnstap:
     collector listens at *path*.
     """
 
-    def __init__(self, path: str, identity: bytes, version: bytes, timeout_s: float = _TIMEOUT_S):
+    def __init__(
+        self,
+        world: World,
+        path: str,
+        identity: bytes,
+        version: bytes,
+        timeout_s: float = _TIMEOUT_S,
+    ):
         self._path, self._identity, self._version = path, identity, version
-        self._timeout_s = timeout_s
+        self._world, self._timeout_s = world, timeout_s
         self._socket: socket.socket | None = None
         self._next_try_s = 0.0
         self._inode = 0
@@ -80,7 +87,7 @@ class Dnstap:
             return False
 
     def _is_stalled(self, connection: socket.socket) -> bool:
-        unread_octets, now_s = _send_queue_octets(connection), time.monotonic()
+        unread_octets, now_s = _send_queue_octets(connection), self._world.clock.monotonic()
         if unread_octets == 0 or unread_octets < self._unread_octets:
             self._progress_s = now_s
         return now_s - self._progress_s > self._timeout_s
@@ -96,11 +103,11 @@ class Dnstap:
     def _connect(self) -> socket.socket:
         if self._socket is not None:
             return self._socket
-        now_s = time.monotonic()
+        now_s = self._world.clock.monotonic()
         if now_s < self._next_try_s:
             raise ConnectionError(f"no dnstap collector at {self._path}")
         self._next_try_s = now_s + RETRY_S
-        connection = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+        connection = self._world.new_socket(socket.AF_UNIX, socket.SOCK_STREAM)
         try:
             connection.settimeout(self._timeout_s)
             self._inode = os.stat(self._path).st_ino
@@ -111,7 +118,7 @@ class Dnstap:
         except OSError:
             connection.close()
             raise
-        self._socket, self._progress_s = connection, time.monotonic()
+        self._socket, self._progress_s = connection, self._world.clock.monotonic()
         return connection
 
     def _disconnect(self) -> None:

@@ -1,7 +1,5 @@
 """A bounded queue that passes answered queries from the answer path to a thread that logs them."""
 
-import threading
-import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from enum import StrEnum
@@ -11,6 +9,7 @@ import msgspec
 
 from dns_node.dns.answer.respond import Client
 from dns_node.system.process import set_title
+from dns_node.system.world import World
 from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, RA, RD, SERVFAIL, YXDOMAIN
 
 RING_SIZE_MAX = 8192
@@ -101,16 +100,21 @@ class EventRing(Generic[_Item]):
     """
 
     def __init__(
-        self, writer: Writer[_Item], title: str, on_lost: "LostCallback", linger_s: float = 0
+        self,
+        world: World,
+        writer: Writer[_Item],
+        title: str,
+        on_lost: "LostCallback",
+        linger_s: float = 0,
     ):
-        self._writer, self._linger_s = writer, linger_s
+        self._writer, self._title = writer, title
+        self._clock, self._linger_s = world.clock, linger_s
         self._places_filled = self._places_freed = 0  # Each is written by one thread only.
         self._on_lost = on_lost
         self._events: deque[_Item] = deque()
-        self._wakeup = threading.Event()
+        self._wakeup = world.new_event()
         self._is_ending = False
-        self._thread = threading.Thread(target=self._run, name=title, daemon=True)
-        self._thread.start()
+        self._thread = world.start_thread(title, self._run)
 
     def put(self, event: _Item) -> bool:
         """Queue *event*. Return False if the queue is full and the event was dropped."""
@@ -129,11 +133,11 @@ class EventRing(Generic[_Item]):
         self._thread.join(timeout_s)
 
     def _run(self) -> None:
-        set_title(self._thread.name)
+        set_title(self._title)
         while True:
             self._wakeup.wait()
             if self._linger_s:
-                time.sleep(self._linger_s)
+                self._clock.sleep(self._linger_s)
             # Cleared before the ring is emptied: an event that comes in between sets it again.
             self._wakeup.clear()
             while self._events:

@@ -4,7 +4,6 @@ time."""
 import contextlib
 import os
 import stat
-import time
 import zlib
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime, timedelta
@@ -16,6 +15,7 @@ import msgspec
 from dns_node.query_log.ignored_queries import Ignored
 from dns_node.query_log.logged_answer import until_ignored
 from dns_node.query_log.query_filter import LoggedQuery, QueryFilter
+from dns_node.system.world import PENDING, Clock
 
 QUERIES_MAX: Final = 200
 READ_OCTETS_MAX: Final = 16 << 20
@@ -111,11 +111,15 @@ def first_time(path: Path) -> str | None:
 
 
 def search_log(
-    paths: Iterable[str | Path], search: Search, ignored: Ignored | None = None
+    paths: Iterable[str | Path],
+    search: Search,
+    ignored: Ignored | None = None,
+    *,
+    clock: Clock = PENDING.clock,
 ) -> Found:
     """Run *search* on the log whose files are at *paths*, newest first. Invalid lines and *ignored*
     queries are skipped. Blocks; raises NoFile or OSError."""
-    deadline_s = time.monotonic() + SEARCH_S
+    deadline_s = clock.monotonic() + SEARCH_S
     with contextlib.ExitStack() as stack:
         files = _open_all(paths, stack)
         found = Found([], next(filter(None, (file.time_at(0) for file in files[::-1])), None))
@@ -135,7 +139,7 @@ def search_log(
                     found.positions.append(f"{file.mark}-{offset + len(line)}")
                     found_octets += len(line)
             is_full = len(found.queries) >= search.limit or found_octets >= FOUND_OCTETS_MAX
-            if is_full or read_octets >= READ_OCTETS_MAX or time.monotonic() > deadline_s:
+            if is_full or read_octets >= READ_OCTETS_MAX or clock.monotonic() > deadline_s:
                 found.next = f"{file.mark}-{offset}"
                 break
     if found.next is None:

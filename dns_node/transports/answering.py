@@ -2,7 +2,6 @@
 limiting and counters."""
 
 import contextlib
-import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
@@ -42,6 +41,7 @@ from dns_node.query_log.ignored_queries import ClientSet, Ignored
 from dns_node.query_log.top_sample import Sampler, compute_top
 from dns_node.store.entry_lists import MARK
 from dns_node.store.item_edits import complete_edits, read_id, renames
+from dns_node.system.world import PENDING, Clock
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
 from dns_node.transports.native import (
     NativeFaultError,
@@ -205,9 +205,11 @@ class Answering:
         report: Callable[[str, BaseException], None],
         block: SharedBlock | None = None,
         *,
+        clock: Clock = PENDING.clock,
         link: RelayLink | None = None,
         rename_views: Callable[[dict[str, str]], None] = lambda names: None,
     ):
+        self.clock = clock
         self.block = SharedBlock.private() if block is None else block
         self.limiter = RateLimiter(self.block, RateLimit())
         self.native: Core | None = None
@@ -254,8 +256,8 @@ class Answering:
         """Move to the newest revision of the store."""
         if self._lan is not None:
             self._lan.catch_up()
-        self._now_s = time.time()
-        self._now_us = time.monotonic_ns() // 1000
+        self._now_s = self.clock.time()
+        self._now_us = self.clock.monotonic_ns() // 1000
         version = self.block.secrets_version
         if version != self._secrets_version or self._now_s >= self._secrets_change_s:
             self._load_secrets(version)
@@ -413,7 +415,7 @@ class Answering:
     def servfail(self, octets: bytes, client: Client) -> Reply | None:
         """Return the SERVFAIL reply to a request that was relayed to another process and got no
         answer."""
-        reply = respond_servfail(octets, client, time.time(), self.settings)
+        reply = respond_servfail(octets, client, self.clock.time(), self.settings)
         return reply if isinstance(reply, Reply) else None
 
     def _load_secrets(self, version: int) -> None:
@@ -654,11 +656,12 @@ class Answering:
         """Rate-limit, count and log the deferred *reply* to the query *octets*. Return the octets
         to send, or None if nothing is to be sent. *resolving_s* is how long the client waited for
         the resolver, or None if it did not wait. *source* and *upstream* are for the log."""
-        now_s = time.time()
+        now_s = self.clock.time()
         if reply is not None and not _is_client_proven(client, reply):
             # Recursion clients are trusted to repeat a name without limit. But their addresses can
             # be spoofed, so the limit on amplification still applies.
-            verdict = self._check_amplification(octets, client, reply, time.monotonic_ns() // 1000)
+            now_us = self.clock.monotonic_ns() // 1000
+            verdict = self._check_amplification(octets, client, reply, now_us)
             limited = self._apply_rate_limit(verdict, octets, client, reply, now_s)
             if limited is None:
                 return None
@@ -702,9 +705,10 @@ class Answering:
         assert self.native is not None
         if self._lan is not None:
             self._lan.catch_up()  # An address may have passed to another device.
+        now_us = self.clock.monotonic_ns() // 1000
         try:
             received, (fallbacks, answers, resolved, replies) = self.native.serve(
-                socket, is_wildcard, time.time(), time.monotonic_ns() // 1000, bool(self.sinks)
+                socket, is_wildcard, self.clock.time(), now_us, bool(self.sinks)
             )
         except BaseException as error:
             self.disable_core(error)
@@ -740,7 +744,7 @@ class Answering:
         try:
             consumed, queries, replies, end, tickets, answers = self.native.serve_stream(
                 octets, client.address, client.port, client.transport.name, client.claimed_id,
-                time.time(), time.monotonic_ns() // 1000, queries_max, waiting_max,
+                self.clock.time(), self.clock.monotonic_ns() // 1000, queries_max, waiting_max,
                 bool(self.sinks),
             )  # fmt: skip
         except BaseException as error:
@@ -761,10 +765,10 @@ class Answering:
         one had at least one query, and is done."""
         if self.native is None:
             return {each.descriptor: Remainder(0, b"", b"", "closed") for each in sockets}
-        now_us = time.monotonic_ns() // 1000
+        now_us = self.clock.monotonic_ns() // 1000
         try:
             unfinished = self.native.serve_connections(
-                sockets, time.time(), now_us, queries_max, waiting_max, bool(self.sinks)
+                sockets, self.clock.time(), now_us, queries_max, waiting_max, bool(self.sinks)
             )
         except BaseException as error:
             self.disable_core(error)
@@ -848,7 +852,7 @@ class Answering:
         upstream: str | None = None,
         claimed_id: str = "",
     ) -> None:
-        now_s = time.time()
+        now_s = self.clock.time()
         for query, reply, address, port, source in answers:
             client = Client(address, port, transport, claimed_id=claimed_id)
             self._log_event(

@@ -11,7 +11,8 @@ import msgspec
 
 from dns_node.config.devices_section import parse_id
 from dns_node.dns.answer.access import Networks
-from dns_node.dns.answer.respond import AnswerSettings, Client
+from dns_node.dns.answer.respond import Client
+from dns_node.transports.answering import Answering
 from dns_node.transports.clients import (
     Fields,
     client_of_forwarded,
@@ -104,7 +105,7 @@ def _id_in(path: bytes) -> str:
 
 
 def identify(
-    fields: Fields, peer: Client, local: str, proxies: Networks, settings: AnswerSettings
+    fields: Fields, peer: Client, local: str, proxies: Networks, answering: Answering
 ) -> Client | HttpResponse:
     """Return the client of a forwarded request, or the HTTP response that refuses the request.
 
@@ -113,10 +114,11 @@ def identify(
     """
     found = client_of_forwarded((peer.address, peer.port), local, fields, proxies)
     if found.problem is not None:
-        log_problem(found.problem, found.proxy)
+        log_problem(found.problem, found.proxy, answering.clock.monotonic())
     client = Client(found.address, found.port, peer.transport)
     if found.is_suspect:
         # Where everybody may resolve names, a client could escape the block lists of its view.
+        settings = answering.settings
         unauthenticated = Client(found.address, 0, view_name=settings.views.name_of(found.address))
         if settings.may_recurse(unauthenticated):
             return _UNCLEAR_CLIENT

@@ -4,14 +4,14 @@ The native module parses and composes their frames, while `Http2` keeps the conn
 result is the same as if `Http2` had processed the frames itself.
 """
 
-import time
 from typing import Any
 
+from dns_node.system.world import Clock
 from dns_node.transports.doh import PATH, HttpRequest
 from dns_node.transports.framing import frame, take_message
 from dns_node.transports.http.header_decoder import STATIC_FIELDS
 from dns_node.transports.http.http2 import FREED_OCTETS_MAX, STREAMS_MAX, UNPRODUCTIVE_MAX, Http2
-from dns_node.transports.http.messages import Clock, format_date
+from dns_node.transports.http.messages import format_date
 
 Asked = tuple[HttpRequest, bytes]
 """A request and the DNS message in it."""
@@ -22,8 +22,8 @@ class FastPathDoh(Http2[HttpRequest]):
     `respond_fast_path` answers them, and `fall_back` passes the rest to the general path. *native*
     is the extension module."""
 
-    def __init__(self, native: Any, clock: Clock = time.time):
-        super().__init__(HttpRequest, clock=clock)
+    def __init__(self, native: Any, clock: Clock):
+        super().__init__(HttpRequest, clock)
         self._read, self._compose = native.read_doh_requests, native.compose_doh_responses
         self.path = PATH
         """The only URL path that `read_fast_path` accepts. It may end in a device id."""
@@ -56,7 +56,7 @@ class FastPathDoh(Http2[HttpRequest]):
     def respond_fast_path(self, streams: list[int], replies: bytes) -> tuple[int, int]:
         """Send as many of the length-prefixed *replies* as the client's flow control allows. Return
         the number sent, and the number of octets of *replies* consumed."""
-        date = format_date(int(self._clock()))
+        date = format_date(int(self._clock.time()))
         responses, octets = self._compose(streams, replies, self._first_window, self._window, date)
         self._output += responses
         self._window -= octets

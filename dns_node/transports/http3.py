@@ -1,6 +1,5 @@
 """DNS over HTTPS (RFC 8484) on HTTP/3 (RFC 9114). Each QUIC stream carries one request."""
 
-import time
 from contextlib import suppress
 from typing import Any
 
@@ -84,8 +83,8 @@ class _DnsOverHttp3(QuicConnection):
         """Return the client of *request*. Raises Refusal if the request is rejected."""
         if request.forwarding is None:
             return self._client
-        proxies, settings = self._connections.proxies.http, self._answering.settings
-        found = identify(request.forwarding, self._client, self._port.local[0], proxies, settings)
+        local, proxies = self._port.local[0], self._connections.proxies.http
+        found = identify(request.forwarding, self._client, local, proxies, self._answering)
         if isinstance(found, HttpResponse):
             raise Refusal(found)
         return found
@@ -120,7 +119,7 @@ class _DnsOverHttp3(QuicConnection):
             (b":status", b"%d" % response.status),
             *((name.lower(), value) for name, value in response.fields),
             (b"content-length", b"%d" % len(response.body)),
-            (b"date", format_date(int(time.time()))),
+            (b"date", format_date(int(self._answering.clock.time()))),
         ]
         self._http.send_headers(stream, head, end_stream=not body)
         if body:

@@ -85,13 +85,14 @@ class HttpsConnection(TcpConnection):
         super()._pause_reading(is_pausing)
 
     def _begin_http(self, first_octets: bytes) -> Server[HttpRequest] | None:
-        ports = self.factory.answering.settings.config.ports
+        answering = self.factory.answering
+        ports = answering.settings.config.ports
         self._alt_svc = offer_http3(ports.get(HTTP3.name, ()), self._local[0])
-        http = begin_server(first_octets, HttpRequest)
+        http = begin_server(first_octets, HttpRequest, clock=answering.clock)
         # The fast path treats the peer as the client, but a peer without TLS is always a proxy.
-        has_fast_path = self.factory.answering.native is not None and not self._is_unencrypted
+        has_fast_path = answering.native is not None and not self._is_unencrypted
         if isinstance(http, Http2) and has_fast_path and (native := find_module()):
-            return FastPathDoh(native)
+            return FastPathDoh(native, answering.clock)
         return http
 
     def _answer_fast_path(self, http: FastPathDoh, streams: list[int], queries: bytes) -> None:
@@ -137,13 +138,12 @@ class HttpsConnection(TcpConnection):
         fields, proxies = request.forwarding, self.factory.connections.proxies.http
         if self._is_unencrypted and not self._has_header:
             if not self._is_shared:
-                log_problem(Problem.UNLISTED_PLAIN_HTTP, self._peer)
+                log_problem(Problem.UNLISTED_PLAIN_HTTP, self._peer, self.factory.monotonic())
                 return _USE_HTTPS
             fields = fields or {}  # Only a proxy sends plain HTTP, even if it adds no field.
         if fields is None:
             return self._client
-        settings = self.factory.answering.settings
-        return identify(fields, self._client, self._local[0], proxies, settings)
+        return identify(fields, self._client, self._local[0], proxies, self.factory.answering)
 
     def _answer_asked(
         self, asked: list[Asked], client: Client, served: tuple[int, bytes, str] | None = None

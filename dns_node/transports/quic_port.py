@@ -5,6 +5,7 @@ import dataclasses
 import socket
 from collections.abc import Callable
 from functools import partial
+from random import Random
 from typing import Any, Final, Protocol
 
 from aioquic.buffer import Buffer
@@ -90,10 +91,10 @@ class QuicFactory:
     def __init__(self, answering: Answering, reactor: Any, connections: ConnectionLimits[Any]):
         self.answering, self.reactor, self.connections = answering, reactor, connections
 
-    def listen(self, udp: socket.socket, certificate: Certificate) -> "QuicPort":
+    def listen(self, udp: socket.socket, certificate: Certificate, rng: Random) -> "QuicPort":
         """Start serving QUIC on the bound socket *udp* with *certificate*, and return the new
         port."""
-        port = QuicPort(udp, self, certificate)
+        port = QuicPort(udp, self, certificate, rng)
         port.handover.start()
         self.reactor.addReader(port)
         return port
@@ -104,7 +105,9 @@ class QuicPort:
     """Reads the datagrams of one QUIC socket. *routes* maps connection IDs to the socket's
     connections."""
 
-    def __init__(self, udp: socket.socket, factory: QuicFactory, certificate: Certificate):
+    def __init__(
+        self, udp: socket.socket, factory: QuicFactory, certificate: Certificate, rng: Random
+    ):
         self.factory = factory
         self.local: tuple[str, int] = udp.getsockname()[:2]
         self.routes: dict[bytes, Connection] = {}
@@ -114,7 +117,7 @@ class QuicPort:
         # With one secret for all ports, a port would give away the tokens of the others'
         # connections (RFC 9000 section 21.11).
         secret = block.hash_key + repr(self.local).encode()
-        self._ids = ConnectionIds(block.worker, len(block.connections), secret)
+        self._ids = ConnectionIds(block.worker, len(block.connections), secret, rng)
         self._tokens = QuicRetryTokenHandler()
         self._unproven: dict[bytes, float] = {}
         self._is_stopped = False

@@ -15,8 +15,8 @@ belong to aioquic's `QuicConnection`:
 
 import hmac
 import logging
-import os
 from collections.abc import Sequence
+from random import Random
 from typing import Any, Final
 
 from aioquic.quic.configuration import QuicConfiguration
@@ -64,12 +64,13 @@ class ConnectionIds:
     workers of this port share and which survives their restarts.
     """
 
-    def __init__(self, worker: int, workers: int, secret: bytes):
+    def __init__(self, worker: int, workers: int, secret: bytes, rng: Random):
+        self._rng = rng
         self._prefix, self._workers, self._secret = worker.to_bytes(2, "big"), workers, secret
 
     def make(self) -> bytes:
         """Return a new ID."""
-        return self._prefix + os.urandom(ID_OCTETS - len(self._prefix))
+        return self._prefix + self._rng.randbytes(ID_OCTETS - len(self._prefix))
 
     def reset_token(self, connection_id: bytes) -> bytes:
         """Return the token that ends the connection with this ID (RFC 9000 section 10.3.2)."""
@@ -87,7 +88,7 @@ class ConnectionIds:
         is_ours = int.from_bytes(connection_id[:2], "big") < self._workers
         if size_octets < _RESET_OCTETS_MIN or not is_ours:
             return None
-        noise = os.urandom(size_octets - 16)
+        noise = self._rng.randbytes(size_octets - 16)
         return bytes([noise[0] & 0x3F | 0x40]) + noise[1:] + self.reset_token(connection_id)
 
 

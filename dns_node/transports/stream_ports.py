@@ -5,6 +5,7 @@ import importlib
 import socket
 from collections.abc import Callable
 from pathlib import Path
+from random import Random
 from typing import TYPE_CHECKING, Any
 
 from dns_node.config.budget import client_connections_max
@@ -35,9 +36,11 @@ class StreamPorts:
         start: dict[str, Any],
         answering: Answering,
         reactor: Any,
+        rng: Random,
         report: Callable[[str, BaseException], None],
     ):
         self._answering, self._reactor, self._report = answering, reactor, report
+        self._rng = rng
         self.connections: ConnectionLimits[Any] = ConnectionLimits(
             answering.block, answering.counters, client_connections_max()
         )
@@ -96,7 +99,7 @@ class StreamPorts:
             inner = made(self._answering, self._reactor, self.connections)
             if transport.is_quic:
                 waiting, self._waiting[transport.name] = self._waiting[transport.name], []
-                self._quic_ports += [inner.listen(udp, certificate) for udp in waiting]
+                self._quic_ports += [inner.listen(udp, certificate, self._rng) for udp in waiting]
             else:
                 self._listen(transport.name, TlsFactory(inner, certificate))
 

@@ -1,6 +1,5 @@
 """DNS over TCP (RFC 7766), with pipelining and with limits on memory and idle time."""
 
-import time
 from collections import OrderedDict
 from functools import partial
 from typing import Any, Final
@@ -195,7 +194,7 @@ class TcpConnection(Protocol):
         reading."""
         if self._may_have_header and not self._skip_header():
             return
-        self._end_batch(*self._answer_batch(time.perf_counter()))
+        self._end_batch(*self._answer_batch(self.factory.monotonic()))
 
     def note_activity(self, now_s: float) -> None:
         """Restart the idle time at *now_s*."""
@@ -219,7 +218,7 @@ class TcpConnection(Protocol):
             self.finish()
         elif end == "closed":
             self._batches = 0  # The reactor reads again, and finds the reason.
-        elif end == "punt" and self._answer_in_python(1, time.perf_counter()):
+        elif end == "punt" and self._answer_in_python(1, self.factory.monotonic()):
             done += 1
         self._end_batch(done, is_batch_full=end != "empty" and bool(self._buffer))
 
@@ -269,7 +268,9 @@ class TcpConnection(Protocol):
             if done:
                 answering.end()
         if replies:
-            answering.counters_for(self._client).add_latency(time.perf_counter() - began_s, replies)
+            answering.counters_for(self._client).add_latency(
+                self.factory.monotonic() - began_s, replies
+            )
         return done
 
     def _answer_natively(self, began_s: float) -> tuple[int, bool]:
@@ -299,7 +300,7 @@ class TcpConnection(Protocol):
 
     def _await_tickets(self, tickets: Tickets) -> None:
         self._pending += len(tickets)
-        send = partial(self._send_later, time.perf_counter())
+        send = partial(self._send_later, self.factory.monotonic())
         for _, ticket in tickets:
             self.factory.answering.await_ticket(ticket, self._client, self._local, send)
 
@@ -325,7 +326,7 @@ class TcpConnection(Protocol):
             self._relay(query)
         else:
             self._pending += 1
-            send = partial(self._send_later, time.perf_counter())
+            send = partial(self._send_later, self.factory.monotonic())
             self.factory.answering.reply_later(reply, query, self._local, send)
         return made
 
@@ -334,7 +335,7 @@ class TcpConnection(Protocol):
         if reply is not None and not self._is_closing:
             counters = self.factory.answering.counters_for(self._client)
             counters.add(_REPLIES_TCP)
-            counters.add_latency(time.perf_counter() - began_s, 1)
+            counters.add_latency(self.factory.monotonic() - began_s, 1)
             write_now(self.transport, frame(reply))
             if self._fast_descriptor is not None:
                 self._choose_reader()
@@ -386,7 +387,7 @@ class TcpConnection(Protocol):
             found = read_header(octets, peer, self._local[0], connections.proxies.protocol)
         except ProxyHeaderError as error:
             self.factory.answering.counters.add(_PROXY_REFUSED)
-            log_problem(error.problem, self._peer)
+            log_problem(error.problem, self._peer, self.factory.monotonic())
             self._abort()
             return None
         if found is None:
@@ -497,6 +498,7 @@ class TcpFactory(Factory):
 
     def __init__(self, answering: Answering, clock: Any, shared: Any = None):
         self.answering, self.clock = answering, clock
+        self.monotonic = answering.clock.monotonic
         if shared is None:
             shared = ConnectionLimits(answering.block, answering.counters)
         self.connections: ConnectionLimits[Any] = shared

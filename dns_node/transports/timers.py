@@ -1,7 +1,8 @@
 """A reactor wrapper that reports Unix time, while its timers stay on the monotonic clock."""
 
-import time
 from typing import Any
+
+from dns_node.system.world import PENDING, Clock
 
 
 class UnixClock:
@@ -9,12 +10,12 @@ class UnixClock:
     signature expiry. Timers take relative delays, and still run on the reactor's monotonic
     clock."""
 
-    def __init__(self, reactor: Any) -> None:
-        self._reactor = reactor
+    def __init__(self, reactor: Any, clock: Clock = PENDING.clock) -> None:
+        self._reactor, self._clock = reactor, clock
 
     def seconds(self) -> float:
         """Return the time (Unix)."""
-        return time.time()
+        return self._clock.time()
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._reactor, name)

@@ -2,7 +2,6 @@
 
 import socket
 import struct
-import time
 from collections.abc import Sequence
 from functools import partial
 from typing import Any, Final
@@ -64,6 +63,7 @@ class UdpReader:
     """
 
     def __init__(self, udp: socket.socket, answering: Answering, *, is_wildcard: bool):
+        self._monotonic = answering.clock.monotonic
         self.proxies = NO_PROXIES
         self._socket = udp
         self._answering = answering
@@ -106,7 +106,7 @@ class UdpReader:
     def take_pending(self, query: Datagram, waited_s: float, handover: object) -> None:
         """Answer a query that the native core began to resolve and then passed to Python. The other
         arguments are those of `Recurse`."""
-        self._answer_all([query], time.perf_counter(), waited_s, handover)
+        self._answer_all([query], self._monotonic(), waited_s, handover)
 
     def logPrefix(self) -> str:  # noqa: N802 (Twisted's name)
         """Return the prefix for Twisted's log messages."""
@@ -146,7 +146,7 @@ class UdpReader:
     def _answer_batch(self) -> int:
         """Answer one batch; return how many datagrams it had."""
         answering = self._answering
-        began_s = time.perf_counter()
+        began_s = self._monotonic()
         if answering.native is not None:
             received, batch = answering.serve(self.fileno(), self._is_wildcard, self.local)
         else:
@@ -156,7 +156,7 @@ class UdpReader:
             answering.counters.add(_QUERIES_UDP, received - probes)
             answering.counters.add(_BATCHES, 1 if received else 0)
             if received:
-                self._listener.done(time.perf_counter() - began_s, received)
+                self._listener.done(self._monotonic() - began_s, received)
         if batch:
             self._answer_all(batch, began_s)
         return received
@@ -170,7 +170,7 @@ class UdpReader:
     ) -> None:
         """Answer *batch*, which was received at *began_s*, in Python."""
         answering = self._answering
-        replies, deciding_s = 0, time.perf_counter()
+        replies, deciding_s = 0, self._monotonic()
         # Open the snapshot after receiving, so that answers include all earlier commits.
         answering.begin()
         try:
@@ -178,10 +178,10 @@ class UdpReader:
                 replies += self._answer(datagram, began_s, waited_s, handover)
         finally:
             answering.end()
-        self._zone_manager.done(time.perf_counter() - deciding_s, len(batch))
+        self._zone_manager.done(self._monotonic() - deciding_s, len(batch))
         if replies:
             answering.counters.add(_REPLIES_UDP, replies)
-            answering.counters.add_latency(time.perf_counter() - began_s, replies)
+            answering.counters.add_latency(self._monotonic() - began_s, replies)
 
     def _receive(self) -> list[Datagram]:
         batch: list[Datagram] = []
@@ -232,7 +232,7 @@ class UdpReader:
         if waited_s and isinstance(reply, Recurse):
             reply = msgspec.structs.replace(reply, waited_s=waited_s, handover=handover)
         send = partial(
-            self._send_and_count, counters, peer, ancillary, time.perf_counter() - waited_s
+            self._send_and_count, counters, peer, ancillary, self._monotonic() - waited_s
         )
         self._answering.reply_later(reply, octets, self.local, send)
         return 0
@@ -247,7 +247,7 @@ class UdpReader:
         except ProxyHeaderError as error:
             problem = error.problem
         self._answering.counters.add(_PROXY_REFUSED)
-        log_problem(problem, peer[0])
+        log_problem(problem, peer[0], self._monotonic())
         return None
 
     def _send_and_count(
@@ -261,7 +261,7 @@ class UdpReader:
         """Send *reply*, if there is one, and count it apart from any batch."""
         if reply is not None and self._send(reply, peer, ancillary):
             counters.add(_REPLIES_UDP)
-            counters.add_latency(time.perf_counter() - began_s, 1)
+            counters.add_latency(self._monotonic() - began_s, 1)
 
     def _send(self, reply: bytes, peer: Peer, ancillary: Ancillary) -> int:
         try:

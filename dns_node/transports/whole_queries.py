@@ -1,7 +1,6 @@
 """Answers queries for transports such as HTTP and QUIC, where each query arrives in a separate
 request."""
 
-import time
 from collections.abc import Callable
 from typing import Final, TypeVar
 
@@ -58,12 +57,12 @@ def answer_all(
 
 def counted(answering: Answering, client: Client, send: Send) -> Send:
     """Return a callback that counts a deferred reply and its latency, and passes it to *send*."""
-    counters, began_s = answering.counters_for(client), time.perf_counter()
+    counters, began_s = answering.counters_for(client), answering.clock.monotonic()
 
     def count_and_send(reply: bytes | None) -> None:
         if reply is not None:
             counters.add(_REPLIES)
-            counters.add_latency(time.perf_counter() - began_s, 1)
+            counters.add_latency(answering.clock.monotonic() - began_s, 1)
         send(reply)
 
     return count_and_send
@@ -77,7 +76,7 @@ def _answer_in_python(
     send: Callable[[Request, bytes | None], None],
     defer: Callable[[Request], Send],
 ) -> None:
-    counters, began_s, replies = answering.counters, time.perf_counter(), 0
+    counters, began_s, replies = answering.counters, answering.clock.monotonic(), 0
     counters.add(_QUERIES, len(asked))
     answering.begin()
     try:
@@ -95,4 +94,4 @@ def _answer_in_python(
         answering.end()
     if replies:
         counters.add(_REPLIES, replies)
-        answering.counters_for(client).add_latency(time.perf_counter() - began_s, replies)
+        answering.counters_for(client).add_latency(answering.clock.monotonic() - began_s, replies)

@@ -8,8 +8,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, BinaryIO, Final
 
-from twisted.internet.threads import deferToThread
-
 from dns_node.cluster.operations.conditions import Precondition, SettingIs, ZoneIs, ZoneIsFrom
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.settings import PutSetting
@@ -42,6 +40,7 @@ from dns_node.service.requests.name_servers import choose_name_servers
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.zone_templates import compose_zone_file
 from dns_node.store.reader import LmdbReader
+from dns_node.system.threads import run_in_pool
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -115,8 +114,15 @@ class BlockLists:
         directory = Path(call.api.launch.node.data_dir)
         with temporary_file(directory) as zone_file:
             zone_file.write(start.encode())
-            await deferToThread(
-                _write_rules, call.body, zone_file, directory, apex, left_out, call.query
+            await run_in_pool(
+                call.api.reactor,
+                _write_rules,
+                call.body,
+                zone_file,
+                directory,
+                apex,
+                left_out,
+                call.query,
             )
             made = await self._load(call, apex, zone_file, conditions)
         if left_out.count:

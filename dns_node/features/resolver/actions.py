@@ -1,7 +1,6 @@
 """Requests about the resolver, answered by the workers of the receiving node. Cache flushes and
 negative trust anchors apply to all nodes."""
 
-import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from ipaddress import IPv6Address, ip_address
@@ -470,7 +469,7 @@ class OrderActions:
     )
     async def put_anchor(self, call: Call[object, NewAnchor]) -> AnchorAdded:
         """Temporarily disable DNSSEC validation at and below a name."""
-        name, until_s = _anchor(call), time.time() + call.body.valid_s
+        name, until_s = _anchor(call), call.api.clock.time() + call.body.valid_s
         if options_of(call).is_dry_run:
             await _ask(call, ManageAnchors("list"))  # It fails if validation is off.
             return AnchorAdded(Anchor(name, until_s), "")

@@ -5,7 +5,6 @@ keys that descend from its own configured anchors. The store has a hold-down tim
 measured in cluster time, so that a member's wrong clock can't shorten it for the others.
 """
 
-import time
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
@@ -88,7 +87,8 @@ class LearntKeys:
             text = snapshot.setting(LEARNT_KEYS)
             writers = [each.node for each in snapshot.members() if each.role != "edge"]
         now = store.signing_time()
-        if node not in writers or now.is_disputed or abs(time.time() - now.s) > CLOCK_ERROR_S_MAX:
+        error_s = abs(self._api.clock.time() - now.s)
+        if node not in writers or now.is_disputed or error_s > CLOCK_ERROR_S_MAX:
             return
         stored = _parse(text)
         wanted = _with_rows(stored, rows, now.s, is_alone=writers == [node])

@@ -59,17 +59,17 @@ class TriedServers(Struct):
 )
 async def try_upstreams(call: Call[object, Trial]) -> TriedServers:
     """Send one test query to each server, and report the results. Changes nothing."""
-    from twisted.internet import reactor
-
     now, node = call.api.settings.recursion, call.api.launch.node
     section = _read(call.body)
     candidates = _candidates(section, now)
     places = [*node.query_loc, *(one for each in node.encrypted.values() for one in each)]
-    own = OwnAddresses((place.host, place.port) for place in places)
+    own = OwnAddresses(((place.host, place.port) for place in places), call.api.clock)
     obstacles = {one: why for one in candidates if (why := _find_obstacle(one, now, own))}
     asked = [one for one in candidates if one not in obstacles]
     lookups = bootstrap_settings(replace(now, routes=section.routes or now.routes))
-    found = await try_servers(reactor, asked, lookups, own) if asked else ()
+    found = (
+        await try_servers(call.api.world, call.api.reactor, asked, lookups, own) if asked else ()
+    )
     verdicts = dict(zip(asked, found, strict=True))
     rows = []
     for one in candidates:

@@ -1,6 +1,5 @@
 """The verbs of the resolver: WHY, FLUSH, CACHE, NTA and UPSTREAMS."""
 
-import time
 from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Annotated, Any, Final
@@ -284,7 +283,7 @@ def remove_anchor(name: AnchorName) -> Invocation:
 
 
 def _render_anchors(found: actions.Anchors, call: Call) -> Iterator[str]:
-    now_s = time.time()
+    now_s = call.api.clock.time()
     for each in found.anchors:
         left = "by the configuration" if each.until is None else f"{each.until - now_s:.0f} s more"
         yield f"{each.name} {left}"

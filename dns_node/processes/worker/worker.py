@@ -59,6 +59,7 @@ from dns_node.store.reader import LmdbReader
 from dns_node.system.process import allow_descriptors
 from dns_node.system.typed_messages import parse_message
 from dns_node.system.unused_memory import MemoryReclaimer
+from dns_node.system.world import World
 from dns_node.transports.answering import Answering
 from dns_node.transports.lan_watcher import LanWatcher
 from dns_node.transports.native import NativeReader
@@ -99,8 +100,8 @@ REPORT_S: Final = 60.0
 class Worker:
     """A worker process that answers DNS queries; *start* has the supervisor's parameters."""
 
-    def __init__(self, reactor: Any, start: dict[str, Any]):
-        self._reactor = reactor
+    def __init__(self, world: World, reactor: Any, start: dict[str, Any]):
+        self._world, self._reactor = world, reactor
         self._number = int(start["worker"])
         self._log = logging.getLogger(f"worker {self._number}")
         settings = msgspec.convert(start.get("settings", {}), WorkerSettings)
@@ -121,7 +122,12 @@ class Worker:
         self._shared = start["counters"], start["limits"], self._number
         self._exchange = ExchangeLink(reactor, self._data_directory)
         self._answering = Answering(
-            counters, self._report, block, link=self._exchange, rename_views=self._rename_views
+            counters,
+            self._report,
+            block,
+            clock=world.clock,
+            link=self._exchange,
+            rename_views=self._rename_views,
         )
         self._expired = ExpiredZones(self._data_directory)
         self._withheld: frozenset[bytes] = frozenset()
@@ -130,12 +136,12 @@ class Worker:
         self._awaits_core = False
         self._data_path = self._take_core()
         self._resolving = Resolving(
-            self._answering, UnixClock(reactor), self._data_directory, self._number,
+            self._answering, UnixClock(reactor, world.clock), self._data_directory, self._number,
             [(item["address"], item["port"]) for item in start["udp"]],
             lambda: sum(udp.waiting() for udp in self._udp),
-            memory_file=start.get("resolver_memory"),
+            memory_file=start.get("resolver_memory"), world=world,
         )  # fmt: skip
-        self._streams = StreamPorts(start, self._answering, reactor, self._report)
+        self._streams = StreamPorts(start, self._answering, reactor, world.rng, self._report)
         self._udp = [
             UdpReader(
                 socket.socket(fileno=item["fd"]), self._answering, is_wildcard=item["wildcard"]
@@ -144,7 +150,7 @@ class Worker:
         ]
         self._logs: dict[tuple[str, str, int], EventRing[Any]] = {}
         self._control = Channel(start["control"], self._take)
-        self._is_stopping = False
+        self._has_reported = self._is_stopping = False
         self._unapplied: tuple[str, ...] = ()
         self._settings = settings
         self._lan = LanWatcher(reactor, self._answering, self._reapply)
@@ -170,7 +176,9 @@ class Worker:
         signal.signal(signal.SIGTERM, lambda *_: self._reactor.callFromThread(self.stop))
         for ignored in (signal.SIGINT, signal.SIGHUP, signal.SIGPIPE):
             signal.signal(ignored, signal.SIG_IGN)
-        self.check_store()
+        self._schedule_check()
+        self._follow_files()
+        self._look_for_core()
         self._streams.start()
         for udp in self._udp:
             udp.start(self._reactor)
@@ -189,6 +197,7 @@ class Worker:
 
     def report_ready(self) -> None:
         """Report to the node process that this worker is ready to answer queries."""
+        self._has_reported = True
         self._send(
             worker_control.Ready(
                 ready=True,
@@ -200,27 +209,29 @@ class Worker:
             )
         )
 
-    def check_store(self) -> None:
-        """Open the store, or its newest generation, if there is one; retry every second."""
+    def _schedule_check(self) -> None:
         if not self._is_stopping:
-            self._reactor.callLater(
-                until_next(self._reactor.seconds(), STORE_CHECK_S), self.check_store
-            )
+            self._reactor.callLater(until_next(self._reactor.seconds(), STORE_CHECK_S), self._check)
+
+    def _check(self) -> None:
+        """Look for changes of the store, the certificate and the native core, every second."""
+        self._schedule_check()
+        self._follow_files()
+        self._streams.refresh()
+        self._look_for_core()
+        self._memory.replace_collector()
+        if self._data_path == NATIVE and self._answering.native is None:
+            self._data_path = f"{PYTHON} (the native one failed; see the log)"
+            self._resolving.core_changed()
+            self.report_ready()
+
+    def _follow_files(self) -> None:
+        """Open the store, or its newest generation, if there is one, and the files beside it."""
         if self._may_files_have_changed() or self._answering.reader is None:
             self.follow_generation()
             self._follow_exchange()
             self._follow_geo()
             self._follow_sets()
-        if self._reactor.running:
-            self._streams.refresh()
-        if self._awaits_core:
-            self._look_for_core()
-        if self._reactor.running:
-            self._memory.replace_collector()
-        if self._reactor.running and self._data_path == NATIVE and self._answering.native is None:
-            self._data_path = f"{PYTHON} (the native one failed; see the log)"
-            self._resolving.core_changed()
-            self.report_ready()
 
     def _may_files_have_changed(self) -> bool:
         """Return whether one of the node's files may have been created, removed or replaced since
@@ -267,6 +278,8 @@ class Worker:
     def _look_for_core(self) -> None:
         """Schedule the switch to the native core if it has been built by now. Otherwise report the
         reason to the node process, if the reason has changed."""
+        if not self._awaits_core:
+            return
         if BUILT.exists():
             self._awaits_core = False
             # One worker after the other, so that the node never pauses as a whole.
@@ -361,7 +374,7 @@ class Worker:
         """Report to the node which settings could not be applied."""
         if names != self._unapplied:
             self._unapplied = names
-            if self._reactor.running:
+            if self._has_reported:
                 self.report_ready()
 
     def _try(self, name: str, apply: Callable[[], object]) -> bool:
@@ -495,14 +508,14 @@ class Worker:
             from dns_node.query_log.dnstap import Dnstap
 
             answers = self._answering.settings
-            wanted["dnstap", path, 0] = Dnstap(path, answers.identity, answers.version)
+            wanted["dnstap", path, 0] = Dnstap(self._world, path, answers.identity, answers.version)
         for key in [key for key in self._logs if key not in wanted]:
             self._logs.pop(key).close()
         for key, writer in wanted.items():
             if key not in self._logs:
                 title = f"{key[0].replace('_', '-')}-{self._number}"
                 linger_s = 0 if key[0] == "dnstap" else LOG_LINGER_S
-                self._logs[key] = EventRing(writer, title, self._on_lost, linger_s)
+                self._logs[key] = EventRing(self._world, writer, title, self._on_lost, linger_s)
         rings = self._logs.items()
         self._answering.sinks = [ring for key, ring in rings if key[0] == "dnstap"]
         query_logs = [ring for key, ring in rings if key[0] != "dnstap"]
@@ -532,8 +545,8 @@ class Worker:
                 DamageReport(generation_path(self._data_directory, current)).report(str(error))
 
 
-def run_worker(reactor: Any, start: dict[str, Any]) -> None:
+def run_worker(world: World, reactor: Any, start: dict[str, Any]) -> None:
     """Run a worker until it stops."""
     allow_descriptors(FILES_WANTED)  # A supervisor of an older release has not done this.
     logs.redirect_twisted()
-    Worker(reactor, start).run()
+    Worker(world, reactor, start).run()

@@ -1,4 +1,4 @@
-"""The program of a worker. It creates the reactor, so the supervisor must not import it.
+"""The program of a worker.
 
 Supervisors of other releases run this module, so its name must stay.
 """
@@ -20,7 +20,7 @@ def main(world: World) -> int:
     set_title(f"dns-worker-{start['worker']}")
     report_failed_allocations()
     gc.disable()  # The worker collects garbage on a timer.
-    run_worker(world.install_reactor(), start)
+    run_worker(world, world.install_reactor(), start)
     return 0
 
 

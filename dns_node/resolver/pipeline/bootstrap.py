@@ -11,6 +11,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from random import Random
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -45,6 +46,7 @@ class Bootstrap:
         datagrams: Datagrams,
         streams: Streams,
         clock: Any,
+        rng: Random,
         own: OwnAddresses,
         counters: Counters,
         report: Callable[[str, BaseException], None],
@@ -53,6 +55,7 @@ class Bootstrap:
         asks = OutgoingQueries(datagrams, streams, clock)
         self._questions = Questions(asks, clock, counters, report, Outcome(SERVFAIL), None)
         self._clock, self._own, self._resolv_conf = clock, own, resolv_conf
+        self._rng = rng
         self._settings = ResolverSettings(Mode.FORWARDING, falls_back=True, validates=False)
         self.named_servers = NamedServers(self._look_up, clock)
 
@@ -72,7 +75,7 @@ class Bootstrap:
             listed = read_resolv_conf(self._resolv_conf)
             servers = (Server(address, settings.server_port) for address in listed)
             settings = replace(settings, upstreams=tuple(filter(self._may_ask, servers)))
-        resolver = Resolver(settings, RandomBits(), self._is_own)
+        resolver = Resolver(settings, RandomBits(self._rng), self._is_own)
         for family, rrtype in _TYPES.items():
             if not (settings.does_ipv4 if family == 4 else settings.does_ipv6):
                 take(Found(family, ()))

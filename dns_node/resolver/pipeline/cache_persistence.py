@@ -7,7 +7,6 @@ The flushes since then are listed in another file, so that a crash does not undo
 
 import contextlib
 import os
-import threading
 from collections.abc import Callable, Iterable, Iterator
 from functools import reduce
 from hashlib import blake2b
@@ -28,6 +27,7 @@ from dns_node.resolver.cache.rrset_entry import RRsetEntry
 from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.settings import ResolverSettings, digest_form
 from dns_node.store.private_files import make_directory, new_file, open_private, sync_directory
+from dns_node.system.world import PENDING, World
 
 FOLDER: Final = "resolver"
 
@@ -43,7 +43,16 @@ Report = Callable[[str, BaseException], None]
 class ResolverFiles:
     """Saves and loads one worker's cache files. *clock* is the reactor."""
 
-    def __init__(self, data_directory: Path, worker: int, clock: Any, report: Report):
+    def __init__(
+        self,
+        data_directory: Path,
+        worker: int,
+        clock: Any,
+        report: Report,
+        *,
+        world: World = PENDING,
+    ):
+        self._world = world
         self._folder = data_directory / FOLDER
         self._flushes_file = self._folder / "cache-flushes"
         self._cache_name = f"cache-{worker}"
@@ -85,7 +94,8 @@ class ResolverFiles:
         except OSError as error:
             self._report("a flush can't be recorded, so the saved cache is removed", error)
             self.remove_cache_files()
-        threading.Thread(target=self._sync_flushes).start()  # Queries must not wait for the disk.
+        # Queries must not wait for the disk.
+        self._world.start_thread("cache-flushes", self._sync_flushes)
 
     def _sync_flushes(self) -> None:
         with contextlib.suppress(OSError):  # The files may have been removed.

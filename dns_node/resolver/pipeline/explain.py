@@ -1,7 +1,5 @@
 """The WHY command: explains step by step how a question is answered."""
 
-import os
-import time
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
@@ -42,6 +40,7 @@ from dns_node.resolver.policy.decision import Answered, Decision, Dropped, Polic
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.resolver.trace import BLOCKED, COST, DIAGNOSIS, joined, trace_line
 from dns_node.resolver.upstreams.server_sets import SetReport
+from dns_node.system.world import Clock, World
 from dns_node.wire.codes import RD, REFUSED
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
@@ -90,14 +89,14 @@ def explain(
         asking = device
     else:
         asking = simulate_client_in(settings, view_name or "")
-    client = asking.client
+    client, clock = asking.client, resolving.world.clock
     about: dict[str, Any] = (
         {"view": client.view_name or None, "view_reason": asking.reason} if settings.views else {}
     )
     resolving.check_zone_changes()
     reader.renew()
     try:
-        ours = _respond(reader, asking, qname, qtype)
+        ours = _respond(resolving.world, reader, asking, qname, qtype)
         lines = list(_zone_lines(reader, asking, Question(qname, qtype), ours))
     finally:
         reader.reset()
@@ -118,14 +117,14 @@ def explain(
     if local_lines := list(_local_lines(pipeline, question, settings.config, client.view_name)):
         lines += local_lines
         about["is_local"] = True
-    lines += _time_lines(settings, asking)
+    lines += _time_lines(settings, asking, clock.time())
     checked = PolicyRequest(
         question, client, is_in_own_zone=pipeline.zones.answers, is_alias=ours.name != qname
     )
     if pipeline.policy.may_filter_aaaa(checked):
         domains = ", ".join(sorted(map(name_text, pipeline.policy.settings.without_aaaa))[:10])
         lines.append(trace_line("AAAA records are removed at and below {domains}", domains))
-    _Explanation(pipeline, checked, asking, lines, used, request.is_fresh, on_done).begin()
+    _Explanation(clock, pipeline, checked, asking, lines, used, request.is_fresh, on_done).begin()
 
 
 def _local_lines(
@@ -163,12 +162,12 @@ def _failure(rcode: int, errors: list[tuple[int, str]]) -> _Failure | None:
 
 
 def _respond(
-    snapshot: ZoneSnapshot, asking: SimulatedClient, qname: bytes, qtype: int
+    world: World, snapshot: ZoneSnapshot, asking: SimulatedClient, qname: bytes, qtype: int
 ) -> Reply | Recurse:
     """Return the reply from our own zones, or `Recurse` if the question needs recursion."""
     question = qname + qtype.to_bytes(2, "big") + b"\0\1"
-    octets = os.urandom(2) + RD.to_bytes(2, "big") + b"\0\1\0\0\0\0\0\0" + question
-    found = respond(octets, snapshot, asking.client, time.time(), asking.settings)
+    octets = world.rng.randbytes(2) + RD.to_bytes(2, "big") + b"\0\1\0\0\0\0\0\0" + question
+    found = respond(octets, snapshot, asking.client, world.clock.time(), asking.settings)
     assert isinstance(found, Reply | Recurse), "a plain query gets nothing else"
     return found
 
@@ -218,6 +217,7 @@ class _Explanation:
 
     def __init__(
         self,
+        clock: Clock,
         pipeline: Pipeline,
         request: PolicyRequest,
         asking: SimulatedClient,
@@ -226,7 +226,7 @@ class _Explanation:
         is_fresh: bool,
         on_done: Callable[[str | None, _Failure | None], None],
     ):
-        self._pipeline = pipeline
+        self._clock, self._pipeline = clock, pipeline
         self._question = request.question
         self._asking = asking
         self._policy_check = pipeline.policy.check(request)
@@ -313,7 +313,7 @@ class _Explanation:
         used = resolver.server_set_for(self._question)
         for found in resolver.server_sets:
             if found.is_lost and used and found.route == used.route:
-                lost = self._named(found.report(time.time()))
+                lost = self._named(found.report(self._clock.time()))
                 short = f"cause: {lost.explanation}"
                 yield trace_line("cause: {report}", lost, code=DIAGNOSIS, fallback=short)
                 yield trace_line("remedy: {remedy:public}", lost.remedy, code=DIAGNOSIS)
@@ -327,11 +327,13 @@ class _Explanation:
         return replace(lost, view=view.name)
 
 
-def _time_lines(settings: AnswerSettings, asking: SimulatedClient) -> Iterator[Message]:
+def _time_lines(
+    settings: AnswerSettings, asking: SimulatedClient, now_s: float
+) -> Iterator[Message]:
     """Yield a line for each pause and each scheduled period that is in effect for the client."""
     policy, views = settings.config.recursion.policy, settings.views
     device = views.rules_of(asking.sender).own
-    layers = Layers(policy, views.section(asking.client.view_name), device, time.time())
+    layers = Layers(policy, views.section(asking.client.view_name), device, now_s)
     for layer, end_s in layers.pauses.items():
         text = "blocking is paused until {time:public}"
         if layer < max(layers.sections) and pause_keeps_own_rules(layers.sections[layer]):

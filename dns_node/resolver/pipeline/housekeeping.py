@@ -1,6 +1,5 @@
 """Regular work: removing expired cache entries, refreshing popular ones, setting gauges."""
 
-import time
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -54,6 +53,7 @@ class Housekeeper:
         asks: OutgoingQueries,
         counters: Counters,
         clock: Any,
+        monotonic: Callable[[], float],
         report: Callable[[str, BaseException], None],
         on_tick: Callable[[float], None],
         on_sweep: Callable[[float], None],
@@ -65,7 +65,7 @@ class Housekeeper:
         self._pipelines = pipelines
         self._asks = asks
         self._counters = counters
-        self._clock = clock
+        self._clock, self._monotonic = clock, monotonic
         self._report = report
         self._on_tick = on_tick
         self._on_sweep = on_sweep
@@ -92,7 +92,7 @@ class Housekeeper:
     def _poll_idle(self) -> None:
         """Stay idle until a query arrives. Polls once a second, aligned with the worker's own timer
         to save wake-ups."""
-        now_s = time.monotonic()
+        now_s = self._monotonic()
         if now_s < self._idle_until_s and self._seen == self._activity() and not self._has_work():
             self._timer = self._clock.callLater(until_next(now_s, 1.0), self._poll_idle)
         else:
@@ -112,17 +112,17 @@ class Housekeeper:
         is_sweep = (self._ticks + 1) % TICKS_PER_SWEEP == 0
         ticks = TICKS_PER_SWEEP if is_sweep and self._has_been_idle() else 1
         self._timer = self._clock.callLater(ticks * TICK_S, self._tick)
-        began_s = time.perf_counter()
+        began_s = self._monotonic()
         try:
             self.refresh_due()
             self._on_tick(self._clock.seconds())
             self._ticks += ticks  # After a rest, the next tick is a sweep again.
             if is_sweep:
                 self.sweep()
-                swept_s = time.perf_counter()
+                swept_s = self._monotonic()
                 self._stage.done(swept_s - began_s)
                 self.show()
-                self._metrics.done(time.perf_counter() - swept_s)
+                self._metrics.done(self._monotonic() - swept_s)
                 if ticks > 1:
                     self._idle_if_empty()
         except Exception as error:
@@ -130,7 +130,7 @@ class Housekeeper:
             self._report("the caches could not be swept", error)
 
     def _idle_if_empty(self) -> None:
-        now_s, before, self._seen = time.monotonic(), self._seen, self._activity()
+        now_s, before, self._seen = self._monotonic(), self._seen, self._activity()
         if before == self._seen and not any(self._counters.numbers[at] for at in _GAUGES):
             self._idle_until_s = now_s + EMPTY_SWEEP_S
             self.stop()

@@ -6,7 +6,6 @@ that need a connection or a host name; the core deduplicates them and keeps thei
 """
 
 import socket
-import time
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -39,7 +38,7 @@ class NativePipeline:
         self._native = native
         self._core: _native.Pipeline = native.Pipeline(answering.native)
         self._descriptor: int = self._core.fileno()
-        self._answering = answering
+        self._answering, self._clock = answering, answering.clock
         self._pipelines = pipelines
         self._asks = asks
         self._batch = asks.streams.batch
@@ -59,7 +58,7 @@ class NativePipeline:
         reactor.removeReader(self)
         self._answering.relays.remove(self.doRead)
         self._descriptor = -1
-        if work := self._core.stop(time.time()):
+        if work := self._core.stop(self._clock.time()):
             self._take(work)
         for query_id in list(self._relayed):
             self._end_relay(query_id)
@@ -72,7 +71,7 @@ class NativePipeline:
         scopes = []
         for _, pipeline in sorted({each.scope: each for each in self._pipelines}.items()):
             assert pipeline.resolver.core is not None, "resolvers are made for the core"
-            pipeline.resolver.sync_core(time.time())
+            pipeline.resolver.sync_core(self._clock.time())
             policy = native_policy(self._native, pipeline.policy, pipeline.policy_counts)
             scopes.append((pipeline.resolver.core, policy))
         self._core.configure(scopes)
@@ -92,7 +91,7 @@ class NativePipeline:
     def refresh(self, key: MessageKey, questions_max: int) -> bool:
         """Prefetch the reply under *key*, unless the core is resolving *questions_max* questions;
         return whether the prefetch was started."""
-        return self._core.refresh(astuple(key), questions_max, time.time())
+        return self._core.refresh(astuple(key), questions_max, self._clock.time())
 
     def upstream_counts(self) -> tuple[int, int]:
         """Return the numbers of the core's outstanding queries, and of those that have joined an
@@ -119,7 +118,10 @@ class NativePipeline:
         results, self._results = self._results, []
         try:
             answers, replies, work = self._core.resume(
-                results, time.time(), time.monotonic_ns() // 1000, bool(answering.sinks)
+                results,
+                self._clock.time(),
+                self._clock.monotonic_ns() // 1000,
+                bool(answering.sinks),
             )
             if replies:
                 answering.send_resolved(replies)

@@ -4,7 +4,6 @@ If these queries were sent over a socket, they would be subject to the access li
 the view of the node's address, and filtered by the block lists.
 """
 
-import time
 from collections.abc import Callable
 from ipaddress import ip_address
 from typing import TYPE_CHECKING, Any
@@ -66,7 +65,9 @@ def find_host_name(
     the result under the key ``name``: '' if there is no name, and None if the lookup failed."""
     settings, address = resolving.answering.settings, ip_address(request.address)
     view_name = settings.views.name_of(request.address)
-    query = dns.message.make_query(address.reverse_pointer, "PTR")
+    query = dns.message.make_query(
+        address.reverse_pointer, "PTR", id=resolving.world.rng.getrandbits(16)
+    )
     routes = settings.routes_of(view_name)
     if not routes.covers(parse_name(address.reverse_pointer)):
         # Without a route, only our zones are searched: the Internet must not learn who our clients
@@ -97,7 +98,7 @@ def _decide(resolving: "Resolving", view_name: str, octets: bytes) -> Decision:
         # The worker's settings may lag behind the store.
         views = asking.settings.views.hiding(listed_zones(reader.setting(VIEWS)))
         settings = replace(asking.settings, recursion=ANYONE, views=views)
-        return respond(octets, reader, client, time.time(), settings)
+        return respond(octets, reader, client, resolving.world.clock.time(), settings)
     finally:
         reader.reset()
 

@@ -3,7 +3,6 @@
 The pipeline never raises: after an internal error the client gets SERVFAIL, and *report* is called.
 """
 
-import time
 from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
@@ -118,6 +117,7 @@ class Pipeline:
         separate resolver."""
         self.is_asked = self.is_stopping = False
         self._clock = clock
+        self._monotonic = answering.clock.monotonic
         self.zones = LocalZones(answering)
         self._lookup = Stage(self._counters, "cache_lookup")
         self._dispatcher = Stage(self._counters, "query_dispatcher")
@@ -149,7 +149,7 @@ class Pipeline:
         """Resolve the client query *octets*, received at *local*. Call *send* with the reply, or
         with None if the query is dropped."""
         waited_s = recurse.waited_s
-        pending = PendingQuestion(recurse, octets, local, send, time.perf_counter() - waited_s)
+        pending = PendingQuestion(recurse, octets, local, send, self._monotonic() - waited_s)
         if waited_s:
             limits = self.resolver.settings.limits
             pending.budget = Budget(limits, self._clock.seconds() - waited_s)
@@ -165,7 +165,7 @@ class Pipeline:
     def take_unfiltered(self, recurse: Recurse, octets: bytes, local: Local, send: Send) -> None:
         """Resolve a query like `take`, but skip the policy zones. The message cache is bypassed
         too, because its replies are filtered."""
-        pending = PendingQuestion(recurse, octets, local, send, time.perf_counter())
+        pending = PendingQuestion(recurse, octets, local, send, self._monotonic())
         try:
             if self._admit(pending):
                 self._dispatch(pending, is_exempt=True)
@@ -185,7 +185,7 @@ class Pipeline:
         settings = self._answering.settings
         found = find_cached_reply(self.messages, recurse, settings, now_s, self.scope)
         reply = None if found is None else found.reply
-        self._lookup.done(time.perf_counter() - pending.began_s)
+        self._lookup.done(self._monotonic() - pending.began_s)
         # A cached failure (RFC 9520) is no answer, so it is no hit.
         is_failure = reply is not None and reply.octets[3] & 15 == SERVFAIL
         self._counters_for(pending).add(_MISSES if reply is None or is_failure else _HITS)
@@ -205,7 +205,7 @@ class Pipeline:
     def _admit(self, pending: PendingQuestion) -> bool:
         client, question = pending.recurse.client, pending.question
         apex = self.resolver.zone_asked(question.qname, self._clock.seconds())
-        now_us = time.monotonic_ns() // 1000
+        now_us = self._answering.clock.monotonic_ns() // 1000
         admitted = self.admission.admit(client.address, pending.is_known, question, apex, now_us)
         if isinstance(admitted, Excess):
             self._counters.add(_LIMIT_COUNTERS[admitted])
@@ -242,7 +242,7 @@ class Pipeline:
         if excess not in (Excess.WORKER, Excess.FRUITLESS):
             return None
         client, settings = pending.recurse.client, self._answering.settings
-        reply = respond_limited(pending.octets, client, time.time(), settings)
+        reply = respond_limited(pending.octets, client, self._answering.clock.time(), settings)
         return reply if isinstance(reply, Reply) else None
 
     def _dispatch(self, pending: PendingQuestion, *, is_exempt: bool = False) -> None:
@@ -261,7 +261,7 @@ class Pipeline:
         )
         pending.policy_check, pending.matches = self.policy.check(request), request.matches
         step = pending.policy_check.begin()
-        self._dispatcher.done(time.perf_counter() - pending.began_s)
+        self._dispatcher.done(self._monotonic() - pending.began_s)
         self._follow(pending, step)
 
     def _follow(self, pending: PendingQuestion, step: Resolve | Decision) -> None:
@@ -386,7 +386,7 @@ class Pipeline:
     def _finish(self, pending: PendingQuestion, verdict: Decision) -> None:
         recurse, client = pending.recurse, pending.recurse.client
         self._release(pending)
-        took_s = time.perf_counter() - pending.began_s
+        took_s = self._monotonic() - pending.began_s
         self._resolving.done(took_s)
         reply: Reply | None = None
         if tag := self.policy_counts.tag(pending.matches):
@@ -422,14 +422,14 @@ class Pipeline:
             self._counters.add(_DISCARDED)
             reply = None
         sent = self._finish_reply(pending, reply)
-        began_s = time.perf_counter()
+        began_s = self._monotonic()
         pending.send(sent)
         if sent is not None:
             self._counters.add(_ANSWERED)
-            self._sender.done(time.perf_counter() - began_s)
+            self._sender.done(self._monotonic() - began_s)
 
     def _finish_reply(self, pending: PendingQuestion, reply: Reply | None) -> bytes | None:
-        client, took_s = pending.recurse.client, time.perf_counter() - pending.began_s
+        client, took_s = pending.recurse.client, self._monotonic() - pending.began_s
         upstream = pending.upstream.server.endpoint if pending.upstream else None
         if reply is not None and not client.is_own:
             octets = rotate_addresses(reply.octets, client.port, self._clock.seconds())
@@ -448,7 +448,8 @@ class Pipeline:
     def _count(self, pending: PendingQuestion, verdict: Answered, outcome: Outcome) -> None:
         apex = self.resolver.zone_asked(pending.question.qname, self._clock.seconds())
         if apex is not None and is_fruitless(outcome, pending.budget):
-            address, now_us = pending.recurse.client.address, time.monotonic_ns() // 1000
+            address = pending.recurse.client.address
+            now_us = self._answering.clock.monotonic_ns() // 1000
             self.admission.note_fruitless(address, pending.is_known, apex, now_us)
         if outcome.is_stale:
             self._counters.add(_STALE)
@@ -471,9 +472,9 @@ class Pipeline:
         tag: int = 0,
         is_rewritten: bool = False,
     ) -> Reply:
-        began_s = time.perf_counter()
+        began_s = self._monotonic()
         resolved = compose_reply(recurse, outcome, self._answering.settings, self.scope)
-        composed_s = time.perf_counter()
+        composed_s = self._monotonic()
         self._encoder.done(composed_s - began_s)
         if may_cache and resolved.message and not self.policy.depends_on_client:
             now_s = self._clock.seconds()
@@ -483,7 +484,7 @@ class Pipeline:
             self.messages.put(
                 resolved.key, resolved.message, ttl_s, now_s, resolved.error, tag, has_fixed_ttls
             )
-            self._writer.done(time.perf_counter() - composed_s)
+            self._writer.done(self._monotonic() - composed_s)
         return resolved.reply
 
     def _release(self, pending: PendingQuestion) -> None:
@@ -500,7 +501,7 @@ class Pipeline:
         send, pending.send = pending.send, _discard_reply
         client = pending.recurse.client
         settings = self._answering.settings
-        reply = respond_servfail(pending.octets, client, time.time(), settings)
+        reply = respond_servfail(pending.octets, client, self._answering.clock.time(), settings)
         send(reply.octets if isinstance(reply, Reply) else None)
 
     # ---- prefetch

@@ -2,7 +2,6 @@
 resolver would send it."""
 
 import logging
-import secrets
 from collections.abc import Sequence
 from typing import Any, Final
 
@@ -21,6 +20,7 @@ from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
 from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.resolver.upstreams.random_numbers import RandomBits
 from dns_node.resolver.upstreams.streams import Streams
+from dns_node.system.world import World
 from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, RA, TC
 from dns_node.wire.names import ROOT, name_text
 from dns_node.wire.rrtypes import NS, RRSIG, SOA
@@ -59,20 +59,24 @@ class Verdict(msgspec.Struct, frozen=True):
 
 
 async def try_servers(
-    reactor: Any, candidates: Sequence[Candidate], lookups: ResolverSettings, own: OwnAddresses
+    world: World,
+    reactor: Any,
+    candidates: Sequence[Candidate],
+    lookups: ResolverSettings,
+    own: OwnAddresses,
 ) -> list[Verdict]:
     """Ask all *candidates* at once for the SOA record of their suffix; return a verdict for each,
     within `TIMEOUT_S`, or `NAMED_TIMEOUT_S` if a host name has to be resolved with the settings
     *lookups*."""
-    datagrams, streams = Datagrams(RandomBits()), Streams(reactor)
-    bootstrap = Bootstrap(datagrams, streams, reactor, own, Counters(), _report)
+    datagrams, streams = Datagrams(RandomBits(world.rng)), Streams(reactor, world.clock.monotonic)
+    bootstrap = Bootstrap(datagrams, streams, reactor, world.rng, own, Counters(), _report)
     bootstrap.configure(lookups)
     asks = OutgoingQueries(datagrams, streams, reactor, bootstrap.named_servers)
     began_s = reactor.seconds()
 
     def begin(candidate: Candidate) -> Deferred[tuple[Event, float]]:
         query = compose_query(
-            Question(candidate.suffix, SOA), secrets.randbits(16), is_rd=not candidate.is_stub,
+            Question(candidate.suffix, SOA), world.rng.getrandbits(16), is_rd=not candidate.is_stub,
             is_do=True, payload=PAYLOAD_OCTETS, is_padded=candidate.transport.is_padded,
         )  # fmt: skip
         ask = Ask(0, candidate.server, candidate.transport, query, candidate.timeout_s)

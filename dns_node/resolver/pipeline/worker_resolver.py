@@ -2,7 +2,6 @@
 
 import contextlib
 import logging
-import time
 from collections.abc import Callable, Iterable
 from math import inf
 from pathlib import Path
@@ -67,6 +66,7 @@ from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
 from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.resolver.upstreams.random_numbers import RandomBits
 from dns_node.resolver.upstreams.streams import Streams
+from dns_node.system.world import PENDING, World
 from dns_node.transports.answering import Answering
 from dns_node.transports.stage_times import Stage
 from dns_node.wire.rrset import WireName
@@ -100,7 +100,10 @@ class Resolving:
         count_waiting: Callable[[], int] = lambda: 0,
         native: Any = None,
         memory_file: int | None = None,
+        *,
+        world: World = PENDING,
     ):
+        self.world = world
         self.others = OtherWorkers(
             memory_file,
             answering.block,
@@ -113,13 +116,15 @@ class Resolving:
         )
         self._invalidations = self._withdrawals.invalidations
         self.answering = answering
-        self._own = OwnAddresses(listening)
+        self._own = OwnAddresses(listening, world.clock)
         self._module = native
         """The native module for the resolvers of a process that answers without the core."""
         self._directory = data_directory
         self._files: ResolverFiles | None = None
         if data_directory is not None:
-            self._files = ResolverFiles(data_directory, worker, clock, answering.report)
+            self._files = ResolverFiles(
+                data_directory, worker, clock, answering.report, world=world
+            )
         self.is_persistent = False
         self._prefetch = PREFETCH
         self._anchors = WorkerAnchors(data_directory, answering.report)
@@ -146,7 +151,7 @@ class Resolving:
         """Whether any client has been allowed recursion since the worker started."""
         self._settings: dict[str, ResolverSettings] = {}
         """The resolver settings by view name, starting with '' (no view)."""
-        self._rng = RandomBits()
+        self._rng = RandomBits(world.rng)
         self._last_tick_s = 0.0
         """The time of the last periodic check, used to detect that the clock was set back."""
         self.datagrams: Datagrams | None = None
@@ -426,17 +431,17 @@ class Resolving:
 
     def _build_pipelines(self, settings: ResolverSettings) -> None:
         self._withdrawals.follow()
-        answering, clock = self.answering, self._clock
-        self.datagrams, self.streams = Datagrams(self._rng), Streams(clock)
+        answering, clock, monotonic = self.answering, self._clock, self.world.clock.monotonic
+        self.datagrams, self.streams = Datagrams(self._rng), Streams(clock, monotonic)
         self.datagrams.start(clock)
         counters, report = answering.counters, answering.report
         links = self.datagrams, self.streams, clock
-        self._bootstrap = Bootstrap(*links, self._own, counters, report)
+        self._bootstrap = Bootstrap(*links, self.world.rng, self._own, counters, report)
         self._asks = asks = OutgoingQueries(
             *links, self._bootstrap.named_servers, lambda: self.others.queries
         )
         link = None if self._directory is None else counting_link(clock, self._directory, counters)
-        streams = Streams(clock, ignores_dates=True)
+        streams = Streams(clock, monotonic, ignores_dates=True)
         lenient = OutgoingQueries(self.datagrams, streams, clock, self._bootstrap.named_servers)
         self._time_servers = TimeServers(Questions(lenient, clock, counters, report, FAULT, None))
         first = Pipeline(
@@ -460,6 +465,7 @@ class Resolving:
             asks,
             counters,
             clock,
+            monotonic,
             report,
             self._on_tick,
             self._on_sweep,
@@ -501,7 +507,7 @@ class Resolving:
 
     def _use_policy(self, pipelines: Pipelines, section: Section) -> None:
         """Rebuild the policy of every pipeline from *section* and the views' overrides."""
-        began_s, config = time.time(), self.answering.settings.config
+        began_s, config = self.world.clock.time(), self.answering.settings.config
         self._pool = ZonePool(section)
         policies = {}
         for name, pipeline in pipelines.by_view.items():
@@ -529,15 +535,16 @@ class Resolving:
 
         view = self.answering.settings.views.section(pipeline.zones.view_name)
         section = self._section if view is None else section_for(self._section, view)
-        sets = self.answering.settings.domain_sets
-        return make_policy(section, name_servers, time.time, view, self._pool, device, sets)
+        sets, seconds = self.answering.settings.domain_sets, self.world.clock.time
+        return make_policy(section, name_servers, seconds, view, self._pool, device, sets)
 
     def _equip(self, pipeline: Pipeline, view: Pipeline, device: DeviceRules) -> None:
         """Give the new *pipeline* of a *device* in *view* its policy, and tell the native core."""
         policy = pipeline.policy = self._make_policy(pipeline, device)
         policy.local_names = view.policy.local_names
         end_s = min(self._policy_span_s[1], policy.expiry.at_s if policy.expiry else inf)
-        self._policy_span_s = max(self._policy_span_s[0], time.time() - CLOCK_STEP_S), end_s
+        start_s = max(self._policy_span_s[0], self.world.clock.time() - CLOCK_STEP_S)
+        self._policy_span_s = start_s, end_s
         if self._native_pipeline is not None:
             self._native_pipeline.add_device(pipeline, view)
 
@@ -613,7 +620,7 @@ class Resolving:
             self._rebuild_resolvers()
         self.check_trust()
         start_s, end_s = self._policy_span_s
-        if self._policy_section is not None and not start_s <= time.time() < end_s:
+        if self._policy_section is not None and not start_s <= self.world.clock.time() < end_s:
             self._use_policy(self.pipelines, self._policy_section)
             self._assign_scopes()
         resolvers = self.pipelines.resolvers

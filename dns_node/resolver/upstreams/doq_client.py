@@ -3,7 +3,6 @@
 import contextlib
 import logging
 import socket
-import time
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -44,13 +43,14 @@ class DoqClient:
     def __init__(
         self,
         reactor: Any,
+        monotonic: Callable[[], float],
         server: Server,
         on_ready: Callable[[], None],
         on_result: Callable[[bytes, bytes | Exception], None],
         on_end: Callable[[Exception], None],
     ):
         self._reactor, self._on_result, self._on_end = reactor, on_result, on_end
-        self._on_ready = on_ready
+        self._monotonic, self._on_ready = monotonic, on_ready
         self._streams: dict[int, tuple[bytes, bytearray]] = {}
         """The query of each unanswered stream, and as much of its reply as has arrived."""
         self._is_closed = False
@@ -63,7 +63,7 @@ class DoqClient:
         except OSError:
             self._socket.close()
             raise
-        self._quic.connect(self._peer, time.monotonic())
+        self._quic.connect(self._peer, self._monotonic())
         reactor.addReader(self)
         self._timer = reactor.callLater(0, self._run, self._handle_timer)
 
@@ -107,10 +107,10 @@ class DoqClient:
         with contextlib.suppress(BlockingIOError):
             for _ in range(READS_MAX):
                 octets = self._socket.recv(_RECEIVE_OCTETS)
-                self._quic.receive_datagram(octets, self._peer, time.monotonic())
+                self._quic.receive_datagram(octets, self._peer, self._monotonic())
 
     def _handle_timer(self) -> None:
-        self._quic.handle_timer(time.monotonic())
+        self._quic.handle_timer(self._monotonic())
 
     def _run(self, step: Callable[[], None]) -> None:
         """Carry out *step*, send what is due, report the results, and set the timer."""
@@ -125,7 +125,7 @@ class DoqClient:
             self._quic.handle_timer(due_s)
         due_s = self._quic.get_timer()
         if due_s is not None:
-            self._wake_in(max(0.0, due_s - time.monotonic()))
+            self._wake_in(max(0.0, due_s - self._monotonic()))
         while not self._is_closed and (event := self._quic.next_event()) is not None:
             if isinstance(event, events.ConnectionTerminated):
                 failure = _error_of(event)
@@ -152,7 +152,7 @@ class DoqClient:
         return query, reply or ConnectionError("the server ended the stream without a reply")
 
     def _transmit(self) -> None:
-        for octets, _ in self._quic.datagrams_to_send(time.monotonic()):
+        for octets, _ in self._quic.datagrams_to_send(self._monotonic()):
             with contextlib.suppress(BlockingIOError):  # QUIC repeats what is lost.
                 self._socket.send(octets)
 

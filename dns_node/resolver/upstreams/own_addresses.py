@@ -2,12 +2,12 @@
 itself."""
 
 import socket
-import time
 from collections.abc import Iterable
 from typing import Final
 
 from dns_node.system.local_addresses import socket_address
 from dns_node.system.sockets import WILDCARDS
+from dns_node.system.world import PENDING, Clock
 from dns_node.wire.netblock import address_octets
 
 KNOWN_S: Final = 60.0
@@ -19,7 +19,8 @@ class OwnAddresses:
     """The set of addresses and ports on which the node is *listening*. A wildcard listener matches
     every address that the machine currently has."""
 
-    def __init__(self, listening: Iterable[tuple[str, int]]):
+    def __init__(self, listening: Iterable[tuple[str, int]], clock: Clock = PENDING.clock):
+        self._clock = clock
         endpoints = [(address_octets(host), port, host in WILDCARDS) for host, port in listening]
         self._endpoints = {(octets, port) for octets, port, is_any in endpoints if not is_any}
         self._wildcards = {(len(octets), port) for octets, port, is_any in endpoints if is_any}
@@ -35,7 +36,7 @@ class OwnAddresses:
         return (len(octets), port) in self._wildcards and self._is_local(address)
 
     def _is_local(self, address: str) -> bool:
-        now_s = time.monotonic()
+        now_s = self._clock.monotonic()
         if now_s >= self._until_s or len(self._known) >= KNOWN_MAX:
             self._known.clear()
             self._until_s = now_s + KNOWN_S

@@ -1,8 +1,9 @@
-"""Unpredictable numbers for ports and message IDs (RFC 5452), read from the kernel's generator a
-page at a time."""
+"""Unpredictable numbers for ports and message IDs (RFC 5452), drawn a page at a time."""
 
-import os
+from random import Random
 from typing import Final
+
+from dns_node.system.world import PENDING
 
 _PAGE_OCTETS: Final = 4096
 
@@ -14,9 +15,10 @@ class RandomBits:
     """A callable that returns unpredictable integers like `secrets.randbits`, at a tenth of the
     cost. No random octet is used twice."""
 
-    __slots__ = ("_at", "_page")
+    __slots__ = ("_at", "_page", "_rng")
 
-    def __init__(self) -> None:
+    def __init__(self, rng: Random = PENDING.rng) -> None:
+        self._rng = rng
         self._page = b""
         self._at = 0
 
@@ -25,7 +27,7 @@ class RandomBits:
         size = bits + 7 >> 3
         at = self._at
         if at + size > len(self._page):
-            self._page, at = os.urandom(_PAGE_OCTETS), 0
+            self._page, at = self._rng.randbytes(_PAGE_OCTETS), 0
         self._at = at + size
         return int.from_bytes(self._page[at : at + size], "little") >> (-bits & 7)
 

@@ -26,6 +26,7 @@ from dns_node.resolver.question import Fault, Server, UrlServer
 from dns_node.resolver.upstreams.faults import OverloadError, QueryError
 from dns_node.resolver.upstreams.message import is_reply
 from dns_node.resolver.upstreams.tls_client import TlsClient, shared_context
+from dns_node.system.world import PENDING
 from dns_node.transports.framing import frame, take_message
 from dns_node.transports.sending import acknowledge_now, write_now
 from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP, Transport
@@ -511,8 +512,9 @@ class _QuicConnection(_Connection):
         """Begin the handshake. Raises OSError if the server can't be reached."""
         from dns_node.resolver.upstreams.doq_client import DoqClient  # Slow to load.
 
+        reactor, monotonic = self.streams.clock, self.streams.monotonic
         self._quic = DoqClient(
-            self.streams.clock, self.key[0], self._on_ready, self._end_request, self.fail
+            reactor, monotonic, self.key[0], self._on_ready, self._end_request, self.fail
         )
         self.is_open = True
 
@@ -631,8 +633,14 @@ class Streams:
     """One worker's outgoing connections. *clock* is the reactor. With *ignores_dates*,
     certificates are accepted outside their validity period."""
 
-    def __init__(self, clock: Any, *, ignores_dates: bool = False):
-        self.clock, self.ignores_dates = clock, ignores_dates
+    def __init__(
+        self,
+        clock: Any,
+        monotonic: Callable[[], float] = PENDING.clock.monotonic,
+        *,
+        ignores_dates: bool = False,
+    ):
+        self.clock, self.monotonic, self.ignores_dates = clock, monotonic, ignores_dates
         self.batch = Batch(clock)
         # Under a low limit of open files, leave descriptors for queries over UDP.
         self.connections_max = min(CONNECTIONS_MAX, client_connections_max() // 2)

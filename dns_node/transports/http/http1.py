@@ -4,7 +4,6 @@ Requests are answered one at a time.
 """
 
 import re
-import time
 from functools import lru_cache
 from http.client import responses
 from typing import Final, Generic
@@ -12,11 +11,11 @@ from urllib.parse import urlsplit
 
 import h11
 
+from dns_node.system.world import Clock
 from dns_node.transports.http.messages import (
     HEAD_OCTETS_MAX,
     WITHOUT_BODY,
     Begin,
-    Clock,
     Field,
     HttpResponse,
     R,
@@ -49,7 +48,7 @@ class Http1(Generic[R]):
 
     blocked_octets = 0
 
-    def __init__(self, begin: Begin[R], clock: Clock = time.time):
+    def __init__(self, begin: Begin[R], clock: Clock):
         self.is_over = False
         self._begin, self._clock = begin, clock
         self._buffer = bytearray()
@@ -142,7 +141,7 @@ class Http1(Generic[R]):
         self.is_over = True
 
     def _compose_head(self, response: HttpResponse, size_octets: int | None) -> bytes:
-        date = format_date(int(self._clock()))
+        date = format_date(int(self._clock.time()))
         head = _make_head(response.status, response.fields, date, size_octets, self.is_over)
         octets = self._h11.send(head)
         # h11 also closes at the client's request, and after each request of HTTP/1.0.

@@ -5,11 +5,11 @@ as long. A connection buffers at most `BODIES_OCTETS_MAX` of incomplete request 
 `blocked_octets_max` of responses that are blocked by flow control.
 """
 
-import time
 from collections.abc import Callable
 from functools import lru_cache
 from typing import Final, Generic
 
+from dns_node.system.world import Clock
 from dns_node.transports.http.header_decoder import (
     STATIC_FIELDS,
     TABLE_OCTETS_MAX,
@@ -21,7 +21,6 @@ from dns_node.transports.http.http2_fields import read_fields
 from dns_node.transports.http.messages import (
     WITHOUT_BODY,
     Begin,
-    Clock,
     Field,
     HttpResponse,
     R,
@@ -103,9 +102,9 @@ class Http2(Generic[R]):
     def __init__(
         self,
         begin: Begin[R],
+        clock: Clock,
         lose: Callable[[int], object] | None = None,
         blocked_octets_max: int = BLOCKED_OCTETS_MAX,
-        clock: Clock = time.time,
     ):
         self.is_over = False
         self._begin, self._lose, self._clock = begin, lose, clock
@@ -240,7 +239,7 @@ class Http2(Generic[R]):
         block = _compose_block(response.status, response.fields)
         if size_octets is not None and response.status not in WITHOUT_BODY:
             block += _compose_size(size_octets)
-        return self._frame_block(stream, block + _compose_date(int(self._clock())), is_end)
+        return self._frame_block(stream, block + _compose_date(int(self._clock.time())), is_end)
 
     def _frame_block(self, stream: int, block: bytes, is_end: bool) -> bytes:
         if self._table_update:

@@ -9,8 +9,6 @@ import msgspec
 
 Field = tuple[bytes, bytes]
 
-Clock = Callable[[], float]
-"""Returns the Unix time, for the Date of responses."""
 
 WITHOUT_BODY: Final = (204, 304)
 """Statuses whose responses have no Content-Length (RFC 9110 section 8.6)."""
