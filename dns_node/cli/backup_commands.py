@@ -19,6 +19,7 @@ from dns_node.interfaces.console.node_selection import (
     select_data_dir,
     with_running_node,
 )
+from dns_node.system.world import PENDING, World
 
 if TYPE_CHECKING:
     from dns_node.features.backups.restore import FirstNode
@@ -27,7 +28,7 @@ EXIT_NOT_CONFIRMED = 1
 """The exit status when ``recover`` ran without ``--yes`` and so did nothing."""
 
 
-def backup_command(words: list[str]) -> int:
+def backup_command(words: list[str], world: World = PENDING) -> int:
     """Copy the records of a node into a file, or verify such a file; returns the exit status."""
     parser = new_parser(
         "dns-node backup",
@@ -55,12 +56,14 @@ def backup_command(words: list[str]) -> int:
         case [file]:
             launch = prepare(member_arguments(with_running_node(options)))
             node, user = launch.node, launch.settings.user
-            lines = backup.back_up(node.data_dir, node.id, file, options.unverified, user)
+            lines = backup.back_up(
+                node.data_dir, node.id, file, options.unverified, user, world=world
+            )
     say_report("\n".join(lines))
     return 0
 
 
-def restore_command(words: list[str]) -> int:
+def restore_command(words: list[str], world: World = PENDING) -> int:
     """Start a new cluster with the records of a backup; returns the exit status."""
     parser = new_parser(
         "dns-node restore",
@@ -88,11 +91,12 @@ def restore_command(words: list[str]) -> int:
         hint = "or --unverified to restore only zones and the key-value store."
         raise InputError([Problem("restore", what, hint)])
     first_node, keys = _first_node(options), _named_keys(options)
-    say_report("\n".join(restore.restore(options.file, first_node, options.as_of, keys)))
+    lines = restore.restore(options.file, first_node, options.as_of, keys, world=world)
+    say_report("\n".join(lines))
     return 0
 
 
-def key_command(words: list[str]) -> int:
+def key_command(words: list[str], world: World = PENDING) -> int:
     """Export or import the cluster key; returns the exit status."""
     parser = new_parser(
         "dns-node key",
@@ -113,12 +117,12 @@ def key_command(words: list[str]) -> int:
     if options.action == "import":
         lines = keys.import_keys(node.data_dir, *passed)
     else:
-        lines = keys.export(node.data_dir, node.id, *passed)
+        lines = keys.export(world, node.data_dir, node.id, *passed)
     say("\n".join(lines), stream=sys.stderr if options.file == "-" else sys.stdout)
     return 0
 
 
-def recover_command(words: list[str]) -> int:
+def recover_command(words: list[str], world: World = PENDING) -> int:
     """Start a new cluster from this stopped node's data after a majority of the voters is lost;
     return the exit status."""
     parser = new_parser(
@@ -135,7 +139,7 @@ def recover_command(words: list[str]) -> int:
 
     _add_serial_gap(parser)
     options = parser.parse_args(words)
-    lines, is_done = restore.recover(_first_node(options), options.yes)
+    lines, is_done = restore.recover(_first_node(options), options.yes, world=world)
     say_report("\n".join(lines))
     return 0 if is_done else EXIT_NOT_CONFIRMED
 

@@ -26,13 +26,19 @@ from dns_node.interfaces.console.ctl import run_ctl
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import Keyring
 from dns_node.system.privileges import acting_as, service_user
+from dns_node.system.world import World
 
 PASSPHRASE = SecretSpec("passphrase", "--passphrase-file", "DNS_NODE_PASSPHRASE")
 PASSPHRASE_LENGTH_MIN = 8
 
 
 def export(
-    data_dir: str, node: str, file: str, passphrase_file: str | None, user: str | None = None
+    world: World,
+    data_dir: str,
+    node: str,
+    file: str,
+    passphrase_file: str | None,
+    user: str | None = None,
 ) -> list[str]:
     """Write the cluster's keys, encrypted with a passphrase, to the new file *file* (``-``:
     standard output), and record the export in the cluster. Return the lines to print.
@@ -40,14 +46,14 @@ def export(
     When run as root, *data_dir* is read as the configured *user*. Raises InputError if this node
     lacks the keys, the passphrase is too short, or *file* exists or can't be written.
     """
-    keyring, cluster_uuid, keys = with_key(lambda: _find_keys(data_dir, node, user))
+    keyring, cluster_uuid, keys = with_key(world.clock, lambda: _find_keys(data_dir, node, user))
     if file != STANDARD_INPUT and os.path.lexists(file):
         raise InputError([Problem(file, "exists already, and is not overwritten.")])
     passphrase = read_secret(PASSPHRASE, passphrase_file, is_new=True)
     if len(passphrase) < PASSPHRASE_LENGTH_MIN:
         what = f"The passphrase is shorter than {PASSPHRASE_LENGTH_MIN} characters."
         raise InputError([Problem("", what, "Use several random words.")])
-    salt, nonce = os.urandom(SALT_SIZE_OCTETS), os.urandom(NONCE_SIZE_OCTETS)
+    salt, nonce = world.rng.randbytes(SALT_SIZE_OCTETS), world.rng.randbytes(NONCE_SIZE_OCTETS)
     _write_new(file, compose_key_file(keys, cluster_uuid, passphrase, salt, nonce))
     output = io.StringIO()
     if run_ctl(data_dir, ["KEY-EXPORTED", keyring.voters], output, output) == 0:

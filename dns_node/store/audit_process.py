@@ -8,7 +8,6 @@ import resource
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from itertools import islice
 from pathlib import Path
@@ -25,7 +24,8 @@ from dns_node.store.lmdb_snapshot import Tables
 from dns_node.store.private_files import new_file
 from dns_node.store.reader import LmdbReader
 from dns_node.store.schema import check_schema
-from dns_node.system.process import exit_reason, has_crashed, init_helper, start_helper
+from dns_node.system.process import exit_reason, has_crashed, init_helper, run_helper
+from dns_node.system.world import PENDING, Clock, World
 
 FINDINGS_MAX: Final = 10_000
 NICENESS: Final = 10
@@ -40,10 +40,17 @@ class AuditProcess:
     The process ends with the calling thread.
     """
 
-    def __init__(self, path: Path, *, copy_to: Path | None = None, is_paced: bool = False):
+    def __init__(
+        self,
+        path: Path,
+        *,
+        world: World = PENDING,
+        copy_to: Path | None = None,
+        is_paced: bool = False,
+    ):
         start = {"path": str(path), "copy_to": copy_to and str(copy_to), "is_paced": is_paced}
         try:
-            self._process = start_helper(
+            self._process = world.start_helper(
                 __name__, start, stdout=subprocess.PIPE, stderr=subprocess.PIPE
             )
         except OSError as error:
@@ -68,11 +75,20 @@ class AuditProcess:
         self._process.kill()
 
 
-def audit_directory(data_directory: Path) -> list[Finding]:
+def audit_directory(data_directory: Path, world: World = PENDING) -> list[Finding]:
     """Audit the current store of *data_directory*, if there is one. Raises StoreError."""
     if (current := current_generation(data_directory)) is None:
         return []
-    return AuditProcess(generation_path(data_directory, current)).wait()
+    return AuditProcess(generation_path(data_directory, current), world=world).wait()
+
+
+def passes_audit(path: Path) -> bool:
+    """Return whether an audit of the store at *path* ends without a finding or a failure."""
+    start = {"path": str(path), "copy_to": None, "is_paced": False, "is_silent": True}
+    try:
+        return run_helper(__name__, start) == 0
+    except OSError:
+        return False
 
 
 def _open(path: Path) -> Tables:
@@ -86,9 +102,9 @@ def _copy(tables: Tables, descriptor: int) -> None:
         tables.environment.copyfd(descriptor, compact=True)
 
 
-def _audit(tables: Tables, is_paced: bool) -> Iterator[Finding]:
+def _audit(clock: Clock, tables: Tables, is_paced: bool) -> Iterator[Finding]:
     snapshot = LmdbReader.over(lambda: tables)
-    began_s = time.monotonic()
+    began_s = clock.monotonic()
 
     def pause() -> None:
         nonlocal began_s
@@ -97,9 +113,9 @@ def _audit(tables: Tables, is_paced: bool) -> Iterator[Finding]:
         if snapshot.has_checksums:
             snapshot.reset()
             if is_paced:
-                time.sleep(min(1.0, time.monotonic() - began_s))
+                clock.sleep(min(1.0, clock.monotonic() - began_s))
             snapshot.renew()
-            began_s = time.monotonic()
+            began_s = clock.monotonic()
 
     with snapshot:
         for finding in Audit(snapshot, pause).findings():
@@ -107,7 +123,7 @@ def _audit(tables: Tables, is_paced: bool) -> Iterator[Finding]:
             yield finding
 
 
-def _findings(path: Path, copy_to: str | None, is_paced: bool) -> Iterator[Finding]:
+def _findings(clock: Clock, path: Path, copy_to: str | None, is_paced: bool) -> Iterator[Finding]:
     try:
         tables = _open(path)
         if copy_to:
@@ -115,7 +131,7 @@ def _findings(path: Path, copy_to: str | None, is_paced: bool) -> Iterator[Findi
                 _copy(tables, file.fileno())
             tables.close()
             tables = _open(Path(copy_to))
-        yield from _audit(tables, is_paced)
+        yield from _audit(clock, tables, is_paced)
         with open(os.devnull, "wb") as nowhere:
             _copy(tables, nowhere.fileno())  # This also reads the list of free pages.
         tables.close()
@@ -125,20 +141,23 @@ def _findings(path: Path, copy_to: str | None, is_paced: bool) -> Iterator[Findi
         yield Finding(f"a page of its file is malformed: {error}")
 
 
-def main() -> None:
-    """Write the findings to standard output."""
+def main(world: World) -> int:
+    """Write the findings to standard output. A silent audit only fails at the first one."""
     start = init_helper("dns-audit")
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     if start["is_paced"]:
         os.nice(NICENESS)
-    findings = _findings(Path(start["path"]), start["copy_to"], start["is_paced"])
+    findings = _findings(world.clock, Path(start["path"]), start["copy_to"], start["is_paced"])
     try:
         for finding in islice(findings, FINDINGS_MAX):
+            if start.get("is_silent"):
+                return 1
             sys.stdout.buffer.write(msgspec.json.encode(finding) + b"\n")
             sys.stdout.buffer.flush()
     except (StoreError, lmdb.Error, OSError) as error:
         sys.exit(f"the store can't be read or copied: {str(error).removesuffix('.')}.")
+    return 0
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main(World()))

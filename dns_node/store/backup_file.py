@@ -10,12 +10,12 @@ The checksums detect damage, but only the HMAC authenticates the file. LMDB does
 pages, so open an unauthenticated backup only in a process that can afford to crash.
 """
 
+import errno
 import hashlib
 import hmac
 import os
 import struct
 import tempfile
-import threading
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
@@ -32,6 +32,7 @@ from dns_node.store.lmdb_snapshot import DamageReport, Tables
 from dns_node.store.private_files import sync_directory
 from dns_node.store.reader import LmdbReader
 from dns_node.store.schema import READABLE, check_schema, wrong_schema
+from dns_node.system.world import World
 
 FORMAT = 1
 CHUNK_OCTETS = 4 << 20
@@ -40,6 +41,7 @@ MAGIC = b"dns-node backup\n"
 _FOOTER = struct.Struct("!16sII32s32s")
 _NUMBERS = struct.Struct("!II")
 _FINDINGS_SHOWN = 5
+_DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO)
 
 _Count = Annotated[int, msgspec.Meta(ge=0)]
 _Sha256 = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{64}\Z")]
@@ -92,6 +94,7 @@ unauthenticated backup. May raise InputError."""
 
 
 def write_backup(
+    world: World,
     data_directory: Path,
     path: Path,
     *,
@@ -117,7 +120,7 @@ def write_backup(
         if generation is None:
             raise StoreError(f"there is no store in {data_directory} yet.")
         store = generation_path(data_directory, generation)
-        if damage := _find_damage(store):  # Reading it could crash this process.
+        if damage := _find_damage(world, store):  # Reading it could crash this process.
             hint = "No backup was made. Back up another node, or see STATUS"
             raise DamageReport(store).report(f"{damage}. {hint}")
         # The node may have replaced the store with an audited copy meanwhile.
@@ -126,22 +129,23 @@ def write_backup(
     try:
         check_schema(tables)
         _check_ready(tables, find_key)
-        return _write(tables, path, node, release, now_ms, find_key)
+        return _write(world, tables, path, node, release, now_ms, find_key)
     except OSError as error:
         raise _refused(path, error) from error
     finally:
         tables.close()
 
 
-def _find_damage(path: Path) -> str:
-    return "; ".join(each.text for each in AuditProcess(path).wait()[:_FINDINGS_SHOWN])
+def _find_damage(world: World, path: Path) -> str:
+    findings = AuditProcess(path, world=world).wait()
+    return "; ".join(each.text for each in findings[:_FINDINGS_SHOWN])
 
 
-def is_sound(path: Path) -> bool:
+def is_sound(world: World, path: Path) -> bool:
     """Return whether the backup at *path* matches its checksums, and passes the audit."""
     try:
         copy_out(path, read_tail(path).manifest, None)
-        return not _find_damage(path)
+        return not _find_damage(world, path)
     except (InputError, StoreError):
         return False
 
@@ -158,16 +162,22 @@ def _check_ready(tables: Tables, find_key: FindKey) -> None:
 
 
 def _write(
-    tables: Tables, path: Path, node: str, release: str, now_ms: int, find_key: FindKey
+    world: World,
+    tables: Tables,
+    path: Path,
+    node: str,
+    release: str,
+    now_ms: int,
+    find_key: FindKey,
 ) -> BackupManifest:
     descriptor, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
     fresh = Path(name)
     try:
         with open(descriptor, "r+b") as file:
-            size_octets, sha256, chunks = _stream(tables, file)
-            file.flush()
+            _copy(tables, descriptor)
+            size_octets, sha256, chunks = _measure(file)
             os.fsync(descriptor)
-            if damage := _find_damage(fresh):
+            if damage := _find_damage(world, fresh):
                 raise _bad(path, f"was not made, because the copy is damaged: {damage}.")
             with opened(fresh) as snapshot:
                 meta = snapshot.meta()
@@ -202,35 +212,27 @@ def _write(
             fresh.unlink()
 
 
-def _stream(tables: Tables, file: BinaryIO) -> tuple[int, str, tuple[str, ...]]:
-    """Write a compacted copy to *file*; return its size, its SHA-256, and the SHA-256 of each
+def _copy(tables: Tables, descriptor: int) -> None:
+    """Write a compacted copy. Raises OSError if the disk refuses it, and StoreError."""
+    try:
+        with tables.map.read():
+            tables.environment.copyfd(descriptor, compact=True)
+    except lmdb.Error as error:
+        for number in _DISK_ERRORS:
+            if str(error).endswith(os.strerror(number)):  # The error has no other trace of it.
+                raise OSError(number, os.strerror(number)) from error
+        raise StoreError(f"cannot copy the store {tables.path}: {error}.") from error
+
+
+def _measure(file: BinaryIO) -> tuple[int, str, tuple[str, ...]]:
+    """Read *file* from start to end; return its size, its SHA-256, and the SHA-256 of each
     chunk."""
-    read_end, write_end = os.pipe()
-    failures: list[Exception] = []
-
-    def copy() -> None:
-        try:
-            with tables.map.read():
-                tables.environment.copyfd(write_end, compact=True)
-        except (lmdb.Error, OSError) as error:
-            failures.append(error)
-        finally:
-            os.close(write_end)
-
-    copying = threading.Thread(target=copy, name="copy")
-    whole, chunks, size_octets = hashlib.sha256(), [], 0
-    # If the disk fails, closing this end also ends the copying.
-    with open(read_end, "rb") as pipe:
-        copying.start()
-        while chunk := pipe.read(CHUNK_OCTETS):
-            whole.update(chunk)
-            chunks.append(hashlib.sha256(chunk).hexdigest())
-            size_octets += len(chunk)
-            file.write(chunk)
-    copying.join()
-    if failures:
-        raise StoreError(f"cannot copy the store {tables.path}: {failures[0]}.")
-    return size_octets, whole.hexdigest(), tuple(chunks)
+    whole, chunks = hashlib.sha256(), []
+    file.seek(0)
+    while chunk := file.read(CHUNK_OCTETS):
+        whole.update(chunk)
+        chunks.append(hashlib.sha256(chunk).hexdigest())
+    return file.tell(), whole.hexdigest(), tuple(chunks)
 
 
 def _publish(fresh: Path, path: Path) -> None:

@@ -6,7 +6,6 @@ therefore reads the file in a subprocess, which runs this module as a script.
 
 import os
 import resource
-import subprocess
 import sys
 from pathlib import Path
 from typing import Any, Final
@@ -14,7 +13,7 @@ from typing import Any, Final
 import lmdb
 
 from dns_node.diagnostics.errors import StoreError
-from dns_node.system.process import exit_reason, has_crashed, init_helper, start_helper
+from dns_node.system.process import exit_reason, has_crashed, init_helper, run_helper
 
 FILE_NAME: Final = "data.mdb"
 _EXIT_UNREADABLE: Final = 3
@@ -29,7 +28,7 @@ def is_cut(environment: Any, file: Path) -> bool:
     if size_octets >= (environment.info()["last_pgno"] + 1) * page_octets:
         return False
     # Pages at the end that were allocated and freed in one transaction are never written.
-    status = start_helper(__name__, {"file": str(file)}, stderr=subprocess.DEVNULL).wait()
+    status = run_helper(__name__, {"file": str(file)})
     if status not in (0, _EXIT_UNREADABLE) and not has_crashed(status):
         raise StoreError(f"the process that checks {file} ended by {exit_reason(status)}.")
     return status != 0

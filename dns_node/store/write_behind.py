@@ -10,6 +10,7 @@ import threading
 from pathlib import Path
 
 from dns_node.store.private_files import make_directory, open_private, sync_directory, write_file
+from dns_node.system.world import PENDING, World
 
 _log = logging.getLogger("dns_node.storage")
 
@@ -19,20 +20,21 @@ class _Flusher:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._pending: set[Path] = set()
+        self._pending: list[Path] = []
         self._is_running = False
 
-    def add(self, path: Path) -> None:
+    def add(self, path: Path, world: World) -> None:
         """Flush *path* and its directory soon."""
         with self._lock:
-            self._pending.add(path)
+            if path not in self._pending:
+                self._pending.append(path)
             if not self._is_running:
-                threading.Thread(target=self._run, name="flush", daemon=True).start()
+                world.start_thread("flush", self._run)
                 self._is_running = True
 
-    def _take(self) -> set[Path]:
+    def _take(self) -> list[Path]:
         with self._lock:
-            paths, self._pending = self._pending, set()
+            paths, self._pending = self._pending, []
             self._is_running = bool(paths)
         return paths
 
@@ -45,30 +47,30 @@ class _Flusher:
 _flusher = _Flusher()
 
 
-def replace(path: Path, octets: bytes) -> None:
+def replace(path: Path, octets: bytes, world: World = PENDING) -> None:
     """Atomically replace the file *path* with *octets*. Raises OSError."""
     make_directory(path.parent)
     fresh = path.with_name(path.name + ".new")
     write_file(fresh, octets)
     fresh.replace(path)
-    _flusher.add(path)
+    _flusher.add(path, world)
 
 
-def append(path: Path, octets: bytes) -> None:
+def append(path: Path, octets: bytes, world: World = PENDING) -> None:
     """Append *octets* to the file *path*, creating it if necessary. Raises OSError."""
     with open(path, "ab", opener=open_private) as file:
         file.write(octets)
-    _flusher.add(path)
+    _flusher.add(path, world)
 
 
-def ensure_contents(path: Path, octets: bytes) -> bool:
+def ensure_contents(path: Path, octets: bytes, world: World = PENDING) -> bool:
     """Like `replace`, unless the file already contains *octets*. Return whether it was written."""
     try:
         is_current = path.read_bytes() == octets
     except OSError:
         is_current = False
     if not is_current:
-        replace(path, octets)
+        replace(path, octets, world)
     return not is_current
 
 

@@ -25,12 +25,13 @@ from dns_node.store.transaction import WriteTransaction
 from dns_node.store.write_buffer import WriteBuffer, failure
 from dns_node.store.zone_totals import KEY as TOTALS
 from dns_node.store.zone_totals import ZoneTotals, compose_totals
+from dns_node.system.world import PENDING, World
 
 FIRST_ZONE_ID = 1
 """Zone id 0 means: no zone."""
 UNLIMITED: Final = (1 << 62, 1 << 62)
 RETURN_S: Final = 2.0
-"""Time that `close` waits for other threads to return the readers from `lend`."""
+"""Time that `close` waits for another thread to return a reader from `lend`."""
 
 
 class StoreWriter:
@@ -46,8 +47,10 @@ class StoreWriter:
         self.flushes = 0
         """The number of finished steps that may have waited for the disk."""
         self._old: list[Tables] = []
-        self._lent: list[LmdbReader] = []
-        self._returned = threading.Condition()
+        self._lending = threading.Lock()
+        self._lent: dict[LmdbReader, threading.Event] = {}
+        """The readers from `lend`, each with the event that it was returned."""
+        self._is_closed = False
         self.key_history_max = UNLIMITED
         """The limit (octets, rows) for history rows that change only the key-value store."""
         current = generation.current_generation(self._data_directory)
@@ -139,19 +142,21 @@ class StoreWriter:
         return LmdbReader.over(lambda: self._tables)
 
     @contextmanager
-    def lend(self) -> Iterator[LmdbReader]:
+    def lend(self, world: World = PENDING) -> Iterator[LmdbReader]:
         """Yield a reader for long work in another thread.  Once the store is being closed, reading
         raises StoreError."""
-        reader = self.reader()
-        with self._returned:
-            self._lent.append(reader)
+        with self._lending:
+            if self._is_closed:
+                raise StoreError("the store is closed.")
+            reader = self.reader()
+            returned = self._lent[reader] = world.new_event()
         try:
             yield reader
         finally:
             reader.reset()
-            with self._returned:
-                self._lent.remove(reader)
-                self._returned.notify_all()
+            with self._lending:
+                del self._lent[reader]
+            returned.set()
 
     def sync(self) -> None:
         """Make every commit durable, including LMDB's meta pages; raises StoreError.  Only after
@@ -209,12 +214,13 @@ class StoreWriter:
         finally:
             transaction.abort()
 
-    def copy(self, target: Path | str) -> None:
+    def copy(self, world: World, target: Path | str) -> None:
         """Write a compacted and audited copy of the environment into the empty directory *target*,
         without stopping other threads. Raises DamageError and StoreError."""
         tables = self._tables
         if not tables.damage.first:
-            for finding in AuditProcess(tables.path, copy_to=Path(target) / FILE_NAME).wait():
+            audit = AuditProcess(tables.path, world=world, copy_to=Path(target) / FILE_NAME)
+            for finding in audit.wait():
                 tables.damage.report(finding.text)
         if tables.damage.first:
             raise DamageError(tables.damage.first)
@@ -252,10 +258,13 @@ class StoreWriter:
     def close(self) -> None:
         """Close the store."""
         assert not self._is_writing
-        with self._returned:
+        with self._lending:
+            self._is_closed, awaited = True, list(self._lent.values())
             for reader in self._lent:
                 reader.end()
-            # Closing the environment while another thread reads it would crash the process.
-            self._returned.wait_for(lambda: not self._lent, RETURN_S)
+        # Closing the environment while another thread reads it would crash the process.
+        for returned in awaited:
+            if not returned.wait(RETURN_S):
+                break
         for tables in [*self._old, self._tables]:
             tables.close()

@@ -28,6 +28,7 @@ from tests.simulation.older import find_unreadable, without_news
 from tests.simulation.oracle import Oracle, Violation, WatchedMachine
 from tests.simulation.promises import Promises
 from tests.simulation.through_leader import serve
+from tests.worlds import WORLD
 
 NOW_MS = 1_790_000_000_000
 THREADS = "journal", "store"
@@ -168,6 +169,7 @@ class Cluster:
             return executor
 
         replica = host.replica = Replica(
+            WORLD,
             node,
             host.disk.directory,
             lambda to, octets: self._send(node, to, octets),

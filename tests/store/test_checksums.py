@@ -26,6 +26,7 @@ from dns_node.wire.rrtypes import A
 from tests.end_to_end.damage.harms import replace_octets, zero_pages_with
 from tests.interfaces.fake_node import ME, FakeNode
 from tests.simulation.cluster import make_command
+from tests.worlds import WORLD
 
 GOOD, BAD = bytes([203, 0, 113, 77]), bytes([203, 0, 113, 79])
 ZONE, OTHER, NAME = map(parse_name, ("example.org", "example.net", "h290x.example.org"))
@@ -82,7 +83,9 @@ def test_a_damaged_record_can_not_be_read_but_other_zones_can(directory, harm):
         with pytest.raises(DamageError):
             snapshot.node(snapshot.zone(ZONE).zone_id, NAME)
     assert file_in(directory).with_name(SUSPECT).exists()
-    assert {each.apex for each in AuditProcess(file_in(directory)).wait()} - {None} == {ZONE}
+    assert {each.apex for each in AuditProcess(file_in(directory), world=WORLD).wait()} - {
+        None
+    } == {ZONE}
 
 
 def test_a_damaged_zone_is_not_transferred(directory):
@@ -136,13 +139,13 @@ def test_the_audit_finds_a_wrong_row_in_any_table(directory, table, end, fault):
 
 def test_a_page_that_makes_lmdb_abort_is_a_finding(directory):
     zero_pages_with(file_in(directory), b"h290x")  # The checksums have the name too.
-    assert AuditProcess(file_in(directory)).wait()
+    assert AuditProcess(file_in(directory), world=WORLD).wait()
 
 
 def test_a_damaged_store_is_not_copied(directory, tmp_path):
     replace_octets(file_in(directory), GOOD, BAD)
     with closing(StoreWriter(directory)) as writer, pytest.raises(DamageError):
-        writer.copy(tmp_path)
+        writer.copy(WORLD, tmp_path)
 
 
 def test_changes_during_an_audit_raise_no_alarm(tmp_path):

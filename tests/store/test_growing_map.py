@@ -15,6 +15,7 @@ from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
 from dns_node.store.writer import StoreWriter
 from tests.model.native import native
+from tests.worlds import WORLD
 
 VALUE = "v" * 60_000
 WRITE = """
@@ -73,7 +74,7 @@ def test_the_store_grows_while_another_thread_reads(writer):
     def read():
         while may_read.acquire() and not is_over.is_set():
             try:
-                with writer.lend() as snapshot:
+                with writer.lend(WORLD) as snapshot:
                     assert snapshot.value(f"k{snapshot.value('last')}") == VALUE
                 writer.reusable_octets()
                 writer.readers()
@@ -178,7 +179,7 @@ def test_a_store_whose_header_records_a_map_of_1_tib_opens_in_39_bits(tmp_path):
 
 def test_the_journal_grows(tmp_path):
     entries = [(bytes([index]) * 200_000, index, 1) for index in range(1, 60)]
-    with closing(JournalDisk(tmp_path)) as journal:
+    with closing(JournalDisk(tmp_path, WORLD.rng)) as journal:
         for entry in entries:
             journal.write([entry])
         assert journal.read(1, 59, 1 << 30) == entries

@@ -11,6 +11,7 @@ from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.store.private_files import new_file, write_file
 from tests.features.backups.places import backup_of, make_node, place, restore, store_in
+from tests.worlds import WORLD
 
 
 @pytest.fixture(autouse=True)
@@ -33,9 +34,9 @@ def test_no_file_of_a_node_is_for_others(tmp_path):
         copy = node / "snapshots" / "1"
         copy.mkdir(parents=True, mode=0o700)
         (node / "snapshots").chmod(0o700)
-        store.writer.copy(copy)
+        store.writer.copy(WORLD, copy)
     make_node(node)
-    JournalDisk(node / "other" / "journal").close()
+    JournalDisk(node / "other" / "journal", WORLD.rng).close()
     _begin_partial(node / "incoming", SnapshotManifest("s", 1, 1, "c", ("0",), 9, bytes(32)))
     ResolverFiles(node, 0, None, None).dump((), ResolverSettings())
     backup_of(node, node / "backup")

@@ -17,6 +17,7 @@ from dns_node.store.writer import StoreWriter
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import NSEC3
+from tests.worlds import WORLD
 
 APEX = parse_name("z.test")
 A = {1: RRset(1, 60, (b"\xc0\0\2\1",))}
@@ -143,7 +144,7 @@ def test_a_reader_in_another_process_follows_renew_and_a_new_generation(writer, 
         assert ask("renew") == ["v", "1"]
         copy = tmp_path / "copy"
         copy.mkdir()
-        writer.copy(copy)
+        writer.copy(WORLD, copy)
         with writer.begin() as transaction:
             transaction.put_value("k", "later")
         shared = writer.reader()
@@ -177,7 +178,7 @@ def test_a_store_that_is_closed_ends_long_reading_in_another_thread(tmp_path):
     writer, is_reading, seen = StoreWriter(tmp_path), threading.Event(), []
 
     def read():
-        with writer.lend() as snapshot, pytest.raises(StoreError):
+        with writer.lend(WORLD) as snapshot, pytest.raises(StoreError):
             while True:
                 seen.append(snapshot.revision())
                 is_reading.set()
@@ -188,6 +189,13 @@ def test_a_store_that_is_closed_ends_long_reading_in_another_thread(tmp_path):
     writer.close()
     thread.join(10)
     assert not thread.is_alive() and set(seen) == {0}
+
+
+def test_a_store_that_is_closed_lends_no_reader(tmp_path):
+    writer = StoreWriter(tmp_path)
+    writer.close()
+    with pytest.raises(StoreError, match="closed"), writer.lend(WORLD):
+        pass
 
 
 def test_installing_what_is_no_store_keeps_the_old_one(writer, tmp_path):

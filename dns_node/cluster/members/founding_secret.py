@@ -8,9 +8,9 @@ for a founder, and it is deleted once every founder has joined.
 
 import errno
 import os
-import secrets
 from contextlib import suppress
 from pathlib import Path
+from random import Random
 
 from dns_node.diagnostics.errors import InputError, Problem, this_user
 
@@ -36,17 +36,17 @@ def _may_write(directory: Path) -> bool:
     return os.access(directory, os.W_OK)
 
 
-def open_founding_secret(path: Path) -> bytes:
+def open_founding_secret(path: Path, rng: Random) -> bytes:
     """Return the secret in the file *path*, which is created if it is missing.  Raises InputError
     when the file can't be read or created, or is malformed."""
     with suppress(FileNotFoundError):
         return _read(path)
-    fresh = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
+    fresh = path.with_name(f".{path.name}.{rng.randbytes(8).hex()}")
     flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW
     try:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         with open(os.open(fresh, flags, 0o600), "w") as file:
-            file.write(secrets.token_hex(SECRET_OCTETS) + "\n")
+            file.write(rng.randbytes(SECRET_OCTETS).hex() + "\n")
             file.flush()
             os.fsync(file.fileno())
         # Several nodes may start at once: the first one's secret wins.

@@ -141,14 +141,16 @@ def _from_store(data_directory: Path) -> NodeIdentity | None:
     import lmdb
 
     from dns_node.cluster.members.node_key import read_key
-    from dns_node.store.audit_process import audit_directory
+    from dns_node.store.audit_process import passes_audit
+    from dns_node.store.generation import current_generation, generation_path
     from dns_node.store.reader import LmdbReader
 
     with (
         suppress(DnsNodeError, lmdb.Error, OSError, ValueError),
         acting_as(service_user(str(data_directory), None)),
     ):
-        if audit_directory(data_directory):
+        current = current_generation(data_directory)
+        if current is None or not passes_audit(generation_path(data_directory, current)):
             return None  # Reading it might crash this process.
         with closing(LmdbReader(data_directory)) as reader:
             cluster_uuid, members = reader.cluster_uuid(), tuple(reader.members())

@@ -6,16 +6,17 @@ node that joins without an id becomes an edge and generates its own id.
 """
 
 import os
-import secrets
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
+from random import Random
 from typing import Final
 
 from dns_node.config.image import image_name
 from dns_node.config.launch import UNNAMED, Arguments, JoinOptions, Launch, prepare
 from dns_node.config.secret_input import SecretSpec, find_secret, read_secret
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.system.world import PENDING
 
 TOKEN: Final = SecretSpec("join token", "--token-file", "DNS_NODE_JOIN_TOKEN")
 JOIN: Final = SecretSpec("address of a cluster", "--join", "DNS_NODE_JOIN")
@@ -32,7 +33,7 @@ def find_join() -> JoinOptions | None:
     return JoinOptions(member, token) if member else None
 
 
-def with_name(arguments: Arguments) -> Arguments:
+def with_name(arguments: Arguments, rng: Random = PENDING.rng) -> Arguments:
     """Return *arguments* with the node id filled in.
 
     A node that joins without an id becomes an edge; its id is generated once and kept in its data
@@ -52,7 +53,7 @@ def with_name(arguments: Arguments) -> Arguments:
     environment: Mapping[str, str] = {ROLE: "edge", **arguments.environment}
     arguments = replace(arguments, node_id=UNNAMED, environment=environment)
     data_dir = prepare(arguments).node.data_dir
-    name = find_node(Path(data_dir)) or make_edge_name(secrets.token_bytes, site)
+    name = find_node(Path(data_dir)) or make_edge_name(rng.randbytes, site)
     return replace(arguments, node_id=name, data_dir=data_dir)
 
 

@@ -1,16 +1,13 @@
 """This node as a cluster member: wires up the peer links, replica, membership and snapshots."""
 
-import os
-import threading
-import uuid
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import closing
 from functools import partial
 from pathlib import Path
+from random import Random
 from typing import Any
 
 from twisted.internet.defer import Deferred, ensureDeferred, succeed
-from twisted.internet.threads import deferToThread
 from twisted.logger import Logger
 from twisted.python.failure import Failure
 
@@ -27,6 +24,7 @@ from dns_node.cluster.members.key_exchange import KeyExchange
 from dns_node.cluster.members.leader_exchange import LeaderExchange
 from dns_node.cluster.members.member_changes import MemberChanges
 from dns_node.cluster.members.membership_driver import KIND, MembershipDriver
+from dns_node.cluster.members.new_cluster_keys import new_cluster_uuid
 from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.members.peer_links import LinkCallbacks, PeerLinks
 from dns_node.cluster.members.question_exchange import Answer, QuestionExchange
@@ -39,7 +37,7 @@ from dns_node.cluster.operations.cost import cost_octets
 from dns_node.cluster.operations.members import VOTING
 from dns_node.cluster.operations.rights import find_missing_right
 from dns_node.cluster.replication.cluster_log import ClusterLog
-from dns_node.cluster.replication.executor import Executor, ThreadExecutor
+from dns_node.cluster.replication.executor import Executor
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.cluster.replication.journal_check import find_fatal_damage
 from dns_node.cluster.replication.journal_repair import JOURNAL
@@ -52,7 +50,8 @@ from dns_node.store.lmdb_snapshot import Tables
 from dns_node.store.reader import LmdbReader, describe_copy
 from dns_node.store.rows import Member
 from dns_node.store.writer import StoreWriter
-from dns_node.system.daemon_threads import run_in_thread
+from dns_node.system.threads import run_in_pool, run_in_thread
+from dns_node.system.world import PENDING, World
 
 OLD_GENERATION_S = 30.0
 """Delay before a store that a snapshot has replaced is deleted. All readers have switched to the
@@ -98,15 +97,16 @@ class LocalMember:
         configured: Mapping[str, str],
         settings: ReplicaSettings,
         on_generation: Callable[[Callable[[], None]], None],
-        new_executor: Callable[[str], Executor] = ThreadExecutor,
+        new_executor: Callable[[str], Executor],
         roles: Mapping[str, str] | None = None,
         raft_listen: str = "",
         *,
+        world: World = PENDING,
         has_local_cluster: Callable[[], bool],
         snapshot_rate_octets_s: Callable[[], int],
         found_or_join: FoundOrJoin | None = None,
     ):
-        self._reactor, self._directory = reactor, data_directory
+        self._world, self._reactor, self._directory = world, reactor, data_directory
         self._node, self._raft_loc, self._on_generation = node, raft_loc, on_generation
         roles = roles or {}
         self._founders = {n: at for n, at in configured.items() if roles.get(n, "voter") == "voter"}
@@ -122,14 +122,15 @@ class LocalMember:
         self._is_calm, self._is_mute = True, False
         self._checksums: dict[str, int] = {}
         self.identity = open_identity(data_directory, node)
-        self.key = open_key(data_directory)
+        self.key = open_key(data_directory, world.rng)
         self.replica = self._build_replica(settings, new_executor)
         self.links = self._build_links(raft_listen)
         self._founding = founding_path(data_directory)
         self._found_or_join = None if self.identity.cluster_uuid else found_or_join
         if len(configured) > 1 and not self.identity.cluster_uuid:
             self.links.hello_exchange.founding_secret = self._read_founding()
-        self.log = ClusterLog(self.replica, self._snapshot, lambda: os.urandom(OPERATION_ID_OCTETS))
+        new_id = partial(world.rng.randbytes, OPERATION_ID_OCTETS)
+        self.log = ClusterLog(self.replica, self._snapshot, new_id)
         self.log.tell(self.identity.members)
         self.keys = self._key_exchange()
         self.members = MembershipDriver(
@@ -139,7 +140,7 @@ class LocalMember:
             configured,
             self.links,
             self.log,
-            lambda: str(uuid.uuid4()),
+            lambda: new_cluster_uuid(world.rng),
             self.identity.cluster_uuid,
             self.identity.members,
             roles,
@@ -154,7 +155,9 @@ class LocalMember:
         self.replica.storage.changed.add_listener(self._check_membership)
         self._sender, self._receiver = self._transfers(snapshot_rate_octets_s)
         self.leading = self._leader_exchange()
-        self.changes = MemberChanges(reactor, node, self.links, self.log, self.keys.voters_keys)
+        self.changes = MemberChanges(
+            reactor, world.rng, node, self.links, self.log, self.keys.voters_keys
+        )
         self._services: dict[str, Callable[[SideChannel], Awaitable[None]]] = {
             "snapshot": self._sender.serve,
             "join": self.members.join_service.serve_join,
@@ -237,7 +240,9 @@ class LocalMember:
         known = tuple(each for each in self.identity.members if each.role in VOTING)
         if members and self.identity.cluster_uuid and members != known:
             everybody = tuple(self.log.members().values())
-            await deferToThread(self._record_cluster, self.identity.cluster_uuid, everybody)
+            await run_in_pool(
+                self._reactor, self._record_cluster, self.identity.cluster_uuid, everybody
+            )
 
     def start(self) -> "Deferred[None]":
         """Start participating in the cluster, and listen if other nodes may connect.
@@ -364,13 +369,15 @@ class LocalMember:
         self, settings: ReplicaSettings, new_executor: Callable[[str], Executor]
     ) -> Replica:
         return Replica(
+            self._world,
             self._node,
             self._directory,
             lambda node, octets: self.links.send(node, octets),
             self._reactor,
             self._open_machine,
             settings,
-            new_executor=new_executor,
+            Random(self._world.rng.getrandbits(64)).random,  # Each heartbeat needs one.
+            new_executor,
             store=StoreQueries(
                 schema=lambda: self._store().schema,
                 missing_right=lambda command: find_missing_right(self._snapshot(), command),
@@ -395,7 +402,13 @@ class LocalMember:
             is_needed=lambda peer: self._role_of(peer) in VOTING,  # Edges can be numerous.
         )
         return PeerLinks(
-            self._reactor, self._raft_loc, self._hello, self.key, callbacks, listen_at=listen_at
+            self._reactor,
+            self._raft_loc,
+            self._hello,
+            self.key,
+            callbacks,
+            self._world.rng,
+            listen_at,
         )
 
     def _admit(self, peer: Peer, kind: str) -> PeerRefusal | None:
@@ -408,6 +421,7 @@ class LocalMember:
     ) -> tuple[SnapshotSender, SnapshotReceiver]:
         sender = SnapshotSender(
             self._reactor,
+            self._world.rng,
             self._directory / "snapshot-out",
             self._copy,
             self._voters_at,
@@ -416,6 +430,7 @@ class LocalMember:
             rate_octets_s,
         )
         receiver = SnapshotReceiver(
+            self._world,
             self._reactor,
             self._directory / "snapshot-in",
             lambda node: self._open_channel("snapshot", node),
@@ -455,7 +470,7 @@ class LocalMember:
             lambda other: self._open_channel("key", other),
             self.role_of,
             self.log.keyring,
-            partial(run_in_thread, self._reactor),
+            partial(run_in_thread, self._world, self._reactor),
         )
 
     def _leader_exchange(self) -> LeaderExchange:
@@ -515,7 +530,7 @@ class LocalMember:
     def _read_founding(self) -> bytes:
         if self._found_or_join is not None:
             return self._found_or_join.read_secret()
-        return open_founding_secret(self._founding)
+        return open_founding_secret(self._founding, self._world.rng)
 
     def _forget_founding(self) -> None:
         if self.links.hello_exchange.founding_secret:
@@ -529,7 +544,7 @@ class LocalMember:
     # Snapshots
 
     def _copy(self, directory: Path) -> tuple[int, int, str]:
-        self._store().writer.copy(directory)
+        self._store().writer.copy(self._world, directory)
         return describe_copy(directory)
 
     def _want_snapshot(self, node: str) -> None:
@@ -554,7 +569,7 @@ class LocalMember:
 
     def pin_log(self) -> Callable[[], None]:
         """Keep the log from the applied entry on, until the returned function is called."""
-        name = f"snapshot {uuid.uuid4()}"
+        name = f"snapshot {self._world.rng.randbytes(16).hex()}"
         self.replica.pin(name, self.replica.status().applied_index)
         return lambda: self.replica.pin(name, None)
 
@@ -611,7 +626,7 @@ class LocalMember:
     def _show_generation(self) -> None:
         """Block the store's thread until the workers have opened the new store, so that no change
         is acknowledged before they can see it."""
-        has_followed = threading.Event()
+        has_followed = self._world.new_event()
         self._reactor.callFromThread(self._on_generation, has_followed.set)
         has_followed.wait(FOLLOW_S)
 

@@ -1,7 +1,7 @@
 """The changes to the membership that operators ask for: admit a node, remove a node."""
 
-import os
 from collections.abc import Callable
+from random import Random
 from typing import Any
 
 from msgspec.structs import replace
@@ -34,13 +34,14 @@ class MemberChanges:
     def __init__(
         self,
         reactor: Any,
+        rng: Random,
         node: str,
         links: PeerLinks,
         cluster_log: ClusterLog,
         voters_keys: Callable[[], tuple[bytes, ...]],
     ) -> None:
         self._reactor, self._node, self._voters_keys = reactor, node, voters_keys
-        self._links, self._log = links, cluster_log
+        self._rng, self._links, self._log = rng, links, cluster_log
 
     async def open_port(self) -> str:
         """Start listening for other nodes on the raft port. Return '' on success, otherwise an
@@ -57,7 +58,7 @@ class MemberChanges:
         deadline_s = self._reactor.seconds() + KEY_S
         while not (keys := self._voters_keys()) and self._reactor.seconds() < deadline_s:
             await deferLater(self._reactor, 0.1)
-        return make_token(keys[0], os.urandom(NONCE_OCTETS)) if keys else ""
+        return make_token(keys[0], self._rng.randbytes(NONCE_OCTETS)) if keys else ""
 
     async def reserve(
         self, node: str, raft_loc: str, token: str, actor: str

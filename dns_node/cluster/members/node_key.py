@@ -12,6 +12,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from hashlib import sha256
 from pathlib import Path
+from random import Random
 from typing import Any
 
 from cryptography import x509
@@ -36,6 +37,8 @@ from dns_node.store.private_files import save_file
 
 FILE_NAME = "node.key"
 _FILE_OCTETS_MAX = 512
+_CURVE_ORDER = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551
+"""The order of the group of P-256 (SEC 2 section 2.4.2)."""
 
 
 @implementer(IOpenSSLClientConnectionCreator, IOpenSSLServerConnectionCreator)
@@ -81,13 +84,13 @@ def fingerprint_of(public_key: Any) -> str:
     return sha256(octets).hexdigest()
 
 
-def open_key(data_directory: Path) -> NodeKey:
+def open_key(data_directory: Path, rng: Random) -> NodeKey:
     """Return the key in *data_directory*, creating it (mode 0600) if the directory is new, and
     correcting a flipped bit. Raises InputError when the file can't be read or written, has more
     damage, or is missing although a journal exists."""
     path = data_directory / FILE_NAME
     if not path.exists():
-        return _make_key(data_directory, path)
+        return _make_key(data_directory, path, rng)
     key = read_key(data_directory)
     with suppress(InputError):  # The running node tries again, and reports a failure.
         repair_key(data_directory, key)
@@ -132,11 +135,11 @@ def _compose(key: ec.EllipticCurvePrivateKey) -> bytes:
     )
 
 
-def _make_key(data_directory: Path, path: Path) -> NodeKey:
+def _make_key(data_directory: Path, path: Path, rng: Random) -> NodeKey:
     if (data_directory / "journal" / "data.mdb").exists():
         what = "is missing, but there is a journal beside it."
         raise InputError([Problem(str(path), what, LOST_IDENTITY_HINT)])
-    key = NodeKey(ec.generate_private_key(ec.SECP256R1()))
+    key = NodeKey(ec.derive_private_key(rng.randrange(1, _CURVE_ORDER), ec.SECP256R1()))
     save_file(path, key.pem)
     return key
 

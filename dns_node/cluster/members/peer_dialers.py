@@ -119,11 +119,11 @@ class PeerDialers:
         key: LinkCredentials,
         make_factory: Callable[[str], Factory],
         on_dial: Callable[[], None],
-        rng: random.Random | None,
+        rng: random.Random,
     ) -> None:
         self._reactor, self._key = reactor, key
         self._make_factory, self._on_dial = make_factory, on_dial
-        self._rng = rng or random.Random()
+        self._rng = rng
         self._dialers: dict[str, Dialer] = {}
         self._dials: set[Deferred[Any]] = set()
         self._said: set[tuple[str, str]] = set()

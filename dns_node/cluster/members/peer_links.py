@@ -6,7 +6,6 @@ are opaque octets here. An unauthenticated peer can only occupy a bounded amount
 increment counters and cause log messages.
 """
 
-import os
 import random
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -94,7 +93,7 @@ class PeerLinks:
         hello: Callable[[], dict[str, Any]],
         key: LinkCredentials,
         callbacks: LinkCallbacks,
-        rng: random.Random | None = None,
+        rng: random.Random,
         listen_at: str = "",
     ) -> None:
         self.reactor = reactor
@@ -103,13 +102,13 @@ class PeerLinks:
         self.faults = PeerFaults(reactor)
         self.counts = self.faults.counts
         self.clones = Clones(reactor.seconds)
-        self._instance = os.urandom(INSTANCE_OCTETS)
+        self._instance = rng.randbytes(INSTANCE_OCTETS)
         self._linked_since_s = 0.0
         self._callbacks = callbacks
         self._listen, self._is_here = listen_at or location, listen_at in ("", location)
         self._port: Any = None
         self._location = location
-        self._unauthenticated = UnauthenticatedPeers((rng or random.Random()).randrange)
+        self._unauthenticated = UnauthenticatedPeers(rng.randrange)
         self._hosts: dict[str, str] = {}
         """The host from which each member last connected."""
         self._numbers = 0

@@ -13,11 +13,11 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+from random import Random
 from typing import Any
 
 from twisted.internet.defer import Deferred, DeferredLock
 from twisted.internet.task import deferLater
-from twisted.internet.threads import deferToThreadPool
 from twisted.logger import Logger
 
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
@@ -39,6 +39,8 @@ from dns_node.cluster.members.snapshot_progress import SnapshotProgress, describ
 from dns_node.diagnostics.errors import DamageError, StoreError, WireError
 from dns_node.store.audit_process import AuditProcess
 from dns_node.store.private_files import make_directory, sync_directory, write_file
+from dns_node.system.threads import run_in_pool
+from dns_node.system.world import World
 
 FILE_NAME = "data.mdb"
 COPIES_MAX = 2
@@ -102,13 +104,13 @@ class SnapshotSender:
     def __init__(
         self,
         reactor: Any,
+        rng: Random,
         directory: Path,
         copy: Callable[[Path], tuple[int, int, str]],
         voters_at: Callable[[int], frozenset[str]],
         may_have: Callable[[SideChannel], bool],
         pin: Callable[[], Callable[[], None]] = lambda: lambda: None,
         rate_octets_s: Callable[[], int] = lambda: 0,
-        new_id: Callable[[], str] = lambda: os.urandom(8).hex(),
     ) -> None:
         self._reactor = reactor
         self._directory = directory
@@ -117,7 +119,7 @@ class SnapshotSender:
         self._may_have = may_have
         self._pin = pin
         self._rate_octets_s, self._sending_rate = rate_octets_s, SendingRate()
-        self._new_id = new_id
+        self._rng = rng
         self._copies: dict[str, _Copy] = {}
         self._making = DeferredLock()
         self._is_stopped = False
@@ -210,7 +212,7 @@ class SnapshotSender:
                 is_fresh = bool(usable) and self._reactor.seconds() - newest.made_at_s < FRESH_S
                 copy = newest if is_fresh or len(self._copies) >= COPIES_MAX else None
             if copy is None:
-                copy = await self._make(self._new_id())
+                copy = await self._make(self._rng.randbytes(8).hex())
                 self._check_right(channel)
         finally:
             self._making.release()
@@ -284,8 +286,7 @@ class SnapshotSender:
                 self._in_thread(shutil.rmtree, copy.directory, True)
 
     def _in_thread(self, function: Callable[..., Any], *arguments: Any) -> "Deferred[Any]":
-        pool = self._reactor.getThreadPool()
-        return deferToThreadPool(self._reactor, pool, function, *arguments)
+        return run_in_pool(self._reactor, function, *arguments)
 
 
 class SnapshotReceiver:
@@ -300,6 +301,7 @@ class SnapshotReceiver:
 
     def __init__(
         self,
+        world: World,
         reactor: Any,
         directory: Path,
         open_channel: Callable[[str], Awaitable[SideChannel]],
@@ -311,7 +313,7 @@ class SnapshotReceiver:
         self._on_failure = on_failure
         self.failure = ""
         """Why the last transfer failed; '' after a success."""
-        self._reactor = reactor
+        self._world, self._reactor = world, reactor
         self._directory = directory
         self._open_channel = open_channel
         self._applied_index = applied_index
@@ -340,7 +342,7 @@ class SnapshotReceiver:
             try:
                 manifest = await self._pull(channel, progress)
                 if not manifest.is_audited:
-                    await self._in_thread(_audit_partial, self._directory)
+                    await self._in_thread(_audit_partial, self._world, self._directory)
                 await self._install(self._partial, manifest)
                 await self._in_thread(shutil.rmtree, self._directory, True)
                 with suppress(ChannelClosedError):
@@ -403,8 +405,7 @@ class SnapshotReceiver:
         return manifest
 
     def _in_thread(self, function: Callable[..., Any], *arguments: Any) -> "Deferred[Any]":
-        pool = self._reactor.getThreadPool()
-        return deferToThreadPool(self._reactor, pool, function, *arguments)
+        return run_in_pool(self._reactor, function, *arguments)
 
 
 def _read_chunk(path: Path, offset: int, may_pack: bool) -> bytes:
@@ -428,8 +429,8 @@ def _read_partial(directory: Path) -> tuple[SnapshotManifest | None, int]:
     return (manifest, size_octets) if isinstance(manifest, SnapshotManifest) else (None, 0)
 
 
-def _audit_partial(directory: Path) -> None:
-    if findings := AuditProcess(directory / "partial" / FILE_NAME).wait():
+def _audit_partial(world: World, directory: Path) -> None:
+    if findings := AuditProcess(directory / "partial" / FILE_NAME, world=world).wait():
         shutil.rmtree(directory, ignore_errors=True)
         raise DamagedSnapshotError(f"its store is damaged ({findings[0].text})")
 

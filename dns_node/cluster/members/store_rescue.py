@@ -21,6 +21,7 @@ from dns_node.cluster.replication.journal_disk import JournalDamageError, Journa
 from dns_node.cluster.replication.journal_repair import JOURNAL
 from dns_node.store import generation
 from dns_node.store.layout import STORE_SCHEMA
+from dns_node.system.world import World
 
 
 class StoreRescue:
@@ -29,6 +30,7 @@ class StoreRescue:
 
     def __init__(
         self,
+        world: World,
         reactor: Any,
         directory: Path,
         identity: NodeIdentity,
@@ -36,7 +38,7 @@ class StoreRescue:
         raft_loc: str,
         configured: Mapping[str, str],
     ):
-        self._directory = directory
+        self._directory, self._rng = directory, world.rng
         self.voters = {
             each.node: each
             for each in identity.members
@@ -60,8 +62,9 @@ class StoreRescue:
             admit=self._admit,
             is_needed=lambda peer: True,
         )
-        self.links = PeerLinks(reactor, raft_loc, lambda: hello, key, callbacks)
+        self.links = PeerLinks(reactor, raft_loc, lambda: hello, key, callbacks, world.rng)
         self.receiver = SnapshotReceiver(
+            world,
             reactor,
             directory / "snapshot-in",
             self._open_channel,
@@ -93,15 +96,18 @@ class StoreRescue:
                 failure = error
         raise failure
 
+    def _open_journal(self) -> closing[JournalDisk]:
+        return closing(JournalDisk(self._directory / JOURNAL, self._rng))
+
     def _first_index(self) -> int:
         """Return the first index in the log, which can continue from any later snapshot."""
-        with suppress(JournalDamageError), closing(JournalDisk(self._directory / JOURNAL)) as disk:
+        with suppress(JournalDamageError), self._open_journal() as disk:
             return next((index for index, *_ in disk.scan()), 0)
         return 0
 
     async def _install(self, copy: Path, manifest: SnapshotManifest) -> None:
         # A damaged journal is repaired at the next start, from the new store.
-        with suppress(JournalDamageError), closing(JournalDisk(self._directory / JOURNAL)) as disk:
+        with suppress(JournalDamageError), self._open_journal() as disk:
             disk.write([PutMeta(b"announced", sorted(manifest.voters))])
         generation.set_aside(self._directory)
         generation.adopt(self._directory, copy)

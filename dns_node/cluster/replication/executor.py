@@ -7,6 +7,8 @@ from collections import deque
 from collections.abc import Callable
 from typing import Protocol
 
+from dns_node.system.world import PENDING, World
+
 
 class Executor(Protocol):
     """Runs jobs one after the other, in the order in which they were submitted."""
@@ -27,14 +29,15 @@ class Executor(Protocol):
 class ThreadExecutor:
     """Runs the jobs in one thread, which calls *on_start* first."""
 
-    def __init__(self, name: str, on_start: Callable[[], None] = lambda: None):
-        self._on_start = on_start
-        self._jobs: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
+    def __init__(
+        self, name: str, on_start: Callable[[], None] = lambda: None, *, world: World = PENDING
+    ):
+        self._on_start, self._clock = on_start, world.clock
+        self._jobs: queue.SimpleQueue[Callable[[], None] | None] = world.new_queue()
         self._is_stopped = False
-        self._thread = threading.Thread(target=self._run, name=name, daemon=True)
-        self._thread.start()
+        self._thread = world.start_thread(name, self._run)
         assert self._thread.ident is not None
-        self._clock = time.pthread_getcpuclockid(self._thread.ident)
+        self._clock_id = time.pthread_getcpuclockid(self._thread.ident)
 
     def submit(self, job: Callable[[], None]) -> None:
         """Run *job* in the thread."""
@@ -53,7 +56,7 @@ class ThreadExecutor:
     def processor_s(self) -> float:
         """Return the processor time of the thread, or 0 if it is unknown."""
         try:
-            return time.clock_gettime(self._clock)
+            return self._clock.clock_gettime(self._clock_id)
         except OSError:  # The thread has ended, or a sandbox hides its clock.
             return 0.0
 

@@ -11,6 +11,7 @@ from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable
 from pathlib import Path
+from random import Random
 from typing import Any
 
 from twisted.logger import Logger
@@ -52,6 +53,7 @@ class Journal:
     def __init__(
         self,
         path: Path,
+        rng: Random,
         executor: Executor,
         call_from_thread: Callable[..., Any],
         on_durable: Callable[[], None] = lambda: None,
@@ -77,7 +79,7 @@ class Journal:
         self.sequence = self.durable_sequence = self._term_sequence = 0
         self._undurable: deque[tuple[int, int]] = deque()  # (sequence, index) of queued entries
         self._waiting: tuple[int, Callable[[], None]] | None = None
-        self._disk = JournalDisk(path)
+        self._disk = JournalDisk(path, rng)
         try:
             self._load()
         except BaseException:

@@ -19,6 +19,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from itertools import chain, starmap, takewhile
 from pathlib import Path
+from random import Random
 from typing import Any
 
 import lmdb
@@ -101,8 +102,8 @@ class JournalDisk:
     `entry` may be used.
     """
 
-    def __init__(self, path: Path, *, is_salvaging: bool = False):
-        self._path = path
+    def __init__(self, path: Path, rng: Random, *, is_salvaging: bool = False):
+        self._path, self._rng = path, rng
         self.flushes = 0
         """The number of finished steps of `write` that wait for the disk."""
         self._checksums: Checksums | None = None
@@ -279,7 +280,7 @@ class JournalDisk:
         with self._writing():
             if is_direct or not self._append(operations):
                 if not self._is_ahead_ready:
-                    self._ahead.create()
+                    self._ahead.create(self._rng)
                     self.flushes += 1
                     sync_directory(self._path)
                     self.flushes += 1

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from functools import reduce
 from itertools import count, takewhile
 from pathlib import Path
+from random import Random
 from typing import Any, Final
 
 from twisted.logger import Logger
@@ -58,11 +59,11 @@ class SoundJournal:
     voters: frozenset[str] | None = None
 
 
-def read_sound(path: Path, applied: tuple[int, int]) -> SoundJournal:
+def read_sound(path: Path, applied: tuple[int, int], rng: Random) -> SoundJournal:
     """Return what is sound in the journal *path*, for a store that has *applied* (index, term).
     Raises StoreError if the disk fails. LMDB may crash on the file; see `journal_check`."""
     sound, (index, term) = SoundJournal(), applied
-    with suppress(JournalDamageError), closing(JournalDisk(path, is_salvaging=True)) as disk:
+    with suppress(JournalDamageError), closing(JournalDisk(path, rng, is_salvaging=True)) as disk:
         for key in (*_NEEDED, b"memory"):
             with suppress(JournalDamageError):
                 sound.values[key] = disk.get(key)
@@ -112,7 +113,7 @@ def corrected_voters(
 
 
 def repair_journal(
-    data_directory: Path, node: str, machine: StateMachine, damage: JournalDamageError
+    data_directory: Path, node: str, machine: StateMachine, damage: JournalDamageError, rng: Random
 ) -> None:
     """Set aside the journal of *node*, which has *damage*, and write a new one that continues from
     the store *machine*. Raises StoreError, such as *damage* if the store is empty."""
@@ -120,7 +121,7 @@ def repair_journal(
     if not members:
         raise damage
     path = data_directory / JOURNAL
-    sound = read_sound(path, (index, term)) if damage.is_readable else SoundJournal()
+    sound = read_sound(path, (index, term), rng) if damage.is_readable else SoundJournal()
     voters = sound.voters or {n for n, (_, role) in members.items() if role in VOTING}
     entries = [(NO_OP, index - 1, 0), (NO_OP, index, term), *sound.entries]
     last = entries[-1][2], entries[-1][1]
@@ -143,18 +144,18 @@ def repair_journal(
     }
     name = LAST_COPY if is_alone and not is_whole else JOURNAL
     try:
-        kept = _replace(path, [*entries, *(PutMeta(*row) for row in values.items())], name)
+        kept = _replace(path, [*entries, *(PutMeta(*row) for row in values.items())], name, rng)
     except OSError as error:
         raise StoreError(f"the damaged journal can't be replaced: {error}.") from error
     text = "the log on this disk was damaged ({why}), and was rebuilt; the old files are in {kept}"
     log.warn(text, why=damage.what, kept=kept)
 
 
-def _replace(path: Path, writes: list[JournalWrite], name: str) -> Path:
+def _replace(path: Path, writes: list[JournalWrite], name: str, rng: Random) -> Path:
     """Atomically replace the journal *path*; return where the old one was set aside as *name*."""
     fresh = path.with_name(f"{JOURNAL}.new")
     shutil.rmtree(fresh, ignore_errors=True)
-    with closing(JournalDisk(fresh)) as disk:
+    with closing(JournalDisk(fresh, rng)) as disk:
         disk.write(writes)
         disk.settle()
     kept = damaged_files.set_aside(path.parent, path, name)

@@ -38,7 +38,6 @@ import _socket
 import logging
 import math
 import socket
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -117,9 +116,13 @@ class _CoreRandom:
         self.random: Callable[[], float] = lambda: 0.5
 
 
+def _no_clock() -> float:
+    raise AssertionError("pysyncobj reads the time outside `_Entered`")
+
+
 _rng = _CoreRandom()
 core_module.random = _rng
-core_module.monotonicTime = time.monotonic
+core_module.monotonicTime = _no_clock
 core_module.createPoller = lambda kind: _NoPoller()
 core_module.createJournal = lambda journal: journal
 # The pipe would wake a poller that only the core's own transport uses.

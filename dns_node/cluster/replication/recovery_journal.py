@@ -6,6 +6,7 @@ import shutil
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from random import Random
 from typing import Any
 
 from dns_node.cluster.operations.apply_entry import apply_entry
@@ -20,12 +21,15 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.store import damaged_files
 from dns_node.store.private_files import sync_directory
 from dns_node.store.writer import StoreWriter
+from dns_node.system.world import PENDING
 
 SET_ASIDE = "journal.before-recover"
 GROUP_OCTETS = 1 << 20
 
 
-def begin_journal(data_directory: Path, node: str, index: int, term: int) -> None:
+def begin_journal(
+    data_directory: Path, node: str, index: int, term: int, rng: Random = PENDING.rng
+) -> None:
     """Create the journal for a new cluster whose only voter is *node*, and whose store has applied
     the entry *index* of *term*.
 
@@ -34,7 +38,7 @@ def begin_journal(data_directory: Path, node: str, index: int, term: int) -> Non
     """
     fresh = data_directory / "journal.new"
     shutil.rmtree(fresh, ignore_errors=True)
-    journal = Journal(fresh, SynchronousExecutor(), _call_now)
+    journal = Journal(fresh, rng, SynchronousExecutor(), _call_now)
     try:
         journal.reset(index, term, frozenset((node,)))
         journal.setCurrentTerm(term, None)
@@ -61,19 +65,19 @@ class OldJournal:
     is_whole: bool = False
 
 
-def find_journal(data_directory: Path, applied: tuple[int, int]) -> OldJournal:
+def find_journal(data_directory: Path, applied: tuple[int, int], rng: Random) -> OldJournal:
     """Return what is left of the journal, for a store that has *applied* (index, term). An
     interrupted recovery may have set it aside. Raises OSError and StoreError."""
-    found = (_read(data_directory / name, applied) for name in (JOURNAL, SET_ASIDE))
+    found = (_read(data_directory / name, applied, rng) for name in (JOURNAL, SET_ASIDE))
     return max(found, key=lambda each: (len(each.entries), each.term))
 
 
-def _read(path: Path, applied: tuple[int, int]) -> OldJournal:
+def _read(path: Path, applied: tuple[int, int], rng: Random) -> OldJournal:
     if not (path / "data.mdb").exists():
         return OldJournal(path)
     if (damage := find_fatal_damage(path, applied)) and not damage.is_readable:
         return OldJournal(path)
-    sound = read_sound(path, applied)
+    sound = read_sound(path, applied, rng)
     term, _ = sound.values.get(b"term") or (0, None)
     if sound.entries and sound.entries[0][2] < applied[1]:
         return OldJournal(path)  # An earlier recovery gave up these entries behind a gap.

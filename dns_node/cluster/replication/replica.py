@@ -5,8 +5,6 @@ It opens the journal and the store, wires up the components, and schedules `step
 their disk I/O.
 """
 
-import random
-import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
@@ -24,7 +22,7 @@ from dns_node.cluster.replication.applier import AppliedProgress, Applier, State
 from dns_node.cluster.replication.consensus import NOT_LEADING, QUORUM_CONTACT_S, Consensus
 from dns_node.cluster.replication.deadline_clock import DeadlineClock
 from dns_node.cluster.replication.disk_watch import DiskWatch
-from dns_node.cluster.replication.executor import Executor, ThreadExecutor
+from dns_node.cluster.replication.executor import Executor
 from dns_node.cluster.replication.housekeeping import Housekeeping, ReplicaSettings
 from dns_node.cluster.replication.incoming import Incoming
 from dns_node.cluster.replication.journal import Journal
@@ -60,6 +58,7 @@ from dns_node.cluster.replication.storage_health import FIT
 from dns_node.cluster.replication.storage_monitor import StorageMonitor
 from dns_node.cluster.replication.ticker import Ticker, until_next
 from dns_node.diagnostics.errors import DamageError, StoreError
+from dns_node.system.world import World
 
 TICK_S = 0.025
 HOUSEKEEPING_S = 0.1
@@ -74,7 +73,7 @@ log = Logger()
 
 class Replica:
     """Replicates the store in *data_directory*. *send(node, octets) -> bool* sends a frame over the
-    peer links.
+    peer links. *rng()* returns a random number below 1, for timeouts.
 
     The links must call `peer_connected`, `peer_changed`, `peer_disconnected`, `frame_arriving` and
     `frame_received`. The replica calls these callbacks in the reactor:
@@ -99,14 +98,15 @@ class Replica:
 
     def __init__(
         self,
+        world: World,
         node: str,
         data_directory: Path,
         send: Callable[[str, bytes], bool],
         reactor: Any,
         open_machine: Callable[[Path], StateMachine],
-        settings: ReplicaSettings | None = None,
-        rng: Callable[[], float] = random.random,
-        new_executor: Callable[[str], Executor] = ThreadExecutor,
+        settings: ReplicaSettings,
+        rng: Callable[[], float],
+        new_executor: Callable[[str], Executor],
         *,
         store: StoreQueries,
         on_behind: Callable[[str], None],
@@ -114,10 +114,10 @@ class Replica:
         on_expel: Callable[[str, str], None],
         exclusion: Callable[[], str] = lambda: "",
     ):
-        self.node, self._exclusion = node, exclusion
+        self._world, self.node, self._exclusion = world, node, exclusion
         self._directory = Path(data_directory)
         self._reactor, self._open_machine = reactor, open_machine
-        self._settings = settings or ReplicaSettings()
+        self._settings = settings
         self._send_octets, self._rng, self._new_executor = send, rng, new_executor
         self._seconds: Callable[[], float] = reactor.seconds
         self.leader_changed: Event[[str | None, int]] = Event()
@@ -136,7 +136,9 @@ class Replica:
         self.losses: tuple[LostRevisions, ...] = ()
         """Changes that this node had applied and the cluster has lost; see `set_losses`."""
         self.permissions = PeerPermissions(node)
-        self.progress = ProgressTracker(node, self._seconds, lambda: time.time_ns() // 1_000_000)
+        self.progress = ProgressTracker(
+            node, self._seconds, lambda: world.clock.time_ns() // 1_000_000
+        )
         self.storage = self.progress.storage
         self.storage.changed.add_listener(self.activity.wake)
         self.store_unusable: Event[[DamageError]] = Event()
@@ -256,7 +258,7 @@ class Replica:
                 return self._open_journal(machine, call_in_reactor)
             except JournalDamageError as error:
                 self.journal_damage = error
-        repair_journal(self._directory, self.node, machine, self.journal_damage)
+        repair_journal(self._directory, self.node, machine, self.journal_damage, self._world.rng)
         self.journal_damage = None
         return self._open_journal(machine, call_in_reactor)
 
@@ -267,7 +269,9 @@ class Replica:
             disk = DiskWatch(self._new_executor("journal"), lambda: self.journal.flushes())
             opened.callback(disk.stop)
             path = self._directory / JOURNAL
-            self.journal = Journal(path, disk, call_in_reactor, self._step_now, self._fail)
+            self.journal = Journal(
+                path, self._world.rng, disk, call_in_reactor, self._step_now, self._fail
+            )
             opened.callback(self.journal.close)
             reconcile_journal(self.journal, machine)
             opened.pop_all()

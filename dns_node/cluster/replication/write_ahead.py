@@ -21,6 +21,7 @@ import weakref
 import zlib
 from contextlib import ExitStack, suppress
 from pathlib import Path
+from random import Random
 
 from dns_node.store.private_files import FILE_MODE
 
@@ -89,10 +90,10 @@ class WriteAhead:
         self.mark = b""
         self._sequence = 0
 
-    def create(self) -> None:
+    def create(self, rng: Random) -> None:
         """Create an empty file with a new random marker. The caller must sync the directory."""
         self._open(os.O_CREAT)
-        mark = os.urandom(MARK_OCTETS)
+        mark = rng.randbytes(MARK_OCTETS)
         # Real zeros: the first write into a hole or a reserved extent would have to flush metadata.
         self._write(mark.ljust(FILE_OCTETS, b"\0"), 0)
         self._drop_cache()

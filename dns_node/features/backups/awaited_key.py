@@ -1,10 +1,10 @@
 """Retries an operation until a newly started or joined voter has received the cluster key."""
 
-import time
 from collections.abc import Callable
 from typing import Final, TypeVar
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.system.world import Clock
 
 KEY_S: Final = 10.0
 """Time within which a newly started or joined voter receives the cluster key."""
@@ -17,14 +17,14 @@ class NoKeyYetError(InputError):
     """The node has not received the cluster key yet."""
 
 
-def with_key(work: Callable[[], Made]) -> Made:
+def with_key(clock: Clock, work: Callable[[], Made]) -> Made:
     """Call *work* and return its result, retrying for up to `KEY_S` while it raises
     NoKeyYetError."""
-    until_s = time.monotonic() + KEY_S
+    until_s = clock.monotonic() + KEY_S
     while True:
         try:
             return work()
         except NoKeyYetError:
-            if time.monotonic() > until_s:
+            if clock.monotonic() > until_s:
                 raise
-            time.sleep(RETRY_S)
+            clock.sleep(RETRY_S)

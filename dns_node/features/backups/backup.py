@@ -19,12 +19,19 @@ from dns_node.features.backups.untrusted_store import summary_of
 from dns_node.store.backup_file import BackupManifest, Tail, copy_out, read_tail, write_backup
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.system.privileges import acting_as, service_user
+from dns_node.system.world import PENDING, World
 
 WITHOUT_KEY = "Restore it with --unverified: zones and the key-value store only, no secrets."
 
 
 def back_up(
-    data_dir: str, node: str, file: str, is_unverified: bool = False, user: str | None = None
+    data_dir: str,
+    node: str,
+    file: str,
+    is_unverified: bool = False,
+    user: str | None = None,
+    *,
+    world: World = PENDING,
 ) -> list[str]:
     """Write a backup of *node*'s store to *file*, and return a report. When run as root, the store
     is accessed as the configured *user*.
@@ -32,13 +39,13 @@ def back_up(
     No file is left behind after an InputError or StoreError. A node without the key that
     authenticates backups refuses, unless *is_unverified*.
     """
-    return with_key(lambda: _back_up(data_dir, node, file, is_unverified, user))
+    return with_key(world.clock, lambda: _back_up(world, data_dir, node, file, is_unverified, user))
 
 
 def _back_up(
-    data_dir: str, node: str, file: str, is_unverified: bool, user: str | None
+    world: World, data_dir: str, node: str, file: str, is_unverified: bool, user: str | None
 ) -> list[str]:
-    now_ms = time.time_ns() // 1_000_000
+    now_ms = world.clock.time_ns() // 1_000_000
     path = Path(file).absolute()
     owner = service_user(data_dir, user)
     with acting_as(owner):
@@ -55,8 +62,8 @@ def _back_up(
         raise _without_key(snapshot, node)
 
     manifest = write_backup(
-        Path(data_dir), path, node=node, release=__version__, now_ms=now_ms, find_key=find_key,
-        as_owner=acting_as(owner),
+        world, Path(data_dir), path, node=node, release=__version__, now_ms=now_ms,
+        find_key=find_key, as_owner=acting_as(owner),
     )  # fmt: skip
     lines = [f"{file}: {describe(manifest)}"]
     return lines if manifest.key else [*lines, f"NOT AUTHENTICATED. {WITHOUT_KEY}"]

@@ -16,17 +16,25 @@ from dns_node.diagnostics.errors import DamageError, DnsNodeError
 from dns_node.diagnostics.printable import say
 from dns_node.features.backups.backup import back_up
 from dns_node.system.process import init_helper
+from dns_node.system.world import World
 
 NICENESS: Final = 10
 """Backups run at a lower priority than answering queries."""
 
 
-def main() -> int:
+def main(world: World) -> int:
     """Make the backup; return the exit status."""
     start = init_helper("dns-backup")
     os.nice(NICENESS)
     try:
-        back_up(start["data_dir"], start["node"], start["file"], start["unverified"], start["user"])
+        back_up(
+            start["data_dir"],
+            start["node"],
+            start["file"],
+            start["unverified"],
+            start["user"],
+            world=world,
+        )
     except DamageError as error:
         say(error.what, sys.stderr)
         return os.EX_DATAERR
@@ -37,4 +45,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(World()))

@@ -3,7 +3,6 @@
 import os
 import re
 import subprocess
-import time
 from collections.abc import AsyncGenerator, Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -13,7 +12,6 @@ from typing import Any, Final
 
 from twisted.internet.defer import DeferredLock, ensureDeferred
 from twisted.internet.task import deferLater
-from twisted.internet.threads import deferToThread
 
 from dns_node.config.typed_values import for_node
 from dns_node.diagnostics.errors import DamageError, InputError, Problem, StoreError
@@ -21,7 +19,8 @@ from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
 from dns_node.store.backup_file import is_sound, read_tail
 from dns_node.store.private_files import make_directory
-from dns_node.system.process import exit_reason, start_helper
+from dns_node.system.process import exit_reason
+from dns_node.system.threads import run_in_pool
 
 POLL_S: Final = 0.2
 CHUNK_OCTETS: Final = 256 * 1024
@@ -177,7 +176,7 @@ class BackupDirectory:
                 f"{needed >> 20} MiB plus a reserve of {reserve >> 20} MiB."
             )
             raise StoreError(f"{directory}: {what} Free some space, or change backups.directory.")
-        at_s = time.time()
+        at_s = self._api.clock.time()
         while (path := directory / self._name_at(at_s)).exists():
             at_s += 1
         return path, needed
@@ -186,8 +185,6 @@ class BackupDirectory:
         self, path: Path, note: Callable[[int], None], *, is_unverified: bool = False
     ) -> None:
         """Write a backup to *path* in a helper process. Raises StoreError if that process fails."""
-        from twisted.internet import reactor
-
         launch = self._api.launch
         start = {
             "data_dir": launch.node.data_dir,
@@ -198,7 +195,7 @@ class BackupDirectory:
         }
         try:
             # Not started in a pool thread, because the child dies when its parent thread exits.
-            process = start_helper(
+            process = self._api.world.start_helper(
                 _MODULE, start, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE
             )
         except OSError as error:
@@ -206,7 +203,7 @@ class BackupDirectory:
         assert process.stderr is not None
         with process.stderr:
             while process.poll() is None:
-                await deferLater(reactor, POLL_S)
+                await deferLater(self._api.reactor, POLL_S)
                 note(await self._in_thread(self._written_octets))
             why = process.stderr.read().decode(errors="replace").strip()
         if process.returncode == os.EX_DATAERR:
@@ -219,7 +216,10 @@ class BackupDirectory:
         description of the new backup at *path*."""
         directory, keep = self.directory, self._api.settings.backups.keep
         names = [] if keeps_all else self._names()
-        for name in find_surplus(names, path.name, keep, lambda each: is_sound(directory / each)):
+        surplus = find_surplus(
+            names, path.name, keep, lambda each: is_sound(self._api.world, directory / each)
+        )
+        for name in surplus:
             (directory / name).unlink(missing_ok=True)
         return self._describe(path.name)
 
@@ -269,7 +269,7 @@ class BackupDirectory:
         """Run *step* in a thread, because the directory may be on a slow disk or a network mount.
         Converts OSError to StoreError."""
         try:
-            return await deferToThread(step)
+            return await run_in_pool(self._api.reactor, step)
         except OSError as error:
             why = (error.strerror or str(error)).lower()
             raise StoreError(f"the backups in {self.directory} can't be used: {why}.") from error

@@ -6,12 +6,11 @@ Both need a data directory on which no node is running.
 
 import os
 import shutil
-import time
-import uuid
 from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
+from random import Random
 
 import lmdb
 
@@ -24,6 +23,7 @@ from dns_node.cluster.members.identity import (
 )
 from dns_node.cluster.members.key_exchange import FILE_NAME as KEYS
 from dns_node.cluster.members.key_exchange import StoredKeys, read_keys
+from dns_node.cluster.members.new_cluster_keys import new_cluster_uuid
 from dns_node.cluster.members.node_key import FILE_NAME as NODE_KEY
 from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.replication import write_ahead
@@ -62,6 +62,7 @@ from dns_node.store.rows import Keyring, Member
 from dns_node.store.writer import StoreWriter
 from dns_node.system import data_directory
 from dns_node.system.privileges import acting_as, service_user
+from dns_node.system.world import PENDING, World
 
 BUT_SIGNED = "but secondary zones and zones that were signed elsewhere keep theirs"
 NOT_CONFIRMED = "Nothing was done. Repeat the command with --yes to proceed."
@@ -90,7 +91,12 @@ class FirstNode:
 
 
 def restore(
-    file: str, place: FirstNode, as_of: str | None, keys: Mapping[str, bytes] | None
+    file: str,
+    place: FirstNode,
+    as_of: str | None,
+    keys: Mapping[str, bytes] | None,
+    *,
+    world: World = PENDING,
 ) -> list[str]:
     """Start a new cluster in the empty or missing data directory of *place*, with the contents of
     the backup *file* at the revision or time *as_of*; return a report.
@@ -112,7 +118,7 @@ def restore(
             raise InputError([Problem(place.data_dir, what, hint)])
         try:
             with _as_store_error(directory):
-                return [*origin, *_restore(path, manifest, directory, place, as_of, keys)]
+                return [*origin, *_restore(world, path, manifest, directory, place, as_of, keys)]
         except BaseException:
             for name in ("store", JOURNAL, "journal.new"):
                 shutil.rmtree(directory / name, ignore_errors=True)
@@ -122,6 +128,7 @@ def restore(
 
 
 def _restore(
+    world: World,
     path: Path,
     manifest: BackupManifest,
     directory: Path,
@@ -129,19 +136,21 @@ def _restore(
     as_of: str | None,
     keys: Mapping[str, bytes] | None,
 ) -> list[str]:
-    now_ms = time.time_ns() // 1_000_000
-    fingerprint = open_key(directory).fingerprint
-    seed = _new_seed(place, fingerprint, "restore", now_ms, now_ms - manifest.created_at_ms)
+    now_ms = world.clock.time_ns() // 1_000_000
+    fingerprint = open_key(directory, world.rng).fingerprint
+    seed = _new_seed(
+        world.rng, place, fingerprint, "restore", now_ms, now_ms - manifest.created_at_ms
+    )
     if keys is None:
-        done = take_rows(path, manifest, directory, as_of, seed)
+        done = take_rows(world.rng, path, manifest, directory, as_of, seed)
     else:
-        done = restore_authenticated(path, manifest, directory, as_of, seed, keys)
+        done = restore_authenticated(world, path, manifest, directory, as_of, seed, keys)
     replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node))
     sync_directory(generation_path(directory, 1))
     point_at(directory, 1)
     _copy_settings(directory)
     index, term = done.applied
-    begin_journal(directory, place.node, index, term)
+    begin_journal(directory, place.node, index, term, world.rng)
     with suppress(PermissionError):
         sync_directory(directory.parent)
     return [
@@ -169,7 +178,7 @@ def _copy_settings(directory: Path) -> None:
         save_file(directory / SETTINGS_COPY, compose_cached_settings(shared))
 
 
-def recover(place: FirstNode, is_agreed: bool) -> tuple[list[str], bool]:
+def recover(place: FirstNode, is_agreed: bool, *, world: World = PENDING) -> tuple[list[str], bool]:
     """Turn the store of the stopped node *place* into the store of a new cluster with this node as
     its only member. Return a report, and whether the store was changed. Unless *is_agreed* is true,
     nothing is changed and the report only warns of the consequences. Of damaged files, all that is
@@ -188,16 +197,16 @@ def recover(place: FirstNode, is_agreed: bool) -> tuple[list[str], bool]:
         backups = Path(place.backups or directory / "backups").glob(f"{place.node}-*.backup")
         kept = sorted(backups, reverse=True)
         try:
-            with sound_store(directory, kept) as store:
+            with sound_store(directory, kept, world.rng) as store:
                 with closing(LmdbReader(store.directory)) as snapshot:
                     if (keyring := snapshot.keyring()) and keyring.voters:
                         StoredKeys(directory).search(keyring.voters)  # It corrects a flipped bit.
-                    journal = find_journal(directory, snapshot.applied())
+                    journal = find_journal(directory, snapshot.applied(), world.rng)
                     warning = _warning(snapshot, place, journal)
                     warning += _damage_warning(snapshot, store, journal)
                 if not is_agreed:
                     return [*warning, NOT_CONFIRMED], False
-                return [*warning, *_recover(directory, place, store, journal)], True
+                return [*warning, *_recover(world, directory, place, store, journal)], True
         except DamageError as error:
             what = f"holds a store from which nothing can be saved: {error.what}."
             raise InputError([Problem(place.data_dir, what, _restore_hint(place, kept))]) from None
@@ -216,20 +225,20 @@ def _has_identity(directory: Path) -> bool:
         return False
 
 
-def _open_key(directory: Path) -> str:
+def _open_key(directory: Path, rng: Random) -> str:
     """Return the fingerprint of the node's key. A new cluster may replace a damaged one."""
     try:
-        return open_key(directory).fingerprint
+        return open_key(directory, rng).fingerprint
     except InputError:
         damaged_files.set_aside(directory, directory / NODE_KEY)
         (directory / NODE_KEY).unlink()
-        return open_key(directory).fingerprint
+        return open_key(directory, rng).fingerprint
 
 
 def _recover(
-    directory: Path, place: FirstNode, store: SoundStore, journal: OldJournal
+    world: World, directory: Path, place: FirstNode, store: SoundStore, journal: OldJournal
 ) -> list[str]:
-    now_ms = time.time_ns() // 1_000_000
+    now_ms = world.clock.time_ns() // 1_000_000
     written_ms = _last_written_ms(directory)
     if (directory / FILE_NAME).exists() and not _has_identity(directory):
         damaged_files.set_aside(directory, directory / FILE_NAME)
@@ -237,18 +246,20 @@ def _recover(
     try:
         aside = set_journal_aside(directory, journal)
         replay(journal, writer)
-        fingerprint = _open_key(directory)
-        seed = _new_seed(place, fingerprint, "recover", now_ms, now_ms - written_ms)
+        fingerprint = _open_key(directory, world.rng)
+        seed = _new_seed(world.rng, place, fingerprint, "recover", now_ms, now_ms - written_ms)
         with writer.begin() as transaction:
             was = transaction.meta().cluster_uuid
             if not was:
                 raise StoreError(f"the store in {directory} belongs to no cluster yet.")
             text = f"cluster of node {place.node} alone, by force, from cluster {was}"
-            notes = renew_keys(transaction, directory, read_keys(directory))
+            notes = renew_keys(world.rng, transaction, directory, read_keys(directory))
             serials = known_serials(transaction)
             reseed(transaction, replace(seed, text=text), serials)
             if store.salvaged:
-                signer = RestoredSignatures(transaction, seed, read_keys(directory), store.salvaged)
+                signer = RestoredSignatures(
+                    world.rng, transaction, seed, read_keys(directory), store.salvaged
+                )
                 notes += tuple(signer.sign_damaged(serials))
             index, term = transaction.applied()
             transaction.put_applied(index, term := max(term, journal.term))
@@ -260,7 +271,7 @@ def _recover(
         notes += (f"the damaged store is kept in {install(store, directory)}",)
         _copy_settings(directory)
     replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node))
-    begin_journal(directory, place.node, index, term)
+    begin_journal(directory, place.node, index, term, world.rng)
     return [
         f"node {place.node} is the only member of the new cluster {seed.cluster_uuid}, at revision "
         f"{revision}; every serial was raised by at least {seed.serial_gap}, {BUT_SIGNED}",
@@ -328,14 +339,14 @@ def _join_hint(place: FirstNode) -> str:
 
 
 def _new_seed(
-    place: FirstNode, fingerprint: str, interface: str, now_ms: int, elapsed_ms: int
+    rng: Random, place: FirstNode, fingerprint: str, interface: str, now_ms: int, elapsed_ms: int
 ) -> Seed:
     gap = gap_after(elapsed_ms) if place.serial_gap is None else place.serial_gap
     floor = serial_floor(now_ms) if place.serial_gap is None else 0
     member = Member(place.node, fingerprint, "voter", place.raft_loc)
     # The user who gave the command, even if this process acts as another user.
     actor = user_name(os.getuid())
-    return Seed(str(uuid.uuid4()), member, now_ms, interface, actor, "", gap, floor)
+    return Seed(new_cluster_uuid(rng), member, now_ms, interface, actor, "", gap, floor)
 
 
 def _check_gap(place: FirstNode) -> None:

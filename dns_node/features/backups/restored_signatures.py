@@ -4,8 +4,8 @@ So each zone validates from its first answer, however old the backup is, and whi
 the zone at the restored revision.
 """
 
-import os
 from collections.abc import Iterator, Mapping
+from random import Random
 
 import msgspec
 
@@ -69,12 +69,13 @@ class RestoredSignatures:
 
     def __init__(
         self,
+        rng: Random,
         transaction: WriteTransaction,
         seed: Seed,
         keys: Mapping[str, bytes],
         salvaged: Salvage,
     ):
-        self._salvaged = salvaged
+        self._rng, self._salvaged = rng, salvaged
         self._transaction, self._seed, self._cluster_keys = transaction, seed, keys
         self._now = SigningTime.at(seed.at_ms)
         self._zone_keys: dict[WireName, ZoneKeys] = {}
@@ -225,7 +226,7 @@ class RestoredSignatures:
         return PublishRows(stage, apex, "sign", staged.tally.digest, "", header.origin), at_apex
 
     def _new_id(self) -> bytes:
-        return new_operation_id(self._transaction.applied()[0], os.urandom(16))
+        return new_operation_id(self._transaction.applied()[0], self._rng.randbytes(16))
 
     def _apply(self, *operations: Operation) -> None:
         """Apply *operations* as one change. Raises StoreError if they are rejected."""

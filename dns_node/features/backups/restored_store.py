@@ -5,6 +5,7 @@ import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
+from random import Random
 
 from dns_node.cluster.members.key_exchange import read_keys, write_keys
 from dns_node.cluster.members.new_cluster_keys import fresh_keys
@@ -30,6 +31,7 @@ from dns_node.store.transaction import WriteTransaction
 from dns_node.store.write_buffer import WriteBuffer
 from dns_node.store.writer import StoreWriter
 from dns_node.system.privileges import ROOT, acting_as
+from dns_node.system.world import World
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -55,6 +57,7 @@ class Restored:
 
 
 def restore_authenticated(
+    world: World,
     path: Path,
     manifest: BackupManifest,
     directory: Path,
@@ -67,7 +70,7 @@ def restore_authenticated(
     make_directory(generation)
     _copy(path, manifest, generation / "data.mdb")
     salvaged, warning = Salvage(), tuple[str, ...]()
-    if findings := AuditProcess(generation / "data.mdb").wait():
+    if findings := AuditProcess(generation / "data.mdb", world=world).wait():
         copy = (generation / "data.mdb").rename(directory / FOREIGN)
         salvaged = salvage(copy, generation, {})
         copy.unlink()
@@ -78,8 +81,10 @@ def restore_authenticated(
         with WriteTransaction(WriteBuffer(tables), lambda: None) as transaction:
             revision = wanted_revision(transaction, as_of)
             serials = known_serials(transaction)
-            notes = warning + renew_keys(transaction, directory, keys)
-            signatures = RestoredSignatures(transaction, seed, read_keys(directory), salvaged)
+            notes = warning + renew_keys(world.rng, transaction, directory, keys)
+            signatures = RestoredSignatures(
+                world.rng, transaction, seed, read_keys(directory), salvaged
+            )
             rewind(transaction, revision, signatures.note_version)
             _reseed(transaction, manifest, revision, seed, serials)
             notes += tuple(signatures.sign(serials))
@@ -91,7 +96,12 @@ def restore_authenticated(
 
 
 def take_rows(
-    path: Path, manifest: BackupManifest, directory: Path, as_of: str | None, seed: Seed
+    rng: Random,
+    path: Path,
+    manifest: BackupManifest,
+    directory: Path,
+    as_of: str | None,
+    seed: Seed,
 ) -> Restored:
     """Build a new store from the zones and the key-value store of a backup of unknown origin."""
     copy = directory / FOREIGN
@@ -103,7 +113,7 @@ def take_rows(
     warning = _damage_warning(list(map(printable_start, findings))) if findings else ()
     writer = StoreWriter(directory)
     try:
-        imported = import_rows(copy, str(path), as_of, writer, seed.at_ms)
+        imported = import_rows(rng, copy, str(path), as_of, writer, seed.at_ms)
         copy.unlink()
         with writer.begin() as transaction:
             transaction.put_applied(1, 1)
@@ -177,7 +187,7 @@ def _summarize(transaction: WriteTransaction, revision: int, notes: tuple[str, .
 
 
 def renew_keys(
-    transaction: WriteTransaction, directory: Path, keys: Mapping[str, bytes]
+    rng: Random, transaction: WriteTransaction, directory: Path, keys: Mapping[str, bytes]
 ) -> tuple[str, ...]:
     """Re-encrypt all secrets with new keys that no member of the old cluster knows. Return a note
     about any secrets that were lost because their old key is missing."""
@@ -185,7 +195,7 @@ def renew_keys(
     if keyring is None:
         return ()
     secrets = dict(transaction.secrets())
-    fresh = fresh_keys(has_new_voters_key=True)
+    fresh = fresh_keys(rng, has_new_voters_key=True)
     change = renew_keyring(keyring, secrets, keys, fresh)
     assert fresh.voters is not None
     made = {change.after.members: fresh.members, change.after.voters: fresh.voters}

@@ -1,6 +1,5 @@
 """Scheduled backups. Each voter creates its own."""
 
-import time
 from typing import Final
 
 from dns_node.config.typed_values import duration_s
@@ -26,7 +25,7 @@ class BackupSchedule:
         every = self._api.settings.backups.every
         if every is None or not self._is_voter():
             return
-        now_s = time.time()
+        now_s = self._api.clock.time()
         newest_s = await self._backups.newest_s(now_s)
         if newest_s is None or now_s - newest_s >= duration_s(every):
             await self._backups.make()

@@ -8,6 +8,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+from random import Random
 from typing import Final
 
 from dns_node.cluster.replication.recovery_journal import find_journal
@@ -15,7 +16,7 @@ from dns_node.config.cached_settings import read_cached_settings
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.features.backups.salvage import Salvage, salvage
 from dns_node.store import damaged_files, generation
-from dns_node.store.audit_process import AuditProcess
+from dns_node.store.audit_process import passes_audit
 from dns_node.store.cut_file import FILE_NAME
 from dns_node.store.private_files import sync_directory
 
@@ -33,7 +34,7 @@ class SoundStore:
 
 
 @contextmanager
-def sound_store(directory: Path, backups: Sequence[Path]) -> Iterator[SoundStore]:
+def sound_store(directory: Path, backups: Sequence[Path], rng: Random) -> Iterator[SoundStore]:
     """Yield a store with all that is sound in the data *directory*, whose own store is not changed.
     *backups* are the kept ones, newest first. Raises DamageError if nothing can be saved."""
     numbers, current = generation.numbers(directory), None
@@ -49,7 +50,7 @@ def sound_store(directory: Path, backups: Sequence[Path]) -> Iterator[SoundStore
 
     @cache
     def count_entries(applied: tuple[int, int]) -> int:
-        return len(find_journal(directory, applied).entries)
+        return len(find_journal(directory, applied, rng).entries)
 
     scratch, settings = directory / SCRATCH, read_cached_settings(str(directory))
     shutil.rmtree(scratch, ignore_errors=True)
@@ -66,10 +67,7 @@ def _is_sound(file: Path) -> bool:
     size_octets = file.stat().st_size
     if not size_octets or size_octets % mmap.PAGESIZE:
         return False
-    try:
-        return not AuditProcess(file.parent).wait()
-    except StoreError:
-        return False  # A damaged meta page can cause any error.
+    return passes_audit(file.parent)  # A damaged meta page can cause any failure.
 
 
 def install(store: SoundStore, directory: Path) -> Path:

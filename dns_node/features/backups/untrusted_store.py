@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import pairwise
 from pathlib import Path
+from random import Random
 from typing import BinaryIO, cast
 
 from dns_node.cluster.operations.apply_entry import apply_command
@@ -82,13 +83,13 @@ def summary_of(path: Path, where: str) -> Summary:
 
 
 def import_rows(
-    path: Path, where: str, as_of: str | None, writer: StoreWriter, now_ms: int
+    rng: Random, path: Path, where: str, as_of: str | None, writer: StoreWriter, now_ms: int
 ) -> Imported:
     """Import zones, key-value pairs and settings from the store in the file *path* into the empty
     store of *writer*. The file may be modified. Raises InputError, located at *where*, if any of
     the data is invalid."""
     imported = Imported()
-    importing = _Importer(where, now_ms)
+    importing = _Importer(rng, where, now_ms)
     writer.tables.map.expect(path.stat().st_size)  # All rows go into one transaction.
     with open(path, "r+b") as file:
         messages = _messages(file.fileno(), where, "rows", *([as_of] if as_of else []))
@@ -128,8 +129,8 @@ class _Importer:
     """Imports zones one at a time. As for a large zone file, the rows are first written in parts to
     a staging area, and then become the zone in one step."""
 
-    def __init__(self, where: str, now_ms: int):
-        self._where, self._now_ms = where, now_ms
+    def __init__(self, rng: Random, where: str, now_ms: int):
+        self._rng, self._where, self._now_ms = rng, where, now_ms
         self.zone: Zone | None = None
         self.settings: list[PutSetting] = []
         self._stage = b""
@@ -141,7 +142,7 @@ class _Importer:
         for _, rrsets in message.rows:
             for rrset in rrsets:
                 self._check(rrset)
-        self._stage = self._stage or os.urandom(OPERATION_ID_OCTETS)
+        self._stage = self._stage or self._rng.randbytes(OPERATION_ID_OCTETS)
         self.do(transaction, StageRows.of(self._stage, message.rows))
 
     def publish(self, transaction: WriteTransaction) -> None:
@@ -187,7 +188,8 @@ class _Importer:
 
     def do(self, transaction: WriteTransaction, *operations: Operation) -> None:
         """Validate and apply *operations* as one change. Raises InputError if they are rejected."""
-        command = Command(os.urandom(OPERATION_ID_OCTETS), self._now_ms, "restore", "", operations)
+        operation_id = self._rng.randbytes(OPERATION_ID_OCTETS)
+        command = Command(operation_id, self._now_ms, "restore", "", operations)
         ((_, outcome),) = apply_command(transaction, command)
         if isinstance(outcome, Rejected):
             raise _bad(self._where, *outcome.reasons)

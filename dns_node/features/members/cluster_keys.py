@@ -6,6 +6,7 @@ leader continues where the old one stopped.
 
 import logging
 from collections.abc import Callable, Mapping
+from random import Random
 
 from dns_node.cluster.members.key_exchange import KeyExchange
 from dns_node.cluster.operations.keyring import Rewrite, key_for, open_keyring, was_voter_removed
@@ -15,6 +16,7 @@ from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.reports.answer import Done
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.store.rows import Keyring
+from dns_node.system.world import PENDING
 
 LOST = AlarmText.labelled(
     "CLUSTER KEY MISSING",
@@ -45,10 +47,11 @@ class ClusterKeyManager:
         exchange: KeyExchange,
         is_leading: Callable[[], bool],
         rewrites: Mapping[str, Rewrite],
+        rng: Random = PENDING.rng,
     ):
         self._node, self._store = node, store
         self._exchange, self._is_leading = exchange, is_leading
-        self._renewal = KeyRenewal(store, exchange, rewrites)
+        self._renewal = KeyRenewal(rng, store, exchange, rewrites)
         self._renewable = set(rewrites)
         self._failed_fetches = 0
         self.alarm = ""

@@ -16,7 +16,8 @@ from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.scheduler import task
 from dns_node.store.file_repair import read_from_disk, replace_damaged
 from dns_node.store.generation import store_directory
-from dns_node.system.daemon_threads import run_in_thread
+from dns_node.system.threads import run_in_thread
+from dns_node.system.world import World
 from dns_node.transports.certificate import FILE_NAME as CERTIFICATE
 from dns_node.transports.server_certificate import is_intact
 
@@ -30,15 +31,16 @@ _log = logging.getLogger("dns_node.storage")
 class FileChecks:
     """Checks the cluster keys, the node's key, its identity and its self-signed certificate."""
 
-    def __init__(self, reactor: Any, member: LocalMember, data_dir: str):
+    def __init__(self, world: World, reactor: Any, member: LocalMember, data_dir: str):
         self._reactor, self._member, self._directory = reactor, member, Path(data_dir)
+        self._world = world
         self._certificate = b""
         self._lock = threading.Lock()
 
     @task("checking the key files", interval_s=CHECK_S)
     async def check(self) -> None:
         """Repair the files that are damaged."""
-        await run_in_thread(self._reactor, self._repair)
+        await run_in_thread(self._world, self._reactor, self._repair)
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:
@@ -50,9 +52,7 @@ class FileChecks:
             except InputError as error:
                 _log.error("%s", error)
 
-        thread = threading.Thread(target=repair, name="file-checks", daemon=True)
-        thread.start()
-        thread.join(STOP_WAIT_S)
+        self._world.start_thread("file-checks", repair).join(STOP_WAIT_S)
 
     def _repair(self) -> None:
         if not store_directory(self._directory).exists():

@@ -7,6 +7,7 @@ encrypts every secret again, so a crash or a new leader never finds the work hal
 """
 
 from collections.abc import Mapping
+from random import Random
 
 from dns_node.cluster.members.key_exchange import KeyExchange
 from dns_node.cluster.members.new_cluster_keys import fresh_keys
@@ -26,8 +27,13 @@ class KeyRenewal:
     """
 
     def __init__(
-        self, store: ReplicatedStore, exchange: KeyExchange, rewrites: Mapping[str, Rewrite]
+        self,
+        rng: Random,
+        store: ReplicatedStore,
+        exchange: KeyExchange,
+        rewrites: Mapping[str, Rewrite],
     ):
+        self._rng = rng
         self._store, self._exchange, self._rewrites = store, exchange, rewrites
         self._made: tuple[Keyring | None, FreshKeys] | None = None
         """The keyring being renewed and its new keys. Another member removal requires fresh
@@ -40,7 +46,7 @@ class KeyRenewal:
         voters could store the new key. Raises InputError if this node can't store it."""
         made = self._made
         if made is None or made[0] != keyring or bool(made[1].voters) != has_new_voters_key:
-            made = self._made = keyring, fresh_keys(has_new_voters_key)
+            made = self._made = keyring, fresh_keys(self._rng, has_new_voters_key)
         # Retry with the same keys: a change whose outcome is unknown may still be applied.
         fresh = made[1]
         await self._exchange.keep(*filter(None, (fresh.members, fresh.voters)))

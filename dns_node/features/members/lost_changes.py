@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any, Final
 
 from twisted.internet.task import deferLater
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.command import Applied, Command, NotTaken, Unknown
@@ -24,6 +23,7 @@ from dns_node.service.scheduler import task
 from dns_node.store import damaged_files
 from dns_node.store.generation import store_directory
 from dns_node.store.private_files import make_directory, sync_directory
+from dns_node.system.threads import run_in_pool
 
 DIRECTORY: Final = "lost-changes"
 COMMANDS_MAX: Final = 1000
@@ -60,7 +60,7 @@ class LostChanges:
         try:
             await self._backups.write(path)
         except DamageError:
-            await deferToThread(self._keep_damaged_store, path)
+            await run_in_pool(self._reactor, self._keep_damaged_store, path)
             self.look()
             return
         except StoreError:

@@ -12,6 +12,7 @@ from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.service.alarms import REMOVAL, Alarms
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.store import write_behind
+from dns_node.system.world import World
 
 FILE_NAME: Final = "removed"
 SUMMARY: Final = "This node was removed from its cluster. Stop it: it answers DNS with old records."
@@ -21,8 +22,8 @@ class Removal:
     """Manages the alarm that this node was removed from its cluster, and persists it in
     *data_dir*."""
 
-    def __init__(self, data_dir: str, alarms: Alarms):
-        self._path, self._alarms = Path(data_dir) / FILE_NAME, alarms
+    def __init__(self, world: World, data_dir: str, alarms: Alarms):
+        self._world, self._path, self._alarms = world, Path(data_dir) / FILE_NAME, alarms
 
     @on(NodeEvent.STORE_OPENED)
     def recall(self) -> None:
@@ -35,7 +36,7 @@ class Removal:
         """Raise the removal alarm with the message *text*, and save it to disk."""
         self._alarms.note(REMOVAL, AlarmText(text, SUMMARY))
         with suppress(OSError):  # The disk alarm reports this failure.
-            write_behind.replace(self._path, text.encode())
+            write_behind.replace(self._path, text.encode(), self._world)
 
     @on(NodeEvent.CAUGHT_UP)
     def end(self) -> None:

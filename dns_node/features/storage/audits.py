@@ -4,8 +4,6 @@ import logging
 import os
 from typing import Any, Final
 
-from twisted.internet.threads import deferToThread
-
 from dns_node.cluster.event import Event
 from dns_node.cluster.replication.replica import Replica
 from dns_node.service.lifecycle import NodeEvent, on
@@ -14,6 +12,7 @@ from dns_node.service.scheduler import task
 from dns_node.store.audit import Finding
 from dns_node.store.audit_process import AuditProcess
 from dns_node.store.lmdb_snapshot import SUSPECT, Tables
+from dns_node.system.threads import run_in_pool
 
 FIRST_S: Final = 5.0
 """Delay of the first audit, which must not slow down the start."""
@@ -61,8 +60,8 @@ class Audits:
         if not self.is_due():
             return
         tables, began_s = self._tables(), self._seconds()
-        self._process = AuditProcess(tables.path, is_paced=True)
-        findings = await deferToThread(self._process.wait)
+        self._process = AuditProcess(tables.path, world=self._api.world, is_paced=True)
+        findings = await run_in_pool(self._api.reactor, self._process.wait)
         _log.debug("the audit of the store took %.1f s", self._seconds() - began_s)
         if findings:
             tables.damage.report(findings[0].text)

@@ -11,8 +11,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from twisted.internet.threads import deferToThread
-
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.monitoring.disk_reserve import Space, find_alarm, space_at
@@ -25,6 +23,7 @@ from dns_node.store.generation import store_directory
 from dns_node.store.lmdb_snapshot import Tables
 from dns_node.store.private_files import make_directory
 from dns_node.store.space import FREED_OCTETS_MIN, is_worth_compacting
+from dns_node.system.threads import run_in_pool
 
 PAUSE_S: Final = 3600.0
 """Minimum time between two compactions of a file, unless the store's contents have halved."""
@@ -88,13 +87,15 @@ class Compaction:
         unpin = self._member.pin_log()
         try:
             make_directory(self._copy)
-            self._process = AuditProcess(tables.path, copy_to=self._copy / FILE_NAME)
-            if findings := await deferToThread(self._process.wait):
+            self._process = AuditProcess(
+                tables.path, world=self._api.world, copy_to=self._copy / FILE_NAME
+            )
+            if findings := await run_in_pool(self._api.reactor, self._process.wait):
                 raise StoreError(f"its copy is damaged, and was discarded: {findings[0].text}.")
             return await self._member.install_compacted(self._copy, tables)
         finally:
             unpin()
-            await deferToThread(shutil.rmtree, self._copy, True)
+            await run_in_pool(self._api.reactor, shutil.rmtree, self._copy, True)
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 from twisted.internet.task import deferLater
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.members.store_rescue import StoreRescue
@@ -19,14 +18,18 @@ from dns_node.features.storage.alarms import UNFIT, describe_unrepaired, summari
 from dns_node.features.storage.audits import AGAIN_S_FIRST, AGAIN_S_MAX
 from dns_node.service.node import NodeApi
 from dns_node.store.audit_process import audit_directory
+from dns_node.system.threads import run_in_pool
+from dns_node.system.world import PENDING, World
 
 RETRY_S_FIRST, RETRY_S_MAX = 1.0, 15.0
 
 
-async def find_damage(data_directory: Path) -> str:
+async def find_damage(data_directory: Path, world: World = PENDING, reactor: Any = None) -> str:
     """Audit the store without opening it in this process; return the damage, or ''. Raises
     StoreError if the audit can't be done."""
-    return summarize(await deferToThread(audit_directory, data_directory))
+    if reactor is None:  # PENDING
+        from twisted.internet import reactor  # PENDING
+    return summarize(await run_in_pool(reactor, audit_directory, data_directory, world))
 
 
 class Rescue:
@@ -39,7 +42,13 @@ class Rescue:
         configured = {name: str(entry.raft_loc) for name, entry in api.settings.nodes.items()}
         identity = replace(member.identity, node=node.id)
         self._store = StoreRescue(
-            reactor, self._directory, identity, member.key, str(node.raft_loc), configured
+            api.world,
+            reactor,
+            self._directory,
+            identity,
+            member.key,
+            str(node.raft_loc),
+            configured,
         )
         self.is_alone = not self._store.voters
 
@@ -63,7 +72,7 @@ class Rescue:
                 audit_pause_s = min(2 * audit_pause_s, AGAIN_S_MAX)
                 audited_s = self._reactor.seconds()
                 with suppress(StoreError):
-                    if not await find_damage(self._directory):
+                    if not await find_damage(self._directory, self._api.world, self._reactor):
                         break
             await deferLater(self._reactor, pause_s)
             pause_s = min(2 * pause_s, RETRY_S_MAX)

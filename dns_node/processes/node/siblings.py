@@ -7,13 +7,12 @@ socket can create one, so this node requests a token there, just as an operator 
 
 import io
 import os
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from twisted.internet.defer import Deferred
-from twisted.internet.threads import deferToThread
 from twisted.logger import Logger
 
 from dns_node.cluster.members.identity import has_joined
@@ -21,7 +20,9 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.join_tokens import is_token
 from dns_node.diagnostics.errors import InputError
 from dns_node.interfaces.console.ctl import DONE, run_ctl
+from dns_node.system.threads import run_in_pool
 from dns_node.system.unix_socket import NAME
+from dns_node.system.world import PENDING, World
 
 log = Logger(namespace="dns_node.cluster")
 
@@ -40,10 +41,18 @@ class Siblings:
     """Obtains a join token from another node on this machine. *places* maps the other configured
     nodes to (data directory, raft address)."""
 
-    def __init__(self, member: LocalMember, places: Mapping[str, tuple[str, str]]) -> None:
+    def __init__(
+        self,
+        member: LocalMember,
+        places: Mapping[str, tuple[str, str]],
+        world: World = PENDING,
+        reactor: Any = None,
+    ) -> None:
+        if reactor is None:  # PENDING
+            from twisted.internet import reactor  # PENDING
+        self._world, self._reactor = world, reactor
         self._member, self._places = member, places
         self._is_asking = False
-        self.defer: Callable[..., Deferred[Any]] = deferToThread
 
     def ask(self) -> None:
         """Try to join with a token from a sibling node. Called whenever the cluster rejects this
@@ -54,7 +63,7 @@ class Siblings:
 
     async def _ask(self) -> None:
         for node, (data_dir, raft_loc) in self._places.items():
-            token = await self.defer(_make_token, data_dir)
+            token = await run_in_pool(self._reactor, _make_token, self._world, data_dir)
             if token:
                 log.info("node {node} on this machine admitted this node", node=node)
                 await self._member.join(raft_loc, token)
@@ -68,7 +77,7 @@ class Siblings:
         self._is_asking = False
 
 
-def _make_token(data_dir: str) -> str:
+def _make_token(world: World, data_dir: str) -> str:
     """Return a join token of the node on *data_dir*, '' when none runs there or it refuses."""
     try:
         owner = os.lstat(os.path.join(data_dir, NAME)).st_uid

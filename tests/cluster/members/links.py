@@ -14,6 +14,7 @@ from dns_node.cluster.members.node_key import NodeKey
 from dns_node.cluster.members.peer_links import LinkCallbacks, PeerLinks
 from dns_node.store.layout import STORE_SCHEMA
 from tests.end_to_end.ports import free_ports
+from tests.worlds import WORLD
 
 DEADLINE_S = 60.0
 
@@ -61,7 +62,9 @@ class Link:
             admit=lambda peer, kind: self.admit(peer, kind),
             is_needed=lambda peer: False,
         )
-        self.transport = PeerLinks(reactor, listen, lambda: self.hello, self.key, self.callbacks)
+        self.transport = PeerLinks(
+            reactor, listen, lambda: self.hello, self.key, self.callbacks, WORLD.rng
+        )
 
     def _note(self, event: str) -> Callable[[Peer], None]:
         return lambda peer: self.events.append((event, peer.node))

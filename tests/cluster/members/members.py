@@ -2,6 +2,7 @@
 
 import shutil
 import tempfile
+from functools import partial
 from pathlib import Path
 
 from twisted.internet import reactor
@@ -11,9 +12,11 @@ from dns_node.cluster.operations.command import Applied, Command
 from dns_node.cluster.operations.join_tokens import token_key
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import PutToken
+from dns_node.cluster.replication.executor import ThreadExecutor
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from tests.cluster.members.links import DEADLINE_S, LinkCase, coroutine, free_locations, until
 from tests.cluster.operations.keyrings import first_keyring, first_keys
+from tests.worlds import WORLD
 
 NOW_MS = 1_800_000_000_000
 
@@ -45,10 +48,12 @@ class MemberCase(LinkCase):
             configured,
             ReplicaSettings(),
             lambda done: done(),
+            partial(ThreadExecutor, world=WORLD),
             roles=roles,
             has_local_cluster=lambda: False,
             snapshot_rate_octets_s=lambda: 0,
             found_or_join=found_or_join,
+            world=WORLD,
         )
         member.members.removed.add_listener(self.told.append)
         member.open()

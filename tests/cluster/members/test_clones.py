@@ -15,6 +15,7 @@ from dns_node.cluster.members.peer_links import PeerLinks
 from dns_node.features.members.clone_alarms import CloneAlarms
 from tests.cluster.members.links import Link, coroutine, free_locations, new_key, until
 from tests.cluster.members.members import MemberCase
+from tests.worlds import WORLD
 
 
 class Network:
@@ -25,7 +26,9 @@ class Network:
 
     def machine(self, node, host):
         link = Link(node, self.keys.setdefault(node, new_key()))
-        return PeerLinks(self.clock, f"{host}:1", lambda: link.hello, link.key, link.callbacks)
+        return PeerLinks(
+            self.clock, f"{host}:1", lambda: link.hello, link.key, link.callbacks, WORLD.rng
+        )
 
     def dial(self, source, target, kind="raft"):
         """Make one attempt to connect, and return the target's end."""

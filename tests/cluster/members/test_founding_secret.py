@@ -13,6 +13,7 @@ from dns_node.cluster.members.founding_secret import (
     open_founding_secret,
 )
 from dns_node.diagnostics.errors import InputError
+from tests.worlds import WORLD
 
 
 def test_nodes_that_start_at_once_find_the_same_secret(tmp_path):
@@ -45,7 +46,7 @@ def test_a_copy_that_belongs_to_root_is_refused_with_the_cure(tmp_path, monkeypa
     path = tmp_path / "founding-secret"
     with monkeypatch.context() as patched, pytest.raises(InputError) as caught:
         patched.setattr(os, "open", refuse)
-        open_founding_secret(path)
+        open_founding_secret(path, WORLD.rng)
     user = pwd.getpwuid(os.geteuid()).pw_name
     assert str(caught.value) == (
         f"{path}: cannot be read: permission denied. Make {user} its owner: chown {user}: {path}"
@@ -63,14 +64,14 @@ def test_where_a_node_may_not_write_beside_its_directory_the_secret_is_in_it(tmp
 
 def test_a_secret_that_others_can_read_or_have_put_there_is_refused(tmp_path):
     path = tmp_path / "founding-secret"
-    open_founding_secret(path)
+    open_founding_secret(path, WORLD.rng)
     path.chmod(0o644)
     with pytest.raises(InputError, match="read by others"):
-        open_founding_secret(path)
+        open_founding_secret(path, WORLD.rng)
     path.rename(tmp_path / "elsewhere")
     path.symlink_to(tmp_path / "elsewhere")
     with pytest.raises(InputError, match="cannot be read"):
-        open_founding_secret(path)
+        open_founding_secret(path, WORLD.rng)
 
 
 @pytest.mark.parametrize("text", ["", "no secret", "5" * 63, "5" * 66])
@@ -79,5 +80,5 @@ def test_what_is_no_secret_is_named_and_kept(tmp_path, text):
     path.write_text(text)
     path.chmod(0o600)
     with pytest.raises(InputError, match="64 hexadecimal digits"):
-        open_founding_secret(path)
+        open_founding_secret(path, WORLD.rng)
     assert path.read_text() == text

@@ -9,6 +9,7 @@ from twisted.internet.testing import MemoryReactor
 
 from dns_node.cluster.members.link_sockets import listen
 from dns_node.cluster.members.node_key import open_key
+from tests.worlds import WORLD
 
 
 class MachineWithoutAddresses(MemoryReactor):
@@ -20,7 +21,9 @@ class MachineWithoutAddresses(MemoryReactor):
 
 def outcome(location, folder):
     results = []
-    listen(MachineWithoutAddresses(), location, Factory(), open_key(folder)).addBoth(results.append)
+    listen(MachineWithoutAddresses(), location, Factory(), open_key(folder, WORLD.rng)).addBoth(
+        results.append
+    )
     return results[0]
 
 

@@ -15,6 +15,7 @@ from dns_node.cluster.members.peer_links import PeerLinks
 from dns_node.cluster.replication.peer_faults import PeerFaults
 from dns_node.diagnostics.logs import LineLimit
 from tests.cluster.members.links import Link
+from tests.worlds import WORLD
 
 
 class TestTime:
@@ -25,7 +26,9 @@ class TestTime:
         clock = Clock()
         link = Link("0")
         link.transport.reactor = clock
-        transport = PeerLinks(clock, "127.0.0.1:1", lambda: link.hello, link.key, link.callbacks)
+        transport = PeerLinks(
+            clock, "127.0.0.1:1", lambda: link.hello, link.key, link.callbacks, WORLD.rng
+        )
         connection = transport.make_connection(dialed)
         wire = StringTransport()
         wire.setTcpNoDelay = wire.setTcpKeepAlive = lambda enabled: None

@@ -15,6 +15,7 @@ from dns_node.cluster.members.peer_links import PeerLinks
 from dns_node.cluster.members.side_channel import UNREAD_S_MAX, ChannelClosedError
 from dns_node.cluster.members.tcp_info import acknowledged_octets
 from tests.cluster.members.links import Link, LinkCase, coroutine, until
+from tests.worlds import WORLD
 
 TIMEOUT_S = 30
 OCTETS_PER_S = 4000
@@ -31,7 +32,9 @@ class SlowLink:
         self._near, self._far = near, far
         link = Link("0")
         link.on_request = lambda kind, channel: None
-        links = PeerLinks(self.clock, "127.0.0.1:1", lambda: link.hello, link.key, link.callbacks)
+        links = PeerLinks(
+            self.clock, "127.0.0.1:1", lambda: link.hello, link.key, link.callbacks, WORLD.rng
+        )
         self.wire = StringTransport()
         self.wire.transport = SimpleNamespace(getHandle=lambda: near)
         self.connection = links.make_connection(None)

@@ -38,6 +38,7 @@ from dns_node.diagnostics.errors import StoreError, WireError
 from dns_node.store.reader import LmdbReader
 from dns_node.store.writer import StoreWriter
 from tests.cluster.members.links import LinkCase, coroutine, introduce, until
+from tests.worlds import WORLD
 
 digests = st.binary(min_size=32, max_size=32)
 counts = st.integers(0, 2**63)
@@ -182,6 +183,7 @@ class TestTransfer(LinkCase):
         self.may_have = True
         self.sender = SnapshotSender(
             reactor,
+            WORLD.rng,
             self.place / "out",
             copy or copy_octets,
             lambda index: {"0", "1"},
@@ -193,6 +195,7 @@ class TestTransfer(LinkCase):
         low.on_request = lambda kind, channel: self.sender.serve(channel)
         self.high, self.low = high, low
         self.receiver = SnapshotReceiver(
+            WORLD,
             reactor,
             self.place / "in",
             self.open_channel,
@@ -399,7 +402,7 @@ class TestTransfer(LinkCase):
             transaction.put_applied(9, 2)
 
         def copy(directory):
-            writer.copy(directory)
+            writer.copy(WORLD, directory)
             return 9, 2, "c"
 
         target = StoreWriter(self.place / "follower")

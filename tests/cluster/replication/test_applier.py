@@ -12,6 +12,7 @@ from dns_node.cluster.replication.executor import SynchronousExecutor
 from dns_node.cluster.replication.journal import Journal
 from tests.cluster.replication.manual_executor import ManualExecutor
 from tests.examples import examples
+from tests.worlds import WORLD
 
 
 class Machine:
@@ -42,7 +43,7 @@ def call_now(function, *arguments):
 
 def open_applier(path):
     """Return an applier, its machine, its executor and its journal."""
-    journal = Journal(path, SynchronousExecutor(), call_now)
+    journal = Journal(path, WORLD.rng, SynchronousExecutor(), call_now)
     machine, executor = Machine(), ManualExecutor()
     applier = Applier(machine, journal, executor, call_now, lambda applied: None, pytest.fail)
     return applier, machine, executor, journal
@@ -84,7 +85,7 @@ def test_every_entry_is_applied_once_and_in_order(tmp_path_factory, script):
 
 
 def test_what_a_snapshot_replaces_is_not_applied_to_it(tmp_path):
-    journal = Journal(tmp_path, SynchronousExecutor(), call_now)
+    journal = Journal(tmp_path, WORLD.rng, SynchronousExecutor(), call_now)
     machine, executor, waiting = Machine(), ManualExecutor(), []
     applier = Applier(
         machine, journal, executor, lambda *call: waiting.append(call), print, pytest.fail

@@ -8,13 +8,17 @@ from dns_node.cluster.replication.executor import SynchronousExecutor
 from dns_node.cluster.replication.journal import Journal
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store import cut_file
+from tests.worlds import WORLD
 
 PAGE_OCTETS = 4096
 
 
 def open_journal(directory):
     return Journal(
-        directory / "journal", SynchronousExecutor(), lambda call, *arguments: call(*arguments)
+        directory / "journal",
+        WORLD.rng,
+        SynchronousExecutor(),
+        lambda call, *arguments: call(*arguments),
     )
 
 

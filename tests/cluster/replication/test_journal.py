@@ -13,11 +13,12 @@ from dns_node.cluster.replication.journal_reconciliation import reconcile_journa
 from dns_node.diagnostics.errors import StoreError
 from tests.cluster.replication.manual_executor import ManualExecutor
 from tests.examples import examples
+from tests.worlds import WORLD
 
 
 def open_journal(path, executor=None, **keywords):
     call = keywords.pop("call", lambda function, *arguments: function(*arguments))
-    return Journal(path, executor or SynchronousExecutor(), call, **keywords)
+    return Journal(path, WORLD.rng, executor or SynchronousExecutor(), call, **keywords)
 
 
 def fill(journal, last, size=10, term=1):
@@ -197,7 +198,7 @@ def test_a_write_failure_is_reported_and_not_raised(tmp_path, monkeypatch):
 def test_a_journal_of_a_newer_format_is_not_touched(tmp_path):
     from dns_node.cluster.replication.journal_disk import JournalDisk, PutMeta
 
-    disk = JournalDisk(tmp_path)
+    disk = JournalDisk(tmp_path, WORLD.rng)
     disk.write([PutMeta(b"format", 99)])
     disk.close()
     with pytest.raises(StoreError, match="a journal of format 99, and this release reads 2"):
@@ -207,7 +208,7 @@ def test_a_journal_of_a_newer_format_is_not_touched(tmp_path):
 def test_a_thread_writes_and_the_reader_is_never_behind(tmp_path):
     calls = []
     journal = open_journal(
-        tmp_path, ThreadExecutor("journal"), call=lambda f, *a: calls.append((f, a))
+        tmp_path, ThreadExecutor("journal", world=WORLD), call=lambda f, *a: calls.append((f, a))
     )
     rng = random.Random(1)
     for index in range(1, 400):

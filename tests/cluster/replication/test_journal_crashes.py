@@ -16,6 +16,7 @@ from dns_node.diagnostics.errors import StoreError
 from tests.examples import examples
 from tests.simulation.disk import Crashed, mount
 from tests.simulation.seeds import world
+from tests.worlds import WORLD
 
 
 def contents(disk):
@@ -74,7 +75,7 @@ def play(script, seed):
     rng = random.Random(seed)
     with world() as directory:
         machine, path = mount(directory / "0", rng), directory / "0" / "journal"
-        disk, state = JournalDisk(path), ([], None)
+        disk, state = JournalDisk(path, WORLD.rng), ([], None)
         for kind, number, fault, points in script:
             operations, after = ([], state) if kind == "stop" else group(kind, number, state, rng)
             machine.crash_in = points[0] if fault in ("kill", "power") else None
@@ -89,22 +90,23 @@ def play(script, seed):
                         machine.lose_power()
                     machine.crash_in = point
                     with suppress(Crashed):
-                        disk = JournalDisk(path)
+                        disk = JournalDisk(path, WORLD.rng)
                 assert contents(disk) in (state, after)
                 state = contents(disk)
                 if rng.random() < 0.5:
                     machine.lose_power()
-                    disk = JournalDisk(path)
+                    disk = JournalDisk(path, WORLD.rng)
             assert contents(disk) == state
         machine.lose_power()
-        assert contents(JournalDisk(path)) == state
+        assert contents(JournalDisk(path, WORLD.rng)) == state
 
 
 WRITER = """
 import os, sys
 from pathlib import Path
+from random import SystemRandom
 from dns_node.cluster.replication.journal_disk import JournalDisk
-disk = JournalDisk(Path(sys.argv[1]))
+disk = JournalDisk(Path(sys.argv[1]), SystemRandom())
 for index in range(sum(1 for _ in disk.scan()) + 1, 20_000):
     disk.write([(b"\\0" + b"%d" % index * (index % 7 * 500), index, 1)])
     os.write(1, b"%d\\n" % index)
@@ -120,7 +122,7 @@ def test_a_process_that_is_killed_loses_nothing_that_it_has_confirmed(tmp_path):
             writer.kill()
             confirmed = int([*lines, *writer.stdout][-1])
         assert writer.returncode == -signal.SIGKILL
-        disk = JournalDisk(tmp_path)
+        disk = JournalDisk(tmp_path, WORLD.rng)
         entries, _ = contents(disk)
         disk.close()
         assert len(entries) in (confirmed, confirmed + 1)

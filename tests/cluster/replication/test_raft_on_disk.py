@@ -4,6 +4,7 @@ import os
 import shutil
 import tempfile
 import time
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -15,11 +16,14 @@ from twisted.trial import unittest
 from dns_node.cluster.members.peer_links import LinkCallbacks, PeerLinks
 from dns_node.cluster.operations.command import Applied, Command
 from dns_node.cluster.operations.key_values import PutKey
+from dns_node.cluster.replication.executor import ThreadExecutor
+from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from tests.cluster.members.links import new_key
 from tests.cluster.members.members import common_leader
 from tests.cluster.replication.store_queries import PLAIN_STORE
+from tests.worlds import WORLD
 
 pytestmark = pytest.mark.slow
 
@@ -35,11 +39,15 @@ class Node:
         self.node = node
         directory.mkdir(exist_ok=True)
         self.replica = Replica(
+            WORLD,
             node,
             directory,
             lambda to, octets: self.transport.send(to, octets),
             reactor,
             StoreMachine,
+            ReplicaSettings(),
+            WORLD.rng.random,
+            partial(ThreadExecutor, world=WORLD),
             store=PLAIN_STORE,
             on_behind=ignore,
             on_frame=ignore,
@@ -57,7 +65,7 @@ class Node:
             is_needed=lambda peer: False,
         )
         self.transport = PeerLinks(
-            reactor, "127.0.0.1:0", lambda: {"node": node}, new_key(), callbacks
+            reactor, "127.0.0.1:0", lambda: {"node": node}, new_key(), callbacks, WORLD.rng
         )
 
     def stop(self):

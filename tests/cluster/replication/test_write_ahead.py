@@ -11,12 +11,13 @@ from dns_node.cluster.replication.journal_disk import JournalDamageError, Journa
 from dns_node.cluster.replication.write_ahead import BLOCK_OCTETS, FILE_NAME, FILE_OCTETS
 from dns_node.diagnostics.errors import StoreError
 from tests.cluster.replication.test_journal import fill, open_journal
+from tests.worlds import WORLD
 
 
 def killed(path, last=5):
     """Leave a journal as a killed node does, and return its write-ahead file.  The first new entry
     is in LMDB, and the next ones in the blocks of the file from 1 on."""
-    disk = JournalDisk(path)
+    disk = JournalDisk(path, WORLD.rng)
     for index in range(len(indexes_of(disk)) + 1, last + 1):
         disk.write([(b"\0entry", index, 1)])
     disk.close()
@@ -28,7 +29,7 @@ def indexes_of(disk):
 
 
 def found(path):
-    disk = JournalDisk(path)
+    disk = JournalDisk(path, WORLD.rng)
     try:
         return indexes_of(disk)
     finally:
@@ -68,7 +69,7 @@ def test_a_torn_last_record_is_ignored_and_the_journal_goes_on(tmp_path, offset)
 def test_a_damaged_last_record_is_not_taken_for_a_torn_one(tmp_path, offset):
     spoil(killed(tmp_path), 4 * BLOCK_OCTETS + offset)
     with pytest.raises(JournalDamageError):
-        JournalDisk(tmp_path)
+        JournalDisk(tmp_path, WORLD.rng)
 
 
 @pytest.mark.parametrize("block", [0, 1, 3])
@@ -76,7 +77,7 @@ def test_a_damaged_last_record_is_not_taken_for_a_torn_one(tmp_path, offset):
 def test_damage_before_a_later_record_is_refused(tmp_path, block, offset):
     spoil(killed(tmp_path), block * BLOCK_OCTETS + offset)
     with pytest.raises(StoreError, match="journal is damaged"):
-        JournalDisk(tmp_path)
+        JournalDisk(tmp_path, WORLD.rng)
 
 
 @pytest.mark.parametrize(
@@ -92,7 +93,7 @@ def test_damage_before_a_later_record_is_refused(tmp_path, block, offset):
 def test_the_file_is_needed_after_a_kill_but_not_after_a_clean_stop(tmp_path, harm):
     harm(killed(tmp_path / "killed"))
     with pytest.raises(StoreError, match="journal is damaged"):
-        JournalDisk(tmp_path / "killed")
+        JournalDisk(tmp_path / "killed", WORLD.rng)
     file = killed(tmp_path / "stopped")
     open_journal(file.parent).close()
     harm(file)
@@ -106,7 +107,7 @@ def test_an_environment_that_is_older_than_the_file_is_refused(tmp_path):
     killed(tmp_path, 8)
     (tmp_path / "data.mdb").write_bytes(older)
     with pytest.raises(StoreError, match="journal is damaged"):
-        JournalDisk(tmp_path)
+        JournalDisk(tmp_path, WORLD.rng)
 
 
 def test_the_file_keeps_its_size_and_earlier_laps_do_not_come_back(tmp_path):

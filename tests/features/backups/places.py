@@ -26,6 +26,7 @@ from dns_node.store.rows import Member
 from tests.cluster.operations.commands import Store
 from tests.cluster.operations.keyrings import first_keyring, first_keys
 from tests.cluster.replication.test_journal import open_journal
+from tests.worlds import WORLD
 
 CLUSTER = "the-old-cluster"
 KEYS = first_keyring()[1]
@@ -56,15 +57,15 @@ def store_in(directory, schema=STORE_SCHEMA):
 def make_node(directory, node="0"):
     """Add identity and journal to the store in *directory*, as beside a stopped node."""
     replace_identity(directory, NodeIdentity(CLUSTER, node))
-    open_key(directory)
+    open_key(directory, WORLD.rng)
     with reading(directory) as snapshot:
         index, term = snapshot.applied()
-    begin_journal(directory, node, max(index, 2), term)
+    begin_journal(directory, node, max(index, 2), term, WORLD.rng)
 
 
 def backup_of(directory, file):
     """Back up the stopped store in *directory*; return the file."""
-    back_up(str(directory), "0", str(file))
+    back_up(str(directory), "0", str(file), world=WORLD)
     return file
 
 
@@ -87,7 +88,7 @@ def verify(file):
 def restore(file, where, as_of, keys=KEYS):
     """Restore as the command does with the voters' key of the old cluster."""
     keys = keys and {VOTERS_KEY: keys[VOTERS_KEY]}
-    return restoring.restore(str(file), where, as_of, keys)
+    return restoring.restore(str(file), where, as_of, keys, world=WORLD)
 
 
 def exported(folder):

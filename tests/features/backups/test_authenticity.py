@@ -50,6 +50,7 @@ from tests.features.backups.places import (
     verify,
 )
 from tests.fork_server import ROOT, run
+from tests.worlds import WORLD
 
 APEX = parse_name("example.com")
 WWW = parse_name("www.example.com")
@@ -202,15 +203,17 @@ def test_a_learner_names_the_nodes_to_back_up_and_does_so_itself_when_told(
     write_keys(node, {RING.members: KEYS[RING.members]})
     with pytest.raises(InputError, match="Try again while the node runs"):
         # Refuse before copying: a large store would be copied in vain, again and again.
-        back_up(str(node), "0", str(tmp_path / "no such folder" / "b"))
+        back_up(str(node), "0", str(tmp_path / "no such folder" / "b"), world=WORLD)
     with store_in(tmp_path / "edge") as store:
         store.do(PutMember(Member("7", "uuid-7", "edge", "127.0.0.1:4329")))
     write_keys(tmp_path / "edge", {RING.members: KEYS[RING.members]})
     make_node(tmp_path / "edge", "7")
     with pytest.raises(InputError, match=r"Back up a voter \(0, 1, 2\), or add --unverified"):
-        back_up(str(tmp_path / "edge"), "7", str(tmp_path / "b"))
+        back_up(str(tmp_path / "edge"), "7", str(tmp_path / "b"), world=WORLD)
     assert not (tmp_path / "b").exists()
-    told = back_up(str(tmp_path / "edge"), "7", str(tmp_path / "b"), is_unverified=True)
+    told = back_up(
+        str(tmp_path / "edge"), "7", str(tmp_path / "b"), is_unverified=True, world=WORLD
+    )
     assert "NOT AUTHENTICATED" in told[-1]
     assert any("NOT AUTHENTICATED" in line for line in backup.verify(str(tmp_path / "b"), None))
 

@@ -15,6 +15,7 @@ from tests.cluster.operations.commands import add, candidates
 from tests.features.backups.places import CLUSTER, altered, backup_of, reading, store_in, verify
 from tests.fork_server import ROOT, run
 from tests.other_user import hide_python, nobody, reachable_folder
+from tests.worlds import WORLD
 
 
 @pytest.fixture
@@ -67,12 +68,12 @@ def test_a_disk_that_refuses_leaves_no_backup(node, tmp_path, monkeypatch):
 
 def test_a_directory_without_a_store_or_without_a_cluster_has_nothing_to_back_up(tmp_path):
     with pytest.raises(StoreError, match="no store"):
-        back_up(str(tmp_path), "0", str(tmp_path / "b"))
+        back_up(str(tmp_path), "0", str(tmp_path / "b"), world=WORLD)
     from dns_node.store.writer import StoreWriter
 
     StoreWriter(tmp_path).close()
     with pytest.raises(InputError, match="no cluster"):
-        back_up(str(tmp_path), "0", str(tmp_path / "b"))
+        back_up(str(tmp_path), "0", str(tmp_path / "b"), world=WORLD)
 
 
 def test_any_changed_octet_is_found(node, tmp_path):

@@ -8,8 +8,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from twisted.internet import threads
-from twisted.internet.defer import ensureDeferred, execute
+from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.members.key_exchange import read_keys
 from dns_node.config.cached_settings import FILE_NAME, compose_cached_settings
@@ -24,6 +23,7 @@ from dns_node.wire.rrtypes import A
 from tests.convergence.signatures import find_faults
 from tests.features.backups.places import altered, backup_of, is_sound, make_node, place, reading
 from tests.features.backups.test_working_zones import APEX, ZONE, Site, entered, nodes_in
+from tests.worlds import WORLD, InlineReactor
 
 pytestmark = pytest.mark.long
 
@@ -97,7 +97,7 @@ def validates(node):
 
 def recovered(node):
     damaged = (node / STORE).read_bytes()
-    lines, _ = recover(place(node), True)
+    lines, _ = recover(place(node), True, world=WORLD)
     assert is_sound(node) and (node / "damaged/store.1/1/data.mdb").read_bytes() == damaged
     return "\n".join(lines)
 
@@ -122,14 +122,14 @@ def test_a_damaged_store_is_not_backed_up_and_the_node_is_told(node, tmp_path, c
     assert list(tmp_path.iterdir()) == [node] and (node / STORE).with_name(SUSPECT).exists()
 
 
-def test_lost_changes_in_a_damaged_store_are_kept_and_reported(original, node, monkeypatch):
-    monkeypatch.setattr(threads, "deferToThreadPool", lambda _, __, *call: execute(*call))
+def test_lost_changes_in_a_damaged_store_are_kept_and_reported(original, node):
     api, member, backups = Mock(), Mock(), Mock()
     api.launch.node.data_dir, backups.write.side_effect = node, DamageError("a row")
-    assert ensureDeferred(LostChanges(None, api, member, backups).set_aside(8, 9)).result is None
+    lost = LostChanges(InlineReactor(), api, member, backups)
+    assert ensureDeferred(lost.set_aside(8, 9)).result is None
     (kept,) = node.glob("lost-changes/*")
     assert str(kept) in str(member.replica.set_losses.call_args)
-    assert recover(place(kept), True)[1] and records(kept) == records(original)
+    assert recover(place(kept), True, world=WORLD)[1] and records(kept) == records(original)
 
 
 EXACT = {
@@ -152,7 +152,7 @@ def test_no_record_is_lost_with(original, node, what):
 @pytest.mark.parametrize("mark", [ADDRESS, b"\2ns\7example\3net"], ids=["records", "apex"])
 def test_a_zeroed_page_loses_only_the_names_that_are_announced(original, node, mark):
     damage(node, page_with(mark))
-    announced = recover(place(node), False)[0][:-1]
+    announced = recover(place(node), False, world=WORLD)[0][:-1]
     report = recovered(node)
     lost = {owner for (owner, _), _ in records(original).items() - records(node).items()}
     assert lost and all(name_text(owner) in report for owner in lost)
@@ -184,9 +184,9 @@ def test_an_old_backup_of_a_damaged_store_is_restored_with_a_warning(node, tmp_p
     remove_checksums(node)
     file, keys, new = backup_of(node, tmp_path / "b"), read_keys(node), tmp_path / "new"
     altered(file, replacing(ADDRESS, FLIPPED), keys)
-    assert not backup_file.is_sound(file)
+    assert not backup_file.is_sound(WORLD, file)
     as_of = str(backup_file.read_tail(file).manifest.revision - back)
-    lines = restore(str(file), place(new), as_of, keys if has_key else None)
+    lines = restore(str(file), place(new), as_of, keys if has_key else None, world=WORLD)
     assert any(f"zone {ZONE}" in line for line in lines) and is_sound(new)
     assert not any("secret.org" in line for line in lines)
     if has_key:

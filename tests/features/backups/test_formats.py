@@ -35,6 +35,7 @@ from tests.features.backups.places import (
     verify,
 )
 from tests.fork_server import run
+from tests.worlds import WORLD
 
 
 def fixture_of(schema, tmp_path):
@@ -142,11 +143,11 @@ def test_a_newer_manifest_may_say_more_without_harm(node, tmp_path):
 
 
 def test_journal_identity_and_log_entries_of_newer_formats_are_refused(node, tmp_path):
-    disk = JournalDisk(tmp_path / "journal")
+    disk = JournalDisk(tmp_path / "journal", WORLD.rng)
     disk.write([PutMeta(b"format", 3)])
     disk.close()
     with pytest.raises(StoreError, match="journal of format 3"):
-        JournalDisk(tmp_path / "journal")
+        JournalDisk(tmp_path / "journal", WORLD.rng)
     (tmp_path / "node.json").write_text(json.dumps({"format": 2}))
     with pytest.raises(InputError, match="format 2; this release reads 1"):
         open_identity(tmp_path)

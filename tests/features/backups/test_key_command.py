@@ -11,6 +11,7 @@ from dns_node.diagnostics.errors import InputError
 from tests.cluster.operations.keyrings import first_keyring, fresh
 from tests.features.backups.places import CLUSTER, KEYS, VOTERS_KEY, reading, store_in
 from tests.fork_server import run
+from tests.worlds import WORLD
 
 
 @pytest.fixture
@@ -23,7 +24,7 @@ def node(tmp_path):
 
 def exported(node, name="exported"):
     file = node.parent / name
-    export(str(node), "0", str(file), str(node.parent / "passphrase"))
+    export(WORLD, str(node), "0", str(file), str(node.parent / "passphrase"))
     return file
 
 

@@ -38,6 +38,7 @@ from tests.features.backups.places import (
 )
 from tests.fork_server import run
 from tests.other_user import hide_python, nobody, reachable_folder
+from tests.worlds import WORLD
 
 APEX = parse_name("example.com")
 EXAMPLE = candidates("example.com")
@@ -76,7 +77,7 @@ def addresses(directory):
 
 def test_without_agreement_nothing_is_done_and_the_loss_is_spelt_out(node):
     before = {path: path.read_bytes() for path in node.rglob("data.mdb")}
-    lines, is_done = recover(place(node), False)
+    lines, is_done = recover(place(node), False, world=WORLD)
     text = "\n".join(lines)
     assert not is_done and "LOST" in text and "3 further entries" in text and "(1, 2)" in text
     assert {path: path.read_bytes() for path in node.rglob("data.mdb")} == before
@@ -84,12 +85,12 @@ def test_without_agreement_nothing_is_done_and_the_loss_is_spelt_out(node):
 
 
 def test_the_node_becomes_a_cluster_of_one_with_all_that_its_journal_has(node):
-    lines, is_done = recover(place(node), True)
+    lines, is_done = recover(place(node), True, world=WORLD)
     assert is_done and addresses(node) == [1, 2, 3]
     identity = open_identity(node, "0")
     assert identity.cluster_uuid not in ("", CLUSTER)
     with starting(node) as (machine, journal):
-        assert machine.members() == {"0": (open_key(node).fingerprint, "voter")}
+        assert machine.members() == {"0": (open_key(node, WORLD.rng).fingerprint, "voter")}
         assert journal.voters() == {"0"} and journal.getCurrentTerm() == 7
         assert machine.applied() == (journal.last_index, 7)
     with reading(node) as snapshot:
@@ -113,11 +114,11 @@ def test_an_attempt_that_broke_off_leaves_no_node_that_starts_and_is_made_again(
 
         patched.setattr(restoring, step, crash)
         with pytest.raises(ZeroDivisionError):
-            recover(place(node), True)
+            recover(place(node), True, world=WORLD)
     for _ in range(2):
         with pytest.raises(StoreError, match="no journal"), starting(node):
             pass
-    assert recover(place(node), True)[1] and addresses(node) == [1, 2, 3]
+    assert recover(place(node), True, world=WORLD)[1] and addresses(node) == [1, 2, 3]
     with starting(node) as (machine, _):
         assert list(machine.members()) == ["0"]
 
@@ -129,7 +130,7 @@ def test_a_store_whose_rows_do_not_fit_its_digest_is_said_to_be_damaged(node):
             transaction.zone(APEX).zone_id, {APEX: {16: RRset(16, 60, (b"\1x",))}}
         )
     writer.close()
-    lines, is_done = recover(place(node), False)
+    lines, is_done = recover(place(node), False, world=WORLD)
     assert not is_done and any("DAMAGED: zone example.com." in line for line in lines)
 
 
@@ -137,7 +138,7 @@ def test_a_node_starts_whose_last_election_brought_no_entry(node):
     journal = open_journal(node / "journal")
     journal.setCurrentTerm(9, "0")
     journal.close()
-    assert recover(place(node), True)[1]
+    assert recover(place(node), True, world=WORLD)[1]
     with starting(node) as (machine, journal):
         assert machine.applied() == (journal.last_index, journal.getCurrentTerm())
 
@@ -148,13 +149,13 @@ def test_a_backup_is_recommended_if_the_lost_names_are_unknown(tmp_path):
         store.do(add("www.example.com A 192.0.2.1"))
     make_node(tmp_path)
     zero_pages_with(tmp_path / "store/1/data.mdb", b"h500x")
-    assert "dns-node restore" in "".join(recover(place(tmp_path), False)[0])
+    assert "dns-node restore" in "".join(recover(place(tmp_path), False, world=WORLD)[0])
 
 
 def test_it_is_done_again_without_harm(node):
-    recover(place(node), True)
+    recover(place(node), True, world=WORLD)
     first = open_identity(node).cluster_uuid
-    recover(place(node), True)
+    recover(place(node), True, world=WORLD)
     assert open_identity(node).cluster_uuid != first and addresses(node) == [1, 2, 3]
     assert is_sound(node)
 
@@ -162,16 +163,16 @@ def test_it_is_done_again_without_harm(node):
 def test_a_running_node_and_another_node_s_directory_are_refused(node):
     lock = data_directory.lock(str(node))
     with pytest.raises(InputError, match="in use by another node"):
-        recover(place(node), True)
+        recover(place(node), True, world=WORLD)
     os.close(lock)
     other = restoring.FirstNode("1", str(node), "127.0.0.1:4322")
     with pytest.raises(InputError, match="of node 0, not of node 1"):
-        recover(other, True)
+        recover(other, True, world=WORLD)
 
 
 def test_a_directory_without_a_store_has_nothing_to_recover(tmp_path):
     with pytest.raises(InputError, match="no store"):
-        recover(place(tmp_path), True)
+        recover(place(tmp_path), True, world=WORLD)
 
 
 def test_entries_behind_a_hole_in_the_journal_are_not_applied(node):
@@ -181,7 +182,7 @@ def test_entries_behind_a_hole_in_the_journal_are_not_applied(node):
         log = journal.open_db(b"log")
         with journal.begin(log, write=True) as transaction:
             assert transaction.delete((index + 2).to_bytes(8))
-    assert recover(place(node), True)[1] and addresses(node) == [1]
+    assert recover(place(node), True, world=WORLD)[1] and addresses(node) == [1]
     assert kept_versions(node, "journal")
 
 
@@ -191,10 +192,10 @@ def test_a_new_cluster_needs_no_other_file_than_the_store(node, name, is_missing
     (node / name).unlink()
     if not is_missing:
         (node / name).write_bytes(b"\xff garbage")
-    assert recover(place(node), True)[1]
+    assert recover(place(node), True, world=WORLD)[1]
     assert addresses(node) == ([1] if "journal" in name else [1, 2, 3])
     with starting(node) as (machine, _):
-        assert machine.members() == {"0": (open_key(node).fingerprint, "voter")}
+        assert machine.members() == {"0": (open_key(node, WORLD.rng).fingerprint, "voter")}
     kept = [path.read_bytes() for path in node.glob("damaged/**/*") if path.is_file()]
     assert is_missing or b"\xff garbage" in kept
 
@@ -202,7 +203,7 @@ def test_a_new_cluster_needs_no_other_file_than_the_store(node, name, is_missing
 def test_the_restore_command_is_named_if_nothing_can_be_saved(node):
     os.truncate(node / "store/1/data.mdb", 100)
     with pytest.raises(InputError, match="dns-node restore"):
-        recover(place(node), True)
+        recover(place(node), True, world=WORLD)
     assert (node / "journal").exists()
 
 
@@ -228,5 +229,5 @@ def test_root_needs_no_python_that_the_owner_of_the_node_can_read(node, tmp_path
         directory = shutil.copytree(node, folder / "node")
         for path in (directory, *directory.rglob("*")):
             os.chown(path, nobody().uid, nobody().gid)
-        assert recover(place(directory), True)[1]
+        assert recover(place(directory), True, world=WORLD)[1]
         assert {path.stat().st_uid for path in directory.rglob("*")} == {nobody().uid}

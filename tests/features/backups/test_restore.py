@@ -46,6 +46,7 @@ from tests.features.backups.places import (
 from tests.fork_server import run
 from tests.model.test_store_against_dict import QUICK, commands
 from tests.other_user import hide_python, nobody, reachable_folder
+from tests.worlds import WORLD
 
 APEX = parse_name("example.com")
 EXAMPLE = candidates("example.com")
@@ -84,7 +85,7 @@ def test_the_first_start_has_the_settings_of_the_cluster(tmp_path):
 def test_a_restored_directory_is_a_new_cluster_of_one_that_a_node_starts_on(made, tmp_path):
     new = tmp_path / "new"
     restore(str(made), place(new), None)
-    identity, key = open_identity(new, "0"), open_key(new).fingerprint
+    identity, key = open_identity(new, "0"), open_key(new, WORLD.rng).fingerprint
     with starting(new) as (machine, journal):
         assert machine.members() == {"0": (key, "voter")}
         assert journal.voters() == {"0"} and not journal.is_new

@@ -28,6 +28,7 @@ from tests.convergence.oracle import Outside
 from tests.convergence.signatures import find_faults, is_trusted_by
 from tests.features.backups.places import KEYS, is_sound, place, reading
 from tests.interfaces.fake_node import ME, session_at
+from tests.worlds import WORLD
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("forked_signers")]
 
@@ -78,7 +79,9 @@ class Site(Cluster):
         """Replace the cluster with a restored one, in which no task has run yet."""
         self.stop(60 + days * DAY_S)
         self.data_dir = self.folder / f"restored-{next(self._numbers)}"
-        restore(backup[0], place(self.data_dir, **options), as_of and str(as_of), backup[1])
+        restore(
+            backup[0], place(self.data_dir, **options), as_of and str(as_of), backup[1], world=WORLD
+        )
         if backup[1]:
             self.start(PutMember(MEMBERS[1]))
         else:  # A real node makes new cluster keys when it starts.
@@ -178,7 +181,9 @@ def test_a_store_with_all_features_restores_with_all_options(site):
     for as_of in (None, *states):
         for given, gap in ((keys, None), (keys, 500), (None, None), (None, 500)):
             new = site.folder / f"{as_of}-{bool(given)}-{gap}"
-            report = restore(file, place(new, serial_gap=gap), as_of and str(as_of), given)
+            report = restore(
+                file, place(new, serial_gap=gap), as_of and str(as_of), given, world=WORLD
+            )
             assert is_sound(new)
             with reading(new) as snapshot:
                 found = {each: nodes_in(snapshot, *each) for each in zones}

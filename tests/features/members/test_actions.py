@@ -6,6 +6,7 @@ from dns_node.features.members.removal import Removal
 from dns_node.service.alarms import REMOVAL, Alarms
 from tests.interfaces.fake_node import FakeNode
 from tests.interfaces.http.conftest import Client
+from tests.worlds import WORLD
 
 HOOK = "https://hooks.example/secret"
 
@@ -32,12 +33,12 @@ def test_rules_for_keys_tell_upper_from_lower_case(node: FakeNode, client: Clien
 
 
 def test_a_removed_node_knows_it_after_a_restart_until_it_is_a_member(tmp_path: Path) -> None:
-    Removal(str(tmp_path), Alarms()).begin("REMOVED")
+    Removal(WORLD, str(tmp_path), Alarms()).begin("REMOVED")
     alarms = Alarms()
-    removal = Removal(str(tmp_path), alarms)
+    removal = Removal(WORLD, str(tmp_path), alarms)
     removal.recall()
     assert alarms.by_subject() == {REMOVAL: "REMOVED"}
     removal.end()
     assert not alarms.by_subject()
-    Removal(str(tmp_path), alarms).recall()
+    Removal(WORLD, str(tmp_path), alarms).recall()
     assert not alarms.by_subject()

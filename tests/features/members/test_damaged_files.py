@@ -23,6 +23,7 @@ from dns_node.transports.server_certificate import ServerCertificate
 from tests.cluster.operations.commands import Store
 from tests.file_damage import damaged, flipped, kept_aside, ruined
 from tests.service.key_cluster import Cluster
+from tests.worlds import WORLD
 
 
 @pytest.fixture
@@ -104,22 +105,22 @@ def test_on_a_hanging_disk_no_key_counts_as_saved_and_only_one_thread_waits(tmp_
 
 
 def test_a_flipped_bit_in_the_node_key_is_corrected_and_worse_damage_is_refused(tmp_path):
-    fingerprint, path = open_key(tmp_path).fingerprint, tmp_path / "node.key"
+    fingerprint, path = open_key(tmp_path, WORLD.rng).fingerprint, tmp_path / "node.key"
     good = path.read_bytes()
     for octets in flipped(good, 171):
         path.write_bytes(octets)
-        assert open_key(tmp_path).fingerprint == fingerprint
+        assert open_key(tmp_path, WORLD.rng).fingerprint == fingerprint
     for octets in ruined(good):
         path.write_bytes(octets)
         with pytest.raises(InputError, match="--force-new-cluster"):
-            open_key(tmp_path)
+            open_key(tmp_path, WORLD.rng)
         assert path.read_bytes() == octets
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("has_checksum", [True, False])
 def test_a_damaged_identity_is_rebuilt_from_the_store(tmp_path, has_checksum):
-    own = Member("1", open_key(tmp_path).fingerprint, "voter", "h:1")
+    own = Member("1", open_key(tmp_path, WORLD.rng).fingerprint, "voter", "h:1")
     members = (Member("0", "k0", "voter", "h:0"), own)
     identity = record_cluster(tmp_path, open_identity(tmp_path, "1"), "cluster", members)
     store = Store(tmp_path)
@@ -162,12 +163,14 @@ def test_a_running_node_rewrites_a_damaged_file_from_memory(cluster, name):
     directory = cluster.leader.directory
     ServerCertificate(str(directory), ["localhost"], Http)
     member = SimpleNamespace(
-        keys=cluster.leader.exchange, key=open_key(directory), identity=open_identity(directory)
+        keys=cluster.leader.exchange,
+        key=open_key(directory, WORLD.rng),
+        identity=open_identity(directory),
     )
     calls = SimpleQueue()
     reactor = SimpleNamespace(callFromThread=lambda *call: calls.put(partial(*call)))
     (directory / "store").mkdir(exist_ok=True)
-    checks = FileChecks(reactor, member, str(directory))
+    checks = FileChecks(WORLD, reactor, member, str(directory))
 
     def check():
         ensureDeferred(checks.check())
