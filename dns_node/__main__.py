@@ -6,8 +6,12 @@ without Twisted, LMDB and dnspython.
 
 import sys
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from dns_node.system.held_signals import hold_during_start
+
+if TYPE_CHECKING:
+    from dns_node.system.world import World
 
 EXIT_CONFIGURATION = 78
 """The configuration, the data directory or an address can't be used (EX_CONFIG)."""
@@ -22,15 +26,21 @@ def main(words: Sequence[str] | None = None) -> int:
         words = sys.argv[1:]
         if not words or words[0].startswith("-"):
             hold_during_start()  # Before the imports, which take time.
+    from dns_node.system.world import World
+
+    return run(World(), list(words))
+
+
+def run(world: "World", words: list[str]) -> int:
+    """Run one command line in *world*."""
     from dns_node.cli.subcommands import COMMANDS, run_subcommand
     from dns_node.diagnostics.printable import flush_output, say, tolerate_encoding
 
-    words = list(words)
     tolerate_encoding(sys.stdout)
     tolerate_encoding(sys.stderr)
     try:
         name = words[0] if words and words[0] in COMMANDS else ""
-        return run_subcommand(name, words[1:] if name else words)
+        return run_subcommand(world, name, words[1:] if name else words)
     except Exception as error:
         from dns_node.diagnostics.errors import DnsNodeError, UnavailableError
         from dns_node.interfaces.console.node_selection import AmbiguousNodeError

@@ -11,11 +11,16 @@ import pytest
 
 PACKAGE = Path(__file__).resolve().parents[1] / "dns_node"
 
-EXEMPT = (
-    "system/world.py", "system/monotonic_reactor.py", "__main__.py", "cli/query/",
-    "cli/health_check.py",
-)  # fmt: skip
-"""The real world, the entry point of the command line, and two plain DNS clients."""
+EXEMPT = {
+    "__main__.py": "the entry point of the command line",
+    "cli/health_check.py": "a plain DNS client",
+    "cli/query/": "a plain DNS client",
+    "interfaces/console/line_editor.py": "serves a real terminal",
+    "system/helper_process.py": "part of the real world",
+    "system/monotonic_reactor.py": "part of the real world",
+    "system/sockets.py": "waits for a foreign program to release a port",
+    "system/world.py": "the real world",
+}
 
 REPLACEMENTS = {
     r"time\.(time|monotonic|perf_counter|thread_time|process_time|clock_gettime|sleep)(_ns)?"
@@ -86,7 +91,7 @@ def violations_in(folder: Path) -> list[str]:
     return [
         f"{path.relative_to(PACKAGE.parent)}:{each}"
         for path in sorted(folder.rglob("*.py"))
-        if not str(path.relative_to(PACKAGE)).startswith(EXEMPT)
+        if not str(path.relative_to(PACKAGE)).startswith(tuple(EXEMPT))
         for each in violations(path.read_text(encoding="utf-8"))
     ]
 

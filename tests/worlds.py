@@ -8,6 +8,24 @@ from dns_node.system.world import World
 WORLD = World()
 
 
+class StillClock:
+    """Monotonic and processor time that stand still until a test advances the first."""
+
+    now_s = 0.0
+
+    def advance(self, seconds):
+        """Let time pass."""
+        self.now_s += seconds
+
+    def monotonic(self):
+        """Return the time that has passed."""
+        return self.now_s
+
+    def thread_time(self):
+        """Return 0."""
+        return 0.0
+
+
 class InlineReactor(Clock):
     """A reactor whose time stands still until a test advances it. It is its own thread pool, and
     runs each job at once."""

@@ -21,6 +21,7 @@ from dns_node.interfaces.console.node_selection import (
     select_data_dir,
 )
 from dns_node.system.running_nodes import running_nodes
+from dns_node.system.world import World
 
 OWN_OPTIONS: Final = ("-n", "--node", "-c", "--config", "--data-dir", "-o", "--output")
 VERB_OPTIONS: Final = ("--view", "--zone", "--device", "--client", "--limit", "--reason", "--wait",
@@ -41,7 +42,7 @@ class CommandLine(NamedTuple):
     """The verb and its arguments."""
 
 
-def run(arguments: list[str]) -> int:
+def run(world: World, arguments: list[str]) -> int:
     """Run ``dns-node ctl`` with *arguments*; return the exit status."""
     parser = _parser()
     command = sort_arguments(arguments)
@@ -53,7 +54,7 @@ def run(arguments: list[str]) -> int:
     if mistake := _find_mistake(command):
         parser.error(mistake)
     try:
-        status = _run_on(select_data_dir(options), command, options.output)
+        status = _run_on(world, select_data_dir(options), command, options.output)
     except AmbiguousNodeError as error:
         say(error, sys.stderr)
         status = NO_NODE
@@ -140,9 +141,11 @@ def _find_mistake(command: CommandLine) -> str | None:
     return None
 
 
-def _run_on(data_dir: str, command: CommandLine, output: str) -> int:
+def _run_on(world: World, data_dir: str, command: CommandLine, output: str) -> int:
     try:
-        status = run_ctl(data_dir, command.words, output=output, options=command.verb_options)
+        status = run_ctl(
+            data_dir, command.words, output=output, options=command.verb_options, world=world
+        )
     except KeyboardInterrupt:
         say("Interrupted. The node may go on; HISTORY shows which changes were made.", sys.stderr)
         import signal

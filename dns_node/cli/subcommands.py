@@ -4,6 +4,7 @@ from importlib import import_module
 from typing import Final
 
 from dns_node.system.gc_pauses import without_collection
+from dns_node.system.world import World
 
 COMMANDS: Final = {
     "": ("dns_node.processes.node_start", "run_command"),
@@ -23,9 +24,11 @@ COMMANDS: Final = {
 """The module and the function of each subcommand; '' is ``dns-node`` itself."""
 
 
-def run_subcommand(name: str, words: list[str]) -> int:
+def run_subcommand(world: World, name: str, words: list[str]) -> int:
     """Run the subcommand *name* with the arguments *words*; return the exit status."""
     module, function = COMMANDS[name]
     with without_collection():
         run = getattr(import_module(module), function)
-    return int(run(words))
+    return int(
+        run(world, words) if run.__code__.co_varnames[0] == "world" else run(words)
+    )  # PENDING

@@ -14,9 +14,10 @@ from dns_node.system.gc_pauses import without_collection
 from dns_node.system.launch import START_VARIABLE
 from dns_node.system.memory_file import create_memory_file, read_memory_file, write_memory_file
 from dns_node.system.private_variables import private_variables
+from dns_node.system.world import World
 
 
-def run_command(words: list[str]) -> int:
+def run_command(world: World, words: list[str]) -> int:
     """Run a node until it stops; return the exit status."""
     variables = _hide_private_variables(may_exec=words == sys.argv[1:])
     if not sys.flags.safe_path:
@@ -39,7 +40,7 @@ def run_command(words: list[str]) -> int:
             del os.environ[name]
         files = PrivateFiles()
         launch = msgspec.json.decode(_call_in_child(describe), type=supervisor.SupervisedNode)
-        return supervisor.run(launch, files)
+        return supervisor.run(world, launch, files)
 
 
 def _hide_private_variables(*, may_exec: bool) -> int:

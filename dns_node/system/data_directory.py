@@ -5,14 +5,14 @@ import errno
 import fcntl
 import os
 import stat
-import time
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from pathlib import Path
 
 from dns_node.config.image import is_in_docker
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.system.privileges import User, acting_as
 from dns_node.system.running_nodes import LOCK_NAME
+from dns_node.system.world import PENDING, Clock
 
 LOCK_WAIT_S = 3.0
 """Timeout for acquiring the lock. The children of a supervisor that was just killed hold it until
@@ -99,17 +99,13 @@ def check_writable(path: str) -> None:
         raise _problem(path, "cannot be written to", error) from None
 
 
-def lock(
-    path: str,
-    wait_s: float = LOCK_WAIT_S,
-    sleep: Callable[[float], None] = time.sleep,
-) -> int:
+def lock(path: str, *, clock: Clock = PENDING.clock) -> int:
     """Lock the data directory, write this process's id into the lock file (see `note`), and return
     the file's descriptor.
 
     Children inherit the descriptor, so the directory stays locked until the last of them has
     exited. Raises InputError with the holder's process id if the directory is still locked after
-    *wait_s*.
+    `LOCK_WAIT_S`.
     """
     name = os.path.join(path, LOCK_NAME)
     flags = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
@@ -120,14 +116,14 @@ def lock(
     if not stat.S_ISREG(os.fstat(descriptor).st_mode):
         os.close(descriptor)
         raise InputError([Problem(name, "is not a regular file.", "Remove it.")])
-    end_s = time.monotonic() + wait_s
+    end_s = clock.monotonic() + LOCK_WAIT_S
     while True:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             break
         except BlockingIOError:
-            if time.monotonic() < end_s:
-                sleep(0.05)
+            if clock.monotonic() < end_s:
+                clock.sleep(0.05)
                 continue
             holder = os.pread(descriptor, 32, 0).decode(errors="replace").partition("\n")[0]
             os.close(descriptor)

@@ -6,11 +6,12 @@ Anonymous, shared and swapped pages count. Mapped files don't, because the kerne
 import mmap
 import os
 import re
-import time
 from collections import defaultdict
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Final, NamedTuple
+
+from dns_node.system.world import PENDING, Clock
 
 FRESH_S: Final = 30.0
 """A process whose resident size has not changed is measured again only after this time."""
@@ -30,8 +31,8 @@ class MemoryUse:
     """Measures processes through *proc*. Results are cached, because the kernel visits every mapped
     page for a measurement, including those of a large store."""
 
-    def __init__(self, proc: Path = Path("/proc")):
-        self._proc = proc
+    def __init__(self, proc: Path = Path("/proc"), *, clock: Clock = PENDING.clock):
+        self._proc, self._clock = proc, clock
         self._known: dict[int, _Measurement] = {}
 
     def of_node(self, workers: Iterable[int]) -> int:
@@ -42,13 +43,13 @@ class MemoryUse:
     def of_trees(self, roots: Iterable[int]) -> int:
         """Return the octets that the processes *roots* and their descendants use."""
         pids = self._with_descendants(roots)
-        now_s, end_s = time.monotonic(), time.thread_time() + SLICE_S
+        now_s, end_s = self._clock.monotonic(), self._clock.thread_time() + SLICE_S
         known = self._known = {pid: each for pid, each in self._known.items() if pid in pids}
         for pid in sorted(pids, key=lambda pid: known[pid].at_s if pid in known else 0.0):
             stamp = self._resident_octets(pid)[0] >> 20, len(pids)
             if (old := known.get(pid)) is not None:
                 is_fresh = old.stamp == stamp and now_s - old.at_s < FRESH_S
-                if is_fresh or time.thread_time() > end_s:
+                if is_fresh or self._clock.thread_time() > end_s:
                     continue
             known[pid] = _Measurement(now_s, stamp, self._measure(pid))
         return sum(each.octets for each in known.values())

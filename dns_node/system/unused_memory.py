@@ -6,10 +6,11 @@ returns only the end of its heap. Left alone, a quiet process would keep its pea
 
 import ctypes
 import gc
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
+
+from dns_node.system.world import PENDING, Clock
 
 INTERVAL_MIN_S: Final = 10.0
 """Minimum time between two periodic collections, and between two trims of the heap."""
@@ -21,8 +22,6 @@ YOUNG_COLLECTIONS_MAX: Final = 30
 """Number of collections of young objects after which a full collection comes early."""
 LARGE_BLOCK_OCTETS: Final = 1 << 20
 """Size from which a block of memory returns to the system as soon as it is freed."""
-
-Clock = Callable[[], float]
 
 _libc = ctypes.CDLL(None)
 _M_MXFAST, _M_MMAP_THRESHOLD, _M_ARENA_MAX = 1, -3, -8
@@ -49,26 +48,27 @@ class _PacedTask:
 
     def __init__(self, work: Callable[[], object], share: float, clock: Clock):
         self._work, self._share, self._clock = work, share, clock
-        self._due_s = clock() + INTERVAL_MIN_S
+        self._due_s = clock.monotonic() + INTERVAL_MIN_S
 
     def run_if_due(self) -> None:
         """Do the work if its interval has passed."""
-        if self._clock() >= self._due_s:
+        if self._clock.monotonic() >= self._due_s:
             self.run()
 
     def run(self) -> None:
         """Do the work now, and begin the next interval."""
-        began_s = time.thread_time()
+        began_s = self._clock.thread_time()
         self._work()
-        took_s = time.thread_time() - began_s
-        self._due_s = self._clock() + max(INTERVAL_MIN_S, took_s / self._share)
+        took_s = self._clock.thread_time() - began_s
+        self._due_s = self._clock.monotonic() + max(INTERVAL_MIN_S, took_s / self._share)
 
 
 class MemoryReclaimer:
-    """Frees unused memory at intervals of the monotonic *clock*. A process calls one of the two
-    methods regularly. Objects that `gc.freeze` has excluded are never visited."""
+    """Frees unused memory at intervals. A process calls one of the two methods regularly.
+    Objects that `gc.freeze` has excluded are never visited."""
 
     def __init__(self, clock: Clock):
+        clock = PENDING.clock if callable(clock) else clock  # PENDING: pass world.clock
         self._collection = _PacedTask(self._collect_all, COLLECTION_SHARE, clock)
         self._trim = _PacedTask(_trim_heap, TRIM_SHARE, clock)
         self._young_collections = 0  # `gc.get_count` lacks this number in some releases of 3.14.

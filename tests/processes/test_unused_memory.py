@@ -7,11 +7,11 @@ import sys
 import weakref
 
 import pytest
-from twisted.internet.task import Clock
 
 from dns_node.system.gc_pauses import without_collection
 from dns_node.system.process import PACKAGE_ROOT
 from dns_node.system.unused_memory import INTERVAL_MIN_S, YOUNG_COLLECTIONS_MAX, MemoryReclaimer
+from tests.worlds import StillClock
 
 WEEK_S = 7 * 86_400
 
@@ -37,8 +37,8 @@ def no_collection():
 
 @pytest.mark.usefixtures("no_collection")
 def test_a_quiet_worker_frees_old_garbage_from_time_to_time():
-    clock = Clock()
-    reclaimer = MemoryReclaimer(clock.seconds)
+    clock = StillClock()
+    reclaimer = MemoryReclaimer(clock)
     for _ in range(2):
         garbage = old_garbage()
         clock.advance(INTERVAL_MIN_S / 2)
@@ -51,7 +51,7 @@ def test_a_quiet_worker_frees_old_garbage_from_time_to_time():
 
 @pytest.mark.usefixtures("no_collection")
 def test_a_busy_worker_frees_garbage_without_waiting():
-    reclaimer, garbage = MemoryReclaimer(Clock().seconds), old_garbage()
+    reclaimer, garbage = MemoryReclaimer(StillClock()), old_garbage()
     for _ in range(YOUNG_COLLECTIONS_MAX + 1):
         young = weakref.ref(Cycle())
         for _ in range(gc.get_threshold()[0]):
@@ -62,8 +62,8 @@ def test_a_busy_worker_frees_garbage_without_waiting():
 
 
 def test_the_node_frees_old_garbage_but_not_during_a_large_load():
-    clock = Clock()
-    reclaimer = MemoryReclaimer(clock.seconds)
+    clock = StillClock()
+    reclaimer = MemoryReclaimer(clock)
     clock.advance(WEEK_S)
     with without_collection():
         garbage = old_garbage()
@@ -74,8 +74,9 @@ def test_the_node_frees_old_garbage_but_not_during_a_large_load():
 
 
 LARGE_JOB = """
-import itertools, mmap, pathlib, threading
+import mmap, pathlib, threading
 from dns_node.system.unused_memory import MemoryReclaimer, configure_allocator
+from tests.worlds import StillClock
 
 def resident_mib():
     return int(pathlib.Path("/proc/self/statm").read_text().split()[1]) * mmap.PAGESIZE >> 20
@@ -86,7 +87,9 @@ thread = threading.Thread(target=lambda: blocks.extend(b"x" * 50_000 for _ in ra
 thread.start()
 thread.join()
 del blocks[:-1]
-MemoryReclaimer(itertools.count(step=3600).__next__).assist_collector()
+reclaimer = MemoryReclaimer(clock := StillClock())
+clock.advance(3600)
+reclaimer.assist_collector()
 print(resident_mib() - before_mib)
 """
 

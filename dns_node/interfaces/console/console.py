@@ -71,7 +71,7 @@ class Console:
         descriptor: int = 0,
         out: TextIO | None = None,
     ):
-        self._reactor = reactor
+        self._world, self._reactor = session.talk.api.world, reactor
         self._session = session
         self._on_quit = on_quit
         self._history_file = history_file
@@ -80,14 +80,14 @@ class Console:
         tolerate_encoding(self._out)
         self._progress = ProgressLine(self._out)
         self._is_terminal = os.isatty(descriptor)
-        self._script = ScriptReader(descriptor, LONG_LINE_OCTETS_MAX)
+        self._script = ScriptReader(descriptor, LONG_LINE_OCTETS_MAX, world=self._world)
         self._failed = FailedLines()
         self._terminal_state: Any = None
-        self._replies: queue.SimpleQueue[list[VerbReply]] = queue.SimpleQueue()
+        self._replies: queue.SimpleQueue[list[VerbReply]] = self._world.new_queue()
         """The replies of each reactor iteration. An empty list means that the console stops."""
         self._unsent: list[VerbReply] = []
-        self._counts: queue.SimpleQueue[int] = queue.SimpleQueue()
-        self._is_stopped = threading.Event()
+        self._counts: queue.SimpleQueue[int] = self._world.new_queue()
+        self._is_stopped = self._world.new_event()
         self._reader: LineReader | None = None
         self._logs: LogListener | None = None
         self._thread: threading.Thread | None = None
@@ -105,11 +105,8 @@ class Console:
                 self._terminal_state = termios.tcgetattr(self._descriptor)
             if path := os.environ.get(CONSOLE_VARIABLE):
                 with contextlib.suppress(OSError):  # Each process then prints its own lines.
-                    self._logs = LogListener(path, self._show)
-        # Use a daemon thread: a thread blocked in read() cannot be stopped, and must not delay the
-        # exit.
-        self._thread = threading.Thread(target=self._run, name="console", daemon=True)
-        self._thread.start()
+                    self._logs = LogListener(self._world, path, self._show)
+        self._thread = self._world.start_thread("console", self._run)
 
     def stop(self) -> None:
         """Stop answering and put the terminal back as it was."""
@@ -338,7 +335,7 @@ class Console:
 
     def _complete(self, line: str) -> list[str]:
         """Return the completions for the last word of *line*; a busy node offers none."""
-        found: queue.SimpleQueue[list[str]] = queue.SimpleQueue()
+        found: queue.SimpleQueue[list[str]] = self._world.new_queue()
         api, interface = self._session.talk.api, self._session.talk.actor.interface
         table = self._session.table
         self._reactor.callFromThread(lambda: found.put(complete(table, api, line, interface)))

@@ -46,6 +46,7 @@ from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.interfaces.console.shell_question import confirm_in_shell, is_typed_command
 from dns_node.system.unix_socket import path_to_connect
+from dns_node.system.world import PENDING, World
 
 if TYPE_CHECKING:
     from dns_node.interfaces.console.line_reader import LineReader
@@ -92,6 +93,8 @@ def run_ctl(
     lines: Iterator[str] | None = None,
     output: str = "text",
     options: Sequence[str] = (),
+    *,
+    world: World = PENDING,
 ) -> int:
     """Run the command in *words*, print the reply to *out*, and return the exit status: 0 done, 1
     refused, 2 outcome unknown, 3 no node is running on *data_dir* (reported on *err*).
@@ -103,18 +106,18 @@ def run_ctl(
     """
     printer = Output(out, err, is_json=output == "json")
     try:
-        link = _connect(data_dir, REPLY_TIMEOUT_S)
+        link = _connect(world, data_dir, REPLY_TIMEOUT_S)
     except OSError as error:
         printer.notify(_describe_connect_error(data_dir, error))
         return NO_NODE
     with link, link.makefile("rb") as replies:
         client = _Client(link, replies, printer, options)
         if not words:
-            client.run_script(_read_typed_lines(data_dir, client))
+            client.run_script(_read_typed_lines(world, data_dir, client))
             return DONE if client.last.is_answered else UNKNOWN
         if list(words) != ["-"]:
             return client.run_command(words)
-        script = _read_standard_input() if lines is None else map(_Line, lines)
+        script = _read_standard_input(world) if lines is None else map(_Line, lines)
         try:
             return client.run_script(script)
         except _UnreadableError as error:
@@ -257,14 +260,15 @@ class _Client:
         return self.last.exit_status
 
 
-def _read_typed_lines(data_dir: str, client: _Client) -> Iterator[_Line]:
+def _read_typed_lines(world: World, data_dir: str, client: _Client) -> Iterator[_Line]:
     """Yield the lines of the line editor as `_read_standard_input` does, until QUIT or Ctrl-D."""
     from dns_node.interfaces.console.line_reader import open_reader, prompt_for
 
     greeting = "HELP lists the verbs. Ctrl-D or QUIT leaves this console; the node keeps running."
     say(fit_to_terminal(greeting, sys.stdout))
     name, history = " ".join(("ctl", *client.options)), os.path.expanduser(HISTORY_FILE)
-    with contextlib.closing(open_reader(partial(completions, data_dir), history)) as reader:
+    complete = partial(completions, data_dir, world=world)
+    with contextlib.closing(open_reader(complete, history)) as reader:
         while True:
             is_typed = reader.is_idle()
             if is_typed:
@@ -289,9 +293,10 @@ class _UnreadableError(Exception):
     """Standard input can't be read."""
 
 
-def _read_standard_input() -> Iterator[_Line]:
+def _read_standard_input(world: World) -> Iterator[_Line]:
     """Yield the lines of standard input."""
-    reader, is_terminal, is_typed = ScriptReader(0, SENT_CHARACTERS_MAX), os.isatty(0), False
+    reader = ScriptReader(0, SENT_CHARACTERS_MAX, world=world)
+    is_terminal, is_typed = os.isatty(0), False
     try:
         for line in reader:
             yield _Line(line, is_typed, reader)
@@ -300,11 +305,11 @@ def _read_standard_input() -> Iterator[_Line]:
         raise _UnreadableError(f"cannot read standard input: {error.strerror}.") from None
 
 
-def ask_node(data_dir: str, request: dict[str, Any], out: TextIO) -> int:
+def ask_node(data_dir: str, request: dict[str, Any], out: TextIO, *, world: World = PENDING) -> int:
     """Send one *request*, which may hold secrets, and print the reply to *out*; return the exit
     status as `run_ctl` does."""
     try:
-        link = _connect(data_dir, REPLY_TIMEOUT_S)
+        link = _connect(world, data_dir, REPLY_TIMEOUT_S)
     except OSError as error:
         say(_describe_connect_error(data_dir, error), out)
         return NO_NODE
@@ -342,13 +347,18 @@ def _describe_connect_error(data_dir: str, error: OSError) -> str:
     )
 
 
-def completions(data_dir: str, line: str, interface: str = "ctl") -> list[str]:
+def completions(
+    data_dir: str, line: str, interface: str = "ctl", *, world: World = PENDING
+) -> list[str]:
     """Return the completions that the node on *data_dir* offers for the last word of *line*,
     including their trailing space. Empty if no node answers."""
     found = []
     try:
         request = json.dumps({"complete": line, "door": interface, "cwd": os.getcwd()})
-        with _connect(data_dir, COMPLETION_TIMEOUT_S) as link, link.makefile("rb") as replies:
+        with (
+            _connect(world, data_dir, COMPLETION_TIMEOUT_S) as link,
+            link.makefile("rb") as replies,
+        ):
             link.sendall(f"{request}\n".encode())
             for reply in map(json.loads, replies):
                 if "exit" in reply:
@@ -359,11 +369,11 @@ def completions(data_dir: str, line: str, interface: str = "ctl") -> list[str]:
     return found
 
 
-def _connect(data_dir: str, timeout_s: float) -> socket.socket:
-    link = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+def _connect(world: World, data_dir: str, timeout_s: float) -> socket.socket:
+    link = world.new_socket(socket.AF_UNIX, socket.SOCK_STREAM)
     link.settimeout(timeout_s)
     try:
-        with path_to_connect(data_dir) as path:
+        with path_to_connect(world, data_dir) as path:
             link.connect(path)
     except OSError:
         link.close()

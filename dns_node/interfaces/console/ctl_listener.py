@@ -146,7 +146,8 @@ class ControlProtocol(LineOnlyReceiver):
         """Ask the client for the files *name*. A transfer that breaks off yields no files."""
         self._file_lines = DeferredQueue()
         try:
-            return await fetch_unreadable(self.transport.write, self._file_lines, name, octets_max)
+            reactor, write = self._interface.reactor, self.transport.write
+            return await fetch_unreadable(reactor, write, self._file_lines, name, octets_max)
         except (ValueError, msgspec.ValidationError):
             self.transport.loseConnection()
             return NOT_SENT
@@ -269,7 +270,7 @@ class ControlListener(Factory):
     noisy = False
 
     def __init__(self, reactor: Any, api: NodeApi, features: Features, data_dir: str):
-        self._reactor = reactor
+        self.reactor = reactor
         self._api, self._features = api, features
         self._data_dir = data_dir
         self._open: set[ControlProtocol] = set()
@@ -296,7 +297,7 @@ class ControlListener(Factory):
         # between.
         old = os.umask(0o177)
         try:
-            self._port = self._reactor.listenUNIX(path, self, backlog=64, mode=0o600)
+            self._port = self.reactor.listenUNIX(path, self, backlog=64, mode=0o600)
         finally:
             os.umask(old)
 

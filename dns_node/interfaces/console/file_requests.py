@@ -5,13 +5,14 @@ import json
 import os
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
+from typing import Any
 
 import msgspec
 from twisted.internet.defer import DeferredQueue
-from twisted.internet.threads import deferToThread
 
 from dns_node.dns.zone.sent_files import SentFiles
 from dns_node.system.file_patterns import Omission
+from dns_node.system.threads import run_in_pool
 
 
 class _Message(msgspec.Struct, gc=False):
@@ -26,7 +27,11 @@ class _Message(msgspec.Struct, gc=False):
 
 
 async def fetch_unreadable(
-    write: Callable[[bytes], object], lines: DeferredQueue[bytes], name: str, octets_max: int
+    reactor: Any,
+    write: Callable[[bytes], object],
+    lines: DeferredQueue[bytes],
+    name: str,
+    octets_max: int,
 ) -> SentFiles:
     """Ask the client which files *name* stands for, and then for those that the node can't read.
 
@@ -42,9 +47,9 @@ async def fetch_unreadable(
         return messages
 
     messages = await ask([])
-    if wanted := await deferToThread(_choose, name, messages):
+    if wanted := await run_in_pool(reactor, _choose, name, messages):
         messages = await ask(wanted)
-    return await deferToThread(_assemble, messages, set(wanted))
+    return await run_in_pool(reactor, _assemble, messages, set(wanted))
 
 
 def _choose(name: str, messages: Sequence[_Message]) -> list[str]:

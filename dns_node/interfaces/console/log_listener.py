@@ -6,12 +6,12 @@ A process that finds no listener writes to the terminal itself; see `diagnostics
 import contextlib
 import os
 import socket
-import threading
 from collections.abc import Callable
 from typing import Final
 
 from dns_node.diagnostics.logs import send_to_console
 from dns_node.system.unix_socket import bind_privately
+from dns_node.system.world import World
 
 MESSAGE_OCTETS_MAX: Final = 1 << 18
 TIMEOUT_S: Final = 1.0
@@ -24,12 +24,11 @@ class LogListener:
     Each record has its own connection, because a datagram socket may queue as few as ten.
     """
 
-    def __init__(self, path: str, say: Callable[[str], None]):
+    def __init__(self, world: World, path: str, say: Callable[[str], None]):
         self._path, self._say = path, say
         self._socket = bind_privately(*os.path.split(path), socket.SOCK_SEQPACKET)
         self._socket.listen(socket.SOMAXCONN)
-        self._thread = threading.Thread(target=self._run, name="console log", daemon=True)
-        self._thread.start()
+        self._thread = world.start_thread("console log", self._run)
 
     def enqueue(self, text: str) -> None:
         """Print *text* after the records that have arrived, or at once if it can't be queued."""

@@ -15,6 +15,7 @@ from dns_node.interfaces.console.continued_lines import (
     first_whole_lines,
     join_record,
 )
+from dns_node.system.world import PENDING, World
 
 READ_OCTETS: Final = 65_536
 _MARKS: Final = (
@@ -90,8 +91,8 @@ def _choose_decoder(head: bytes) -> codecs.IncrementalDecoder:
 class ScriptReader:
     """An iterator over the lines that arrive on *descriptor*; see `ScriptDecoder`."""
 
-    def __init__(self, descriptor: int, characters_max: int):
-        self._descriptor = descriptor
+    def __init__(self, descriptor: int, characters_max: int, *, world: World = PENDING):
+        self._descriptor, self._world = descriptor, world
         self._decoder = ScriptDecoder(characters_max)
         self._lines: deque[str] = deque()
         self._has_ended = False
@@ -132,22 +133,20 @@ class ScriptReader:
                 raise self._error
             if self._has_ended:
                 return None
-            if not self._read():
-                has_input(self._descriptor, timeout_ms=-1)
+            self._world.await_input([self._descriptor], None)
+            self._read()
         return self._lines.popleft()
 
-    def _read(self) -> bool:
-        """Read once; return False if nothing has arrived."""
+    def _read(self) -> None:
         try:
             octets = os.read(self._descriptor, READ_OCTETS)
         except BlockingIOError:  # Another process has made the descriptor non-blocking.
-            return False
+            pass
         except OSError as error:
             self._error, self._has_ended = error, True
         else:
             self._has_ended = not octets
             self._lines += self._decoder.feed(octets)
-        return True
 
     def is_idle(self) -> bool:
         """Return whether no further input is pending."""

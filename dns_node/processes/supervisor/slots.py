@@ -3,6 +3,7 @@
 import os
 import signal
 from dataclasses import dataclass, field
+from random import Random
 
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS
 from dns_node.dns.answer.block_layout import (
@@ -17,6 +18,7 @@ from dns_node.system.memory_file import create_memory_file
 from dns_node.system.pipe import Pair, make_pair
 from dns_node.system.restart_backoff import RestartBackoff
 from dns_node.system.sockets import WorkerSockets
+from dns_node.system.world import PENDING
 
 
 @dataclass(slots=True)
@@ -112,12 +114,12 @@ class WorkerSlot:
         os.close(self.counters)
 
 
-def make_block(workers: int) -> int:
+def make_block(workers: int, *, rng: Random = PENDING.rng) -> int:
     """Create the shared memory in which a node's processes keep limits and cookie secrets, sized
     for *workers* workers (see `block_layout`). Return its file descriptor."""
     descriptor = create_memory_file("dns-node-limits")
     os.ftruncate(descriptor, block_size_octets(workers))
-    os.pwrite(descriptor, compose_head(os.urandom(HASH_KEY_SIZE_OCTETS)), 0)
+    os.pwrite(descriptor, compose_head(rng.randbytes(HASH_KEY_SIZE_OCTETS)), 0)
     return descriptor
 
 

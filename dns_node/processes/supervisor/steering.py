@@ -9,12 +9,10 @@ import contextlib
 import ctypes
 import socket
 import struct
-import time
 from collections.abc import Sequence
 from typing import Final
 
 from dns_node.config.budget import SO_ATTACH_REUSEPORT_CBPF
-from dns_node.system.readable import is_readable
 from dns_node.system.sockets import WorkerSockets
 
 _SO_DETACH_REUSEPORT_BPF: Final = 68
@@ -41,17 +39,18 @@ def rest(sockets: WorkerSockets) -> None:
                 bound.socket.recv(1)
 
 
-def stop_listening(sockets: WorkerSockets, wait_s: float = 0.0) -> None:
-    """Stop listening on TCP. That resets waiting connections, so first wait up to *wait_s* for a
-    worker to accept them."""
-    end_s = time.monotonic() + wait_s
-    for bound in sockets.streams:
-        # Shut down only listening sockets. On any other socket, the kernel would remember the
-        # shutdown, and apply it to every connection that a later worker accepts.
-        if bound.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
-            while time.monotonic() < end_s and is_readable(bound.socket):
-                time.sleep(0.001)
-            bound.socket.shutdown(socket.SHUT_RDWR)
+def listening_sockets(sockets: WorkerSockets) -> list[socket.socket]:
+    """Return the TCP sockets that are listening."""
+    streams = (bound.socket for bound in sockets.streams)
+    return [each for each in streams if each.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN)]
+
+
+def stop_listening(sockets: WorkerSockets) -> None:
+    """Stop listening on TCP, which resets waiting connections."""
+    # Shut down only listening sockets. On any other socket, the kernel would remember the shutdown,
+    # and apply it to every connection that a later worker accepts.
+    for each in listening_sockets(sockets):
+        each.shutdown(socket.SHUT_RDWR)
 
 
 def steer(

@@ -8,7 +8,6 @@ import os
 import signal
 import socket
 import sys
-import time
 from collections.abc import Iterable, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NoReturn
@@ -18,10 +17,9 @@ from dns_node.processes.supervisor.listener_sockets import ListenerSockets
 from dns_node.processes.supervisor.log import SupervisorLog
 from dns_node.processes.supervisor.readdressing import readdress
 from dns_node.processes.supervisor.slots import WorkerSlot
-from dns_node.processes.supervisor.steering import stop_listening
+from dns_node.processes.supervisor.steering import listening_sockets, stop_listening
 from dns_node.system import data_directory, pipe
 from dns_node.system.launch import START_VARIABLE, SupervisedNode, passed_start, read_start
-from dns_node.system.readable import is_readable
 from dns_node.system.sockets import (
     BoundSocket,
     WorkerSockets,
@@ -29,6 +27,7 @@ from dns_node.system.sockets import (
     resolve_ports,
     without_unavailable_ipv6,
 )
+from dns_node.system.world import Clock, World
 from dns_node.wire.transport import TRANSPORTS
 
 VARIABLE: Final = "DNS_NODE_INHERITED"
@@ -60,21 +59,22 @@ class Predecessors:
         """The time at which `reap` has to kill the remaining workers."""
         return self._deadline_s if self._channels else float("inf")
 
-    def retire(self, successors: Iterable[WorkerSlot], stop_s: float) -> None:
+    def retire(self, world: World, successors: Iterable[WorkerSlot], stop_s: float) -> None:
         """Wait until all *successors* have finished loading, then signal the old workers to finish
         their pending queries and exit. `reap` kills any that still run after *stop_s*."""
         if not self._channels:
             return
-        end_s = time.monotonic() + LOAD_S_MAX
+        end_s = world.clock.monotonic() + LOAD_S_MAX
         for slot in successors:
-            while slot.child is not None and (left_s := end_s - time.monotonic()) > 0:
-                is_readable(slot.pair.far, left_s)
+            while slot.child is not None and (left_s := end_s - world.clock.monotonic()) > 0:
+                world.await_input([slot.pair.far.fileno()], left_s)
                 if (pipe.receive(slot.pair.far) or {}).get("loaded"):
                     break
         for slot in successors:
             if slot.is_spare:  # The previous release may have run more workers.
-                stop_listening(slot.sockets, ACCEPT_S)
-        self._deadline_s = time.monotonic() + stop_s
+                _await_accepted(world, slot.sockets)
+                stop_listening(slot.sockets)
+        self._deadline_s = world.clock.monotonic() + stop_s
         for pid in self._channels:
             os.kill(pid, signal.SIGTERM)
 
@@ -87,6 +87,14 @@ class Predecessors:
                 os.kill(pid, signal.SIGKILL)
         if now_s >= self._deadline_s:
             self._deadline_s = float("inf")
+
+
+def _await_accepted(world: World, sockets: WorkerSockets) -> None:
+    """Wait up to `ACCEPT_S` until no connection waits at *sockets*."""
+    descriptors = [each.fileno() for each in listening_sockets(sockets)]
+    end_s = world.clock.monotonic() + ACCEPT_S
+    while world.clock.monotonic() < end_s and world.await_input(descriptors, 0):
+        world.clock.sleep(0.001)
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,10 +112,10 @@ class Holdings:
     is_inherited: bool = False
 
 
-def begin(launch: SupervisedNode, notes: SupervisorLog) -> Holdings:
+def begin(clock: Clock, launch: SupervisedNode, notes: SupervisorLog) -> Holdings:
     """Lock the data directory and bind the sockets for a fresh start. Raises InputError if another
     node uses the data directory, or if an address can't be used."""
-    lock = data_directory.lock(launch.data_dir)
+    lock = data_directory.lock(launch.data_dir, clock=clock)
     addresses = without_unavailable_ipv6(launch.addresses)
     if any(host == "::1" for host, _ in set(launch.addresses).difference(addresses)):
         notes.say("warning", "this machine has no IPv6 loopback address, so nothing listens on ::1")

@@ -6,11 +6,9 @@ ends all other processes of the node.
 """
 
 import os
-import select
 import signal
 import socket
 import sys
-import time
 from collections.abc import Iterable
 from functools import partial
 from typing import Any
@@ -28,10 +26,10 @@ from dns_node.processes.supervisor.terminal import Terminal
 from dns_node.processes.supervisor.upgrade_check import UpgradeCheck
 from dns_node.processes.supervisor.worker_pool import WorkerPool
 from dns_node.system import data_directory, out_of_memory, pipe, privileges, process
-from dns_node.system.forking import start_child
 from dns_node.system.held_signals import RELOADING, STOPPING, hold_across_exec, read_signals
 from dns_node.system.launch import EXIT_CONFIGURATION, EXIT_REPAIRED, EXIT_RESTART, SupervisedNode
 from dns_node.system.memory_file import create_memory_file
+from dns_node.system.world import World
 
 __all__ = ["EXIT_CONFIGURATION", "SupervisedNode", "run"]
 
@@ -39,7 +37,7 @@ _HANDLED = (*STOPPING, *RELOADING, signal.SIGCHLD, out_of_memory.REPORT)
 _TERMINAL_CLOSED = "its terminal was closed. To prevent that, start it with nohup or as a service"
 
 
-def run(launch: SupervisedNode, files: PrivateFiles) -> int:
+def run(world: World, launch: SupervisedNode, files: PrivateFiles) -> int:
     """Run the node until it ends; return the process's exit status.
 
     That is 0 after SIGTERM, SIGINT or a regular end of the node, and 78 when the node has reported
@@ -57,10 +55,11 @@ def run(launch: SupervisedNode, files: PrivateFiles) -> int:
     process.check_runnable(launch.node_command[0])
     data_directory.check_writable(launch.data_dir)
     notes = SupervisorLog(sys.stderr, launch.log_format)
-    held = succession.take_over(os.environ, launch, notes) or succession.begin(launch, notes)
+    held = succession.take_over(os.environ, launch, notes)
+    held = held or succession.begin(world.clock, launch, notes)
     data_directory.note(held.lock, held.addresses if held.sockets else ())
     try:
-        supervisor = Supervisor(launch, files, held)
+        supervisor = Supervisor(world, launch, files, held)
         privileges.confine()
         process.allow_inspection()
         return supervisor.run()
@@ -72,7 +71,10 @@ class Supervisor:
     """The supervisor's main loop: waits for signals and for messages from the node process, and
     starts, restarts and stops the children."""
 
-    def __init__(self, launch: SupervisedNode, files: PrivateFiles, held: succession.Holdings):
+    def __init__(
+        self, world: World, launch: SupervisedNode, files: PrivateFiles, held: succession.Holdings
+    ):
+        self._world, self._clock = world, world.clock
         self._launch = launch
         self._addresses = held.addresses
         self._lock = held.lock
@@ -80,7 +82,7 @@ class Supervisor:
         set_time_zone(launch.log_time_zone)
         self._notes = SupervisorLog(sys.stderr, launch.log_format, launch.log_level)
         self._node = NodeSlot(pipe.make_pair(), ListenerSockets(launch.listeners, held.listeners))
-        self._block = make_block(len(held.sockets))
+        self._block = make_block(len(held.sockets), rng=world.rng)
         self._workers = WorkerPool(held.sockets, launch.workers, self._notes)
         self._resolver_memory = create_memory_file("dns-node-resolver")
         note_running(self._block, self._workers.running)
@@ -117,10 +119,10 @@ class Supervisor:
             if self._workers.running:
                 self._code.load(name for name, places in self._launch.encrypted.items() if places)
             self._on_signals(read_signals(wake_read))
-            self._start_workers(time.monotonic())
+            self._start_workers(self._clock.monotonic())
             self._await_first_worker(wake_read)
-            self._predecessors.retire(self._workers, self._launch.stop_workers_s)
-            self._start_due(time.monotonic())
+            self._predecessors.retire(self._world, self._workers, self._launch.stop_workers_s)
+            self._start_due(self._clock.monotonic())
             self._loop(wake_read)
             if self._has_successor:
                 hold_across_exec(wake_read)
@@ -146,23 +148,21 @@ class Supervisor:
 
     def _loop(self, wake: int) -> None:
         channel = self._node.pair.near
-        poll = select.poll()
-        poll.register(wake, select.POLLIN)
-        poll.register(channel, select.POLLIN)
         timeout_s = 0.0  # A child may have ended before the loop began.
         while self._stop_stage != "ended":
-            for descriptor, _ in poll.poll(max(0.0, min(timeout_s, 60.0)) * 1000 + 1):
+            timeout_s = max(0.0, min(timeout_s, 60.0)) + 0.001
+            for descriptor in self._world.await_input((wake, channel.fileno()), timeout_s):
                 if descriptor == wake:
                     self._on_signals(read_signals(wake))
                 else:
                     self._on_node_messages(channel)
-            now_s = time.monotonic()
+            now_s = self._clock.monotonic()
             self._reap(now_s)
             self._advance_upgrade(now_s)
             self._start_due(now_s)
             self._report_incidents(now_s)
             self._advance_stop(now_s)
-            timeout_s = self._next_due_s() - time.monotonic()
+            timeout_s = self._next_due_s() - self._clock.monotonic()
 
     @property
     def _slots(self) -> tuple[NodeSlot | WorkerSlot, ...]:
@@ -174,7 +174,7 @@ class Supervisor:
             due.append(self._stop_deadline_s)
         if self._upgrade_check is not None:
             due.append(self._upgrade_check.deadline_s)
-        return min(*due, self._predecessors.due_s, time.monotonic() + 60.0)
+        return min(*due, self._predecessors.due_s, self._clock.monotonic() + 60.0)
 
     # ---- starting
 
@@ -187,12 +187,9 @@ class Supervisor:
         """Wait until a worker answers, or a signal arrives, before starting the node process.  The
         node process is larger, and starting both at once would double the time to the first
         answer."""
-        poll = select.poll()
-        poll.register(wake, select.POLLIN)
-        for worker in self._workers:
-            poll.register(worker.pair.far, select.POLLIN)  # the worker is ready
         if any(worker.child is not None for worker in self._workers):
-            poll.poll(self._launch.first_worker_s * 1000)
+            channels = (worker.pair.far.fileno() for worker in self._workers)
+            self._world.await_input((wake, *channels), self._launch.first_worker_s)
 
     def _start_workers(self, now_s: float) -> None:
         for worker in self._workers:
@@ -237,7 +234,7 @@ class Supervisor:
             descriptors += worker.pair.far.fileno(), worker.counters
         node.plan.on_start(now_s)
         try:
-            node.child = start_child(
+            node.child = self._world.start_child(
                 self._launch.node_command, partial(self._files.prepare, "node", start),
                 descriptors, is_foreground=True, shares_code=self._code.is_current(),
             )  # fmt: skip
@@ -267,7 +264,7 @@ class Supervisor:
                 "node": self._launch.node,
             }
             descriptors = [*worker.descriptors(), self._lock, self._block, self._resolver_memory]
-            worker.child = start_child(
+            worker.child = self._world.start_child(
                 self._launch.worker_command, partial(self._files.prepare, "worker", start),
                 descriptors, shares_code=self._code.is_current(),
             )  # fmt: skip
@@ -384,10 +381,12 @@ class Supervisor:
                 elif self._stop_stage:
                     is_node = self._stop_stage == "node"
                     slots: Iterable[Any] = [self._node] if is_node else self._workers
-                    self._kill(slots, "is killed after a second stop signal", time.monotonic())
+                    self._kill(
+                        slots, "is killed after a second stop signal", self._clock.monotonic()
+                    )
                 else:
                     pipe.send(self._node.pair.near, {"event": "stop"})
-                    self._begin_stop(time.monotonic())
+                    self._begin_stop(self._clock.monotonic())
             elif number == signal.SIGHUP and self._terminal.is_lost():
                 # SIGHUP means "reload", but also "the terminal window was closed", and a node must
                 # not outlive its window.
@@ -395,16 +394,16 @@ class Supervisor:
             elif number == signal.SIGHUP and not self._stop_stage:
                 self._node.reload()  # During a switch, the successor reads all files anyway.
             elif number == signal.SIGUSR2 and not self._stop_stage:
-                self._begin_upgrade(time.monotonic())
+                self._begin_upgrade(self._clock.monotonic())
             elif number == out_of_memory.REPORT:
-                self._incidents.note_report(time.monotonic())
+                self._incidents.note_report(self._clock.monotonic())
 
     def _on_terminal_closed(self) -> None:
         if self._has_successor or not self._stop_stage:
             self._has_successor = False
             self._notes.say("warning", f"this node stops because {_TERMINAL_CLOSED}")
             self._terminal.record_loss(self._launch.data_dir)
-            self._begin_stop(time.monotonic())
+            self._begin_stop(self._clock.monotonic())
 
     # ---- upgrading
 
@@ -413,7 +412,7 @@ class Supervisor:
         self._cancel_upgrade()  # The installation may have changed since an earlier signal.
         self._notes.notify("RELOADING=1")
         try:
-            self._upgrade_check = UpgradeCheck(self._launch, self._files, now_s)
+            self._upgrade_check = UpgradeCheck(self._world, self._launch, self._files, now_s)
         except OSError as error:
             self._refuse_upgrade(str(error))
 

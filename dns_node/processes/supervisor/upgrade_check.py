@@ -6,19 +6,19 @@ from typing import Any
 
 from dns_node.processes.supervisor.private_files import PrivateFiles
 from dns_node.system import process
-from dns_node.system.forking import start_child
 from dns_node.system.launch import SupervisedNode
 from dns_node.system.memory_file import create_memory_file, read_memory_file
+from dns_node.system.world import World
 
 
 class UpgradeCheck:
     """A running check, which fails at *deadline_s*. Raises OSError if it can't be started."""
 
-    def __init__(self, launch: SupervisedNode, files: PrivateFiles, now_s: float):
+    def __init__(self, world: World, launch: SupervisedNode, files: PrivateFiles, now_s: float):
         self.deadline_s = now_s + launch.upgrade_check_s
         self._errors = create_memory_file("upgrade-check")
         try:
-            self._child = start_child(
+            self._child = world.start_child(
                 launch.upgrade_check_command, partial(_prepare, files), stderr=self._errors
             )
         except OSError:

@@ -18,6 +18,7 @@ from dns_node.system import data_directory, pipe, process
 from dns_node.system.restart_backoff import DELAY_S_MAX, RestartBackoff
 from dns_node.system.sockets import bind_worker, resolve_ports
 from tests.end_to_end.ports import free_ports
+from tests.worlds import WORLD
 
 
 def test_the_first_death_restarts_at_once_the_second_within_ten_seconds_waits() -> None:
@@ -139,7 +140,7 @@ def test_a_node_that_cannot_be_started_is_tried_again_ever_more_slowly(
     monkeypatch.setattr(os, "fork", refuse)
     launch = SupervisedNode("0", None, str(tmp_path), (), 0)
     files = PrivateFiles()
-    supervisor, delays_s, now_s = Supervisor(launch, files, Holdings(0, (), ())), [], 100.0
+    supervisor, delays_s, now_s = Supervisor(WORLD, launch, files, Holdings(0, (), ())), [], 100.0
     for _ in range(6):
         supervisor._start_due(now_s)
         delays_s.append(supervisor._next_due_s() - now_s)

@@ -22,6 +22,7 @@ from dns_node.system.privileges import (
 from tests.other_user import nobody, python_for_everyone, reachable_folder
 from tests.processes.supervisor.conftest import ROOT as REPOSITORY
 from tests.processes.supervisor.conftest import Supervised, ask, eventually
+from tests.worlds import WORLD
 
 LOW_PORT = 53
 ADDRESS = "127.53.0.53"
@@ -151,12 +152,12 @@ def test_a_link_in_place_of_the_lock_is_refused_and_its_target_stays(tmp_path: P
     (tmp_path / "data").mkdir()
     (tmp_path / "data" / "lock").symlink_to(target)
     with pytest.raises(InputError, match="link"):
-        data_directory.lock(str(tmp_path / "data"))
+        data_directory.lock(str(tmp_path / "data"), clock=WORLD.clock)
     assert target.read_text() == "precious"
     (tmp_path / "data" / "lock").unlink()
     os.mkfifo(tmp_path / "data" / "lock")
     with pytest.raises(InputError, match="regular file"):
-        data_directory.lock(str(tmp_path / "data"))
+        data_directory.lock(str(tmp_path / "data"), clock=WORLD.clock)
 
 
 @pytest.mark.needs("root", "setpriv")
