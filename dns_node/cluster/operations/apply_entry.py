@@ -92,8 +92,6 @@ def apply_command(transaction: WriteTransaction, command: Command) -> list[Opera
 
 
 def _write(transaction: WriteTransaction, effects: Effects) -> None:
-    if effects.new_rows:
-        transaction.put_new_rows(effects.new_rows)
     for zone in effects.zones:
         _write_zone(transaction, zone)
     for apex, serial in effects.retired.items():

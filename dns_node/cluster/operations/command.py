@@ -197,9 +197,8 @@ def needed_schema(command: Command) -> int:
     return needed
 
 
-def find_malformed_value(command: Command, *, are_operations_sound: bool = False) -> str:
-    """Describe the first malformed value in *command*, or return '' if there is none.  With
-    *are_operations_sound*, the operations are known to be well-formed and are not checked."""
+def find_malformed_value(command: Command) -> str:
+    """Describe the first malformed value in *command*, or return '' if there is none."""
     if len(command.operation_id) != OPERATION_ID_OCTETS:
         return f"an operation id has {OPERATION_ID_OCTETS} octets"
     if not 0 <= command.proposed_at_ms < 1 << 63 or not 0 <= command.serial_floor <= U32_MAX:
@@ -216,10 +215,9 @@ def find_malformed_value(command: Command, *, are_operations_sound: bool = False
     for condition in command.preconditions:
         if condition.is_malformed():
             return f"{type(condition).__name__}: malformed"
-    if not are_operations_sound:
-        for operation in command.operations:
-            if fault := operation.validation_error():
-                return f"{type(operation).__name__}: {fault}"
+    for operation in command.operations:
+        if fault := operation.validation_error():
+            return f"{type(operation).__name__}: {fault}"
     return ""
 
 

@@ -31,7 +31,6 @@ from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.effects import Effects, StageChange
 from dns_node.cluster.operations.finalize import finalize
 from dns_node.cluster.operations.metered_snapshot import TooMuchWorkError, metered_snapshot
-from dns_node.cluster.operations.new_zones import evaluate_new_zones
 from dns_node.cluster.operations.older_schema import encode_for_schema_1
 from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.operations.rights import find_missing_right, find_signed_change
@@ -105,8 +104,7 @@ def _evaluate(store: StoreSnapshot, command: Command) -> tuple[Outcome, Effects]
     if meta.schema == 1:
         command, compose = _as_of_schema_1(command), encode_for_schema_1
     snapshot = metered_snapshot(store, lambda: len(compose(command)))
-    evaluated = evaluate_new_zones(snapshot, command)
-    wrong = find_malformed_value(command, are_operations_sound=evaluated is not None)
+    wrong = find_malformed_value(command)
     if wrong:
         return Rejected((wrong,)), Effects()
     if len(command.operations) > 1 and any(each.is_alone for each in command.operations):
@@ -120,22 +118,21 @@ def _evaluate(store: StoreSnapshot, command: Command) -> tuple[Outcome, Effects]
     first = command.operations[0]
     if isinstance(first, RunStaged):
         return _run_staged(store, command, first)
-    if evaluated is None:
-        draft = Draft(
-            snapshot,
-            interface=command.interface,
-            candidates=command.candidates,
-            is_forced=command.is_forced,
-            has_several=has_several_edits(command.operations),
-            actor=command.actor,
-            proposed_at_ms=command.proposed_at_ms,
-        )
-        for draft.number, operation in enumerate(command.operations, 1):
-            operation.execute(draft)
-        evaluated = finalize(draft, command, store)
-    if wrong := find_signed_change(snapshot, command, evaluated[1]):
+    draft = Draft(
+        snapshot,
+        interface=command.interface,
+        candidates=command.candidates,
+        is_forced=command.is_forced,
+        has_several=has_several_edits(command.operations),
+        actor=command.actor,
+        proposed_at_ms=command.proposed_at_ms,
+    )
+    for draft.number, operation in enumerate(command.operations, 1):
+        operation.execute(draft)
+    outcome, effects = finalize(draft, command, store)
+    if wrong := find_signed_change(snapshot, command, effects):
         return Rejected((wrong,)), Effects()
-    return evaluated
+    return outcome, effects
 
 
 def _as_of_schema_1(command: Command) -> Command:

@@ -23,7 +23,6 @@ from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.owner import Owner, compose_owner, has_own_serials, is_secondary, parse_owner
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import AUTO, SourceHeader, SourceKey
-from dns_node.native_module import find_module
 from dns_node.store.history import FileEvent
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import is_subdomain, name_text
@@ -42,7 +41,6 @@ _DIFFERENCES: Final = ("update", "undo")
 file."""
 
 _Nodes = dict[WireName, dict[int, RRset]]
-_encoder = msgspec.msgpack.Encoder()
 
 
 class Import(LogOperation, frozen=True, tag="import"):
@@ -99,11 +97,6 @@ class Import(LogOperation, frozen=True, tag="import"):
     def validation_error(self) -> str:
         if not _is_source_key(self.source):
             return "the source is malformed"
-        native = find_module()
-        if native is not None and not self.removes and not self.respelled:
-            pairs = _encoder.encode(self.adds)
-            if native.are_sound_pairs(pairs, self.source.origin):
-                return ""
         written = (*self.adds, *self.respelled)
         return find_bad_row((*written, *self.removes), written)
 

@@ -25,7 +25,6 @@ StoredRow = tuple[bytes, bytes]
 
 _rrsets = msgspec.msgpack.Decoder(tuple[RRset, ...])
 _rows = msgspec.msgpack.Decoder(tuple[tuple[WireName, tuple[RRset, ...]], ...])
-_pairs = msgspec.msgpack.Decoder(tuple[tuple[WireName, RRset], ...])
 
 
 Nodes = dict[WireName, Node]
@@ -126,14 +125,11 @@ class PlainNodes(dict[WireName, Node], ZoneNodes):
 
 class PackedNodes(ZoneNodes):
     """Zone nodes held in the native module, in canonical order. Python objects are created only for
-    the names that are accessed.
+    the names that are accessed."""
 
-    To save work, pass the zone's *digest* and its encoded (owner, RRset) *pairs* if they are known.
-    """
-
-    def __init__(self, records: "ZoneRecords", digest: bytes = b"", pairs: bytes = b""):
+    def __init__(self, records: "ZoneRecords"):
         self.records = records
-        self._digest, self._pairs = digest, pairs
+        self._digest = b""
 
     def __getitem__(self, owner: WireName) -> Node:
         encoded = self.records.node(owner)
@@ -144,12 +140,12 @@ class PackedNodes(ZoneNodes):
     def __delitem__(self, owner: WireName) -> None:
         if not self.records.remove(owner):
             raise KeyError(owner)
-        self._digest = self._pairs = b""
+        self._digest = b""
 
     def clear(self) -> None:
         """Remove all records."""
         self.records.clear()
-        self._digest = self._pairs = b""
+        self._digest = b""
 
     def __contains__(self, owner: object) -> bool:
         return isinstance(owner, bytes) and self.records.has(owner)
@@ -170,9 +166,6 @@ class PackedNodes(ZoneNodes):
 
     def rrsets(self) -> Iterator[tuple[WireName, RRset]]:
         """Yield every RRset with its owner."""
-        if self._pairs:
-            yield from _pairs.decode(self._pairs)
-            return
         for _, encoded in self.slices(_SLICE_OCTETS):
             for owner, rrsets in _rows.decode(encoded):
                 for rrset in rrsets:

@@ -41,7 +41,7 @@ class Unclear:
     is_reverse: bool = False
 
 
-def is_certain(zones: tuple[str, ...]) -> bool:
+def _is_certain(zones: tuple[str, ...]) -> bool:
     """Return whether a file name that suggests *zones* identifies the zone by itself, provided that
     no other evidence contradicts it."""
     if len(zones) != 1:
@@ -60,12 +60,12 @@ def find_zone(evidence: Evidence) -> WireName | Unclear:
         zones = (parse_name(address.partition(".")[2]),) if address else ()
         return Unclear(zones, is_reverse=True)
     if len(stated) == 1 and not evidence.contradicts(stated[0]):
-        is_same = not file or stated[0] in file or not is_certain(_texts(file))
+        is_same = not file or stated[0] in file or not _is_certain(_texts(file))
         return stated[0] if is_same else Unclear((*stated, *file))
     supported = tuple(filter(evidence.supports, file))
     if len(supported) == 1:
         return supported[0]
-    if is_certain(_texts(file)) and not stated and not evidence.contradicts(file[0]):
+    if _is_certain(_texts(file)) and not stated and not evidence.contradicts(file[0]):
         return file[0]
     return Unclear(supported or tuple(dict.fromkeys((*evidence.hosts, *file, *stated))))
 

@@ -3,7 +3,6 @@
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from hashlib import sha256
-from itertools import islice
 from operator import attrgetter
 from typing import Final
 
@@ -42,12 +41,6 @@ from dns_node.features.zone_files.import_plan import (
 )
 from dns_node.features.zone_files.load_run import LoadRun, ZonePush
 from dns_node.features.zone_files.readings import FileReading, FileReadings
-from dns_node.features.zone_files.small_files import (
-    OCTETS_MAX,
-    SmallFile,
-    read_small_files,
-    salt_of,
-)
 from dns_node.features.zone_files.withdrawal import Withdrawal, plan_withdrawal
 from dns_node.native_module import find_module
 from dns_node.resolver.validator.whole_zone import verify_zone
@@ -70,9 +63,6 @@ OCTETS_PER_S_MIN: Final = 1_000_000
 """A file that takes longer than `TIMEOUT_S` plus its size at this rate is postponed and reread in
 the thread for slow files. Each postponement multiplies its time limit by `GROWTH`."""
 GROWTH: Final = 8
-
-SMALL_AT_ONCE: Final = 200
-"""Number of small files read in one native call, which takes a few milliseconds."""
 
 _INCLUDE: Final = "$INCLUDE"
 
@@ -125,7 +115,6 @@ class ZoneFileReader:
         self.held, self._is_for_slow = held, for_slow
         self.is_stopping = False
         self._readings = readings
-        self._small: dict[str, SmallFile | None] = {}
 
     def skip_loaded(self, files: FoundFiles, load: LoadRun, start: bytes) -> bytes:
         """Skip the unchanged *files* that are already loaded, and queue the other unchanged ones.
@@ -168,12 +157,9 @@ class ZoneFileReader:
         try:
             with gc_pauses.without_collection():
                 while files and self.may_read(files[0]):
-                    if files[0].path not in self._small:  # Use what was read ahead.
-                        is_over = len(found) >= BATCH_FILES or self._clock.monotonic() > end_s
-                        if found and (self._is_for_slow or is_over):
-                            break
-                        if files[0].is_quick and not load.sent.sizes:
-                            self._read_ahead(files, load)
+                    is_over = len(found) >= BATCH_FILES or self._clock.monotonic() > end_s
+                    if found and (self._is_for_slow or is_over):
+                        break
                     file = files.popleft()
                     try:
                         zones = self._read_file(file, load, lambda: bool(files) or is_awaited())
@@ -184,22 +170,9 @@ class ZoneFileReader:
                         break
                     found.append((file.path, zones))
         finally:
-            self._small = {}
             self._reader.reset()
         self.held.update(path for path, _ in found)
         return found
-
-    def _read_ahead(self, files: deque[WaitingFile], load: LoadRun) -> None:
-        """Read the small files among the next *files* in one batch, skipping those with cached
-        results."""
-        small, ahead = [], list(islice(files, SMALL_AT_ONCE))
-        for file in ahead:
-            before = self._readings.get(file.path) if load.mode is None else None
-            is_known = before is not None and file.stamp == before.stamp is not None
-            if file.size_octets <= OCTETS_MAX and not is_known and self.may_read(file):
-                small.append(file)
-        found = read_small_files(small, self.limits, zone_limits(self._reader))
-        self._small = {file.path: found.get(file.path) for file in ahead}
 
     def may_read(self, file: WaitingFile) -> bool:
         """Return whether *file* belongs to this reader (quick or slow) and no other load holds
@@ -231,25 +204,17 @@ class ZoneFileReader:
             report.add_problems(path, Problem(printable(path), what, "Rename it."))
             return []
         try:
-            small = self._small.pop(path, None)
-            text = ""
-            if small is None:
-                allowance = ReadBudget(
-                    self.limits, self._clock.thread_time, is_postponed, sent=load.sent
-                )
-                text = read_text(path, allowance)
-            cause = _input_hash(file, text) if small is None else small.cause
+            allowance = ReadBudget(self.limits, self._clock.thread_time, is_postponed, load.sent)
+            text = read_text(path, allowance)
+            cause = _input_hash(file, text)
             if before and cause == before.cause and self._is_loaded(path, before, load):
                 self._readings.put(path, msgspec.structs.replace(before, stamp=stamp))
                 return []
-            if small is None:
-                zones = self._read_zones(file, text, load, allowance)
-                for contents in zones:
-                    verify_zone(contents.origin, contents.nodes, path)
-            else:
-                zones = [small.contents]  # No signatures or ZONEMD, so nothing to verify.
+            zones = self._read_zones(file, text, load, allowance)
+            for contents in zones:
+                verify_zone(contents.origin, contents.nodes, path)
             if load.is_asked and len(zones) == 1:
-                zones[0].comments = read_comments(text or read_text(path), zones[0].origin)
+                zones[0].comments = read_comments(text, zones[0].origin)
         except ParseError as error:
             report.add_problems(path, Problem(path, f"origin {file.origin}: {error}"))
             return []
@@ -470,7 +435,7 @@ def _input_hash(file: WaitingFile, text: str) -> bytes:
         if text[at : at + len(_INCLUDE)].upper() == _INCLUDE:
             return b""
         at = text.find("$", at + 1)
-    cause = sha256(salt_of(file.origin))
+    cause = sha256(f"{file.origin}\n".encode(errors="surrogateescape"))
     for octets in encode(text):
         cause.update(octets)
     return cause.digest()

@@ -72,7 +72,6 @@ class RestartTest(FileCase):
 
     def test_only_a_changed_file_is_read_after_a_restart(self) -> None:
         self.patch(found_files, "SETTLED_NS", 0)
-        self.patch(reader, "read_small_files", lambda *_: {})
         read: list[str] = []
         whole = reader.read_zone_file
         self.patch(reader, "read_zone_file", lambda *a, **o: read.append(a[0]) or whole(*a, **o))

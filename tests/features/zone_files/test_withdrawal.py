@@ -60,7 +60,6 @@ class WithdrawalTest(FileCase):
             return "".join(name_text(apex)[0] for apex, _ in snapshot.zones())
 
     def test_a_reload_reads_only_files_that_changed_or_whose_zone_did(self):
-        self.patch(reader, "read_small_files", lambda *_: {})
         read: list[str] = []
         whole = reader.read_zone_file
         self.patch(reader, "read_zone_file", lambda *a, **o: read.append(a[0]) or whole(*a, **o))
