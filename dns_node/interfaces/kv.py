@@ -139,7 +139,7 @@ class KvProtocol(Protocol):
         try:
             found = read_header(self._buffer, peer, local, self._interface.proxies)
         except ProxyHeaderError as error:
-            log_problem(error.problem, self._address)
+            log_problem(error.problem, self._address, self._interface.reactor.seconds())
             self._reply(ERROR)
             return False
         if found is None:

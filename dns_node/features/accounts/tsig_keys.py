@@ -125,7 +125,7 @@ async def make_tsig_key(
         check_new_rules(texts, before.rules if before else ())
         identity = before.identity if before else api.rng.randbytes(IDENTITY_OCTETS).hex()
         plain = json.dumps([identity, shared.algorithm, shared.text]).encode()
-        sealed = seal_for_voters(snapshot, name, TSIG_SECRETS + name, plain, store.keys())
+        sealed = seal_for_voters(snapshot, name, TSIG_SECRETS + name, plain, store.keys(), api.rng)
 
     def edit(row: AccountRow | None) -> AccountRow:
         row = row or AccountRow("", (), made_by or str(actor))

@@ -80,7 +80,7 @@ class CertificateTasks:
 
     def _install(self, pem: bytes) -> None:
         if pem:
-            if write_behind.ensure_contents(self._path, pem):
+            if write_behind.ensure_contents(self._path, pem, self._api.world):
                 _log.info("wrote the cluster's certificate to %s", self._path)
         elif not self._section.is_enabled and self._path.exists():
             self._path.unlink()

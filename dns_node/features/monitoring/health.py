@@ -16,6 +16,7 @@ from dns_node.service.missing_addresses import is_unreachable
 from dns_node.service.node import NodeApi
 from dns_node.service.single_flight import SingleFlight
 from dns_node.system.threads import run_in_pool
+from dns_node.system.world import Clock
 
 OK = Text(b"ok\n")
 
@@ -29,9 +30,11 @@ class MetricsQuery(msgspec.Struct, forbid_unknown_fields=True):
 class MetricsActions:
     """Serves the metrics of this node."""
 
-    def __init__(self, pools: PoolStates):
+    def __init__(self, pools: PoolStates, clock: Clock):
         self._pools = pools
-        self._with_zones: dict[str, SingleFlight[bytes]] = defaultdict(SingleFlight)
+        self._with_zones: dict[str, SingleFlight[bytes]] = defaultdict(
+            lambda: SingleFlight(clock.monotonic)
+        )
         """Deduplicates concurrent requests for per-zone metrics, by content type."""
 
     @action(

@@ -56,7 +56,7 @@ class _Page(Collector):
 
 async def list_rows(node: NodeApi) -> list[ZoneRow]:
     """Return the name, record count and serial of each zone; empty while the store is closed."""
-    rows, slices = [], Slices()
+    rows, slices = [], Slices(node.reactor)
     with suppress(StoreError), node.store.snapshot() as snapshot:
         for apex, header in snapshot.zones():
             await slices.rest()

@@ -94,10 +94,11 @@ class ClusterLog:
                 paths = rotated_files(for_node(settings.query_log, self._api.node_id))
             else:
                 return NO_LOG
-            found = await run_in_pool(self._reactor, search_log, paths, search, ignored)
+            return await run_in_pool(
+                self._reactor, search_log, paths, search, ignored, clock=self._api.clock
+            )
         except (NoFile, OSError) as error:
             return f"it can't read its query log: {error}"
-        return found
 
     async def _answer(self, node: str, octets: bytes) -> bytes:
         search = parse_message(Search, octets)

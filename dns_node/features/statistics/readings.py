@@ -149,7 +149,7 @@ class OwnStatistics:
     def __init__(self, workers: Workers, clock: Clock):
         self._workers, self._clock = workers, clock
         self._samples: deque[_Sample] = deque(maxlen=RECENT_S + 1)
-        self._memory = MemoryUse()
+        self._memory = MemoryUse(clock=clock)
         self._memory_octets: int | None = None
 
     def sample(self) -> None:

@@ -134,7 +134,7 @@ class PanelComparison:
         return await client.list_domains()
 
     async def _find_owned(self, panel: Panel) -> Owned:
-        owned, slices = {}, Slices()
+        owned, slices = {}, Slices(self._reactor)
         with self._api.store.snapshot() as snapshot:
             for apex, header in snapshot.zones():
                 await slices.rest()

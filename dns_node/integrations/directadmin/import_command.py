@@ -56,31 +56,31 @@ def import_gateway(
     folder = Path() if file is None else Path(file).absolute().parent
     zones = read_zones(gateway.database, gateway.zone_files, (Path(), folder, folder.parent))
     yield from gateway.notes
-    yield from _import_account(node.data_dir, gateway)
+    yield from _import_account(world, node.data_dir, gateway)
     for name, value in gateway.settings.items():
         if name in LISTS:
-            value = _with_others(node.data_dir, name, value)
-        _run(node.data_dir, f"SETTINGS {name} {json.dumps(value)}")
+            value = _with_others(world, node.data_dir, name, value)
+        _run(world, node.data_dir, f"SETTINGS {name} {json.dumps(value)}")
         yield f"Set: {name}"
-    serials = _find_serials(node.data_dir, gateway.username)
+    serials = _find_serials(world, node.data_dir, gateway.username)
     yield from _send_zones(world, node.directadmin_loc[0], gateway, zones, serials)
     if gateway.name_server is not None:
-        yield _import_name_server(node, gateway.name_server)
+        yield _import_name_server(world, node, gateway.name_server)
 
 
-def _import_name_server(node: NodeSettings, server: NameServer) -> str:
-    backends = _entries(node.data_dir, "backends.servers")
+def _import_name_server(world: World, node: NodeSettings, server: NameServer) -> str:
+    backends = _entries(world, node.data_dir, "backends.servers")
     entry, message = plan_name_server(server, node.id, node.query_loc, backends)
     if entry is not None:
-        _run(node.data_dir, f"SETTINGS backends.servers {json.dumps([*backends, entry])}")
+        _run(world, node.data_dir, f"SETTINGS backends.servers {json.dumps([*backends, entry])}")
     return message
 
 
-def _import_account(data_dir: str, gateway: Gateway) -> Iterator[str]:
+def _import_account(world: World, data_dir: str, gateway: Gateway) -> Iterator[str]:
     rules = [*TEMPLATES["directadmin"], *([] if gateway.has_https else [_PLAIN_HTTP])]
     request = {"account": gateway.username, "password": gateway.password, "rules": rules}
     said = io.StringIO()
-    if ask_node(data_dir, request, said):
+    if ask_node(data_dir, request, said, world=world):
         raise InputError([Problem("", said.getvalue().strip())])
     yield f"The DirectAdmin servers can still log in as {gateway.username}, with their password."
     if not gateway.has_https:
@@ -90,34 +90,36 @@ def _import_account(data_dir: str, gateway: Gateway) -> Iterator[str]:
         )
 
 
-def _run(data_dir: str, line: str, output: str = "text") -> str:
+def _run(world: World, data_dir: str, line: str, output: str = "text") -> str:
     """Run the console command *line* on the node, and return its output. Raises InputError if the
     command fails."""
     out, err = io.StringIO(), io.StringIO()
-    if run_ctl(data_dir, [line], out, err, output=output):
+    if run_ctl(data_dir, [line], out, err, output=output, world=world):
         raise InputError([Problem("", (out.getvalue() + err.getvalue()).strip())])
     return out.getvalue()
 
 
-def _entries(data_dir: str, setting: str) -> list[dict[str, Any]]:
+def _entries(world: World, data_dir: str, setting: str) -> list[dict[str, Any]]:
     """Return the cluster's current entries of the list *setting*."""
-    return list(json.loads(_run(data_dir, f"SETTINGS {setting}", "json"))["settings"][0]["value"])
+    reply = json.loads(_run(world, data_dir, f"SETTINGS {setting}", "json"))
+    return list(reply["settings"][0]["value"])
 
 
 def _with_others(
-    data_dir: str, setting: str, entries: list[dict[str, Any]]
+    world: World, data_dir: str, setting: str, entries: list[dict[str, Any]]
 ) -> list[dict[str, Any]]:
     """Return the cluster's current entries of the list *setting*, followed by *entries*. Current
     entries that *entries* replace are dropped."""
-    found = _entries(data_dir, setting)
+    found = _entries(world, data_dir, setting)
     name_of = itemgetter(*LISTS[setting])
     names = {name_of(entry) for entry in entries}
     return [*(one for one in found if name_of(one) not in names), *entries]
 
 
-def _find_serials(data_dir: str, account: str) -> Serials:
+def _find_serials(world: World, data_dir: str, account: str) -> Serials:
     """Return the serials of the zones that servers with this *account* have sent already."""
-    sent = [zone for zone in json.loads(_run(data_dir, "ZONES", "json"))["zones"] if zone["sender"]]
+    zones = json.loads(_run(world, data_dir, "ZONES", "json"))["zones"]
+    sent = [zone for zone in zones if zone["sender"]]
     return {
         (zone["name"], zone["sender"]["hostname"]): zone["serial"]
         for zone in sent

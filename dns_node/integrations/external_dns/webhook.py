@@ -70,7 +70,7 @@ async def negotiate(call: Call) -> HttpReply:
 async def _search_zones(
     call: Call, snapshot: LmdbReader
 ) -> AsyncGenerator[tuple[WireName, ZoneHeader], None]:
-    slices = Slices()
+    slices = Slices(call.api.reactor)
     for apex, header in snapshot.zones():
         await slices.rest()
         if call.actor.may_somewhere(Need("update", plain(apex)), call.api.store.now_ms()):
@@ -79,7 +79,7 @@ async def _search_zones(
 
 async def list_records(call: Call) -> HttpReply:
     """List the records that ExternalDNS may change, of all zones."""
-    found, slices = [], Slices()
+    found, slices = [], Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         async for apex, header in _search_zones(call, snapshot):
             for each in _search_records(call, snapshot, apex, header):
@@ -104,12 +104,13 @@ def _search_records(
 
 async def adjust_endpoints(call: Call[object, list[EndpointJson] | None]) -> HttpReply:
     """Normalize the endpoints that ExternalDNS proposes, and drop those outside our zones."""
-    found, slices = [], Slices()
+    found, slices = [], Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         for endpoint in call.body or ():
             await slices.rest()
             if _has_zone(snapshot, endpoint.dns_name):
-                found.append(await run_step(partial(adjust, endpoint), is_slow=is_long(endpoint)))
+                step = partial(adjust, endpoint)
+            found.append(await run_step(step, call.api.reactor, is_slow=is_long(endpoint)))
     return _reply(found)
 
 
@@ -124,10 +125,11 @@ async def change_records(call: Call[object, ChangesJson]) -> HttpReply:
     """Apply the changes to all zones atomically; a very large request is split into batches.
     ExternalDNS always resends all pending changes, so refused names are skipped and reported
     instead of blocking the rest."""
-    wanted, faults = await run_step(partial(read_changes, call.body), is_slow=is_long(call.body))
+    read = partial(read_changes, call.body)
+    wanted, faults = await run_step(read, call.api.reactor, is_slow=is_long(call.body))
     names: list[Name] = []
     outside: list[WireName] = []
-    slices = Slices()
+    slices = Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         for each in filter(None, wanted):
             await slices.rest()

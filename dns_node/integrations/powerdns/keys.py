@@ -5,6 +5,7 @@ The id of a key is its key tag. Private keys can be uploaded, but are never retu
 
 from collections.abc import Iterator
 from functools import partial
+from random import Random
 from typing import Any, Final
 
 import msgspec
@@ -162,14 +163,16 @@ def _authorize(call: Call) -> WireName:
 async def add_key(call: Call[KeyQuery]) -> HttpReply:
     """Generate or import a key. By default, only the first key of a zone is active."""
     apex, fields, others = _authorize(call), _read_fields(call), list(_find_keys(call))
-    pair = await call.api.store.plan(call.actor.name, lambda _: _make_pair(fields, others))
+    pair = await call.api.store.plan(
+        call.actor.name, lambda _: _make_pair(fields, others, call.api.rng)
+    )
     is_active = not others if fields.active is None else fields.active
     edit = KeyEdit(pair.tag, is_active, fields.published is not False, added=pair)
     answered(await _edit(call, apex, edit))
     return replies.reply(_find_key(call, str(pair.tag)), 201)
 
 
-def _make_pair(fields: _Fields, others: list[bytes]) -> SigningKey:
+def _make_pair(fields: _Fields, others: list[bytes], rng: Random) -> SigningKey:
     """Return the key that *fields* ask for. This can take seconds, so call it in a thread."""
     role = (fields.keytype or CSK).lower()
     if role not in FLAGS:
@@ -183,7 +186,7 @@ def _make_pair(fields: _Fields, others: list[bytes]) -> SigningKey:
     elif algorithm in RSA_HASHES and not RSA_BITS_MIN <= bits <= RSA_BITS_MAX:
         raise _invalid(f"An RSA key can have {RSA_BITS_MIN} to {RSA_BITS_MAX} bits")
     else:
-        (pair,) = make_keys(algorithm, (role,), others, bits)
+        (pair,) = make_keys(algorithm, (role,), others, bits, rng=rng)
     if fields.algorithm and algorithm != pair.algorithm:
         raise _invalid(f"The private key has the algorithm {_NAMES[pair.algorithm]}")
     if fields.bits and fields.bits != _bits_of(pair):

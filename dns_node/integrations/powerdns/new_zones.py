@@ -159,13 +159,13 @@ def rrset_of(edit: RRsetEdit) -> RRset:
 
 
 async def compose_contents(
-    apex: WireName, edits: Sequence[RRsetEdit], template: ZoneTemplate
+    reactor: Any, apex: WireName, edits: Sequence[RRsetEdit], template: ZoneTemplate
 ) -> tuple[tuple[WireName, RRset], ...]:
     """Return the (owner, RRset) pairs of a new zone: the RRsets in *edits*, plus SOA and NS from
     *template* if they are missing. Raises ActionError if a CNAME shares its name with other
     records."""
     nodes: dict[WireName, dict[int, RRset]] = {apex: {}}
-    slices = Slices()
+    slices = Slices(reactor)
     for edit in edits:
         await slices.rest()
         if edit.rdatas:

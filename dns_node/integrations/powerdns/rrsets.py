@@ -94,20 +94,20 @@ def parse_canonical(text: str) -> WireName:
 
 
 async def read_rrsets(
-    rrsets: Sequence[Any], apex: WireName, now_s: int, *, is_new: bool = False
+    reactor: Any, rrsets: Sequence[Any], apex: WireName, now_s: int, *, is_new: bool = False
 ) -> list[RRsetEdit]:
     """Parse the *rrsets* of a request for the zone at *apex*. Raises ActionError with all problems.
     With *is_new* (for a new zone), the RRsets need no `changetype`."""
     found: list[RRsetEdit] = []
     problems: list[str] = []
     known: set[tuple[WireName, int, str]] = set()
-    slices = Slices()
+    slices = Slices(reactor)
     for rrset in rrsets:
         await slices.rest()
         reader = _Reader(rrset, apex, now_s)
         try:
             read = partial(reader.edit, "REPLACE" if is_new else _change_type(rrset))
-            edit = await run_step(read, is_slow=is_long(rrset))
+            edit = await run_step(read, reactor, is_slow=is_long(rrset))
             key = edit.owner, edit.rrtype, edit.change
             if key in known:
                 why = f"Duplicate {reader.where}"

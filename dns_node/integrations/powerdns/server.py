@@ -128,7 +128,7 @@ async def search(call: Call[SearchQuery]) -> HttpReply:
     query = call.query
     if not query.q:
         raise ActionError.of(Code.INVALID, "Query q can't be blank")
-    pattern, found, slices = compile_pattern(query.q), [], Slices()
+    pattern, found, slices = compile_pattern(query.q), [], Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         for each in _search(call, snapshot, pattern):
             await slices.rest()

@@ -46,7 +46,8 @@ async def create_variant(call: Call, body: ZoneBody) -> None:
     """Create the variant in *body*, so that its view is served exactly the records in the request.
     Raises ActionError."""
     apex, view_name = body.apex, body.view_name
-    edits = await read_rrsets(body.rrsets, apex, call.api.store.now_ms() // 1000, is_new=True)
+    now_s = call.api.store.now_ms() // 1000
+    edits = await read_rrsets(call.api.reactor, body.rrsets, apex, now_s, is_new=True)
 
     def plan(snapshot: LmdbReader) -> Edits:
         at_apex = _check_new(call, snapshot, body)

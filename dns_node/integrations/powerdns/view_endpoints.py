@@ -52,7 +52,7 @@ async def list_views(call: Call) -> HttpReply:
 
 async def show_view(call: Call) -> HttpReply:
     """List the variants of a view, its private zones, and the zones that were added to it."""
-    view_name, found, slices = call.path["view"], [], Slices()
+    view_name, found, slices = call.path["view"], [], Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         views = views_in_force(snapshot, call.api.settings)
         if views.section(view_name) is None:

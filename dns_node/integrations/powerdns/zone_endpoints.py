@@ -128,7 +128,7 @@ class ZoneQuery(msgspec.Struct):
 
 async def list_zones(call: Call[ListQuery]) -> HttpReply:
     """List the zones and their variants without their records."""
-    slices, file = Slices(), _open()
+    slices, file = Slices(call.api.reactor), _open()
     with call.api.store.snapshot() as snapshot:
         separator, sees_all, entries = "[", call.may(Need("read")), read_entries(call, snapshot)
         for variant in _listed(call, snapshot):
@@ -177,7 +177,7 @@ async def show_zone(call: Call) -> HttpReply:
 
 async def _show(call: Call, snapshot: LmdbReader, variant: Variant) -> HttpReply:
     query: ZoneQuery = call.query if isinstance(call.query, ZoneQuery) else ZoneQuery()
-    shown, slices = describe(call, snapshot, variant), Slices()
+    shown, slices = describe(call, snapshot, variant), Slices(call.api.reactor)
     if query.record_count:
         shown["record_count"] = 0
         for rrset in _selected(call, snapshot, variant, query):
@@ -218,7 +218,7 @@ def _selected(
 
 async def export_zone(call: Call) -> HttpReply:
     """Return a zone as a zone file."""
-    file, slices = _open(), Slices()
+    file, slices = _open(), Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         for found in search_rrsets(call, snapshot, find_variant(call, snapshot)):
             await slices.rest()
@@ -241,13 +241,13 @@ async def change_records(call: Call) -> HttpReply:
     rrsets = call.body.get("rrsets") if isinstance(call.body, dict) else None
     if not isinstance(rrsets, list):
         raise ActionError.of(Code.INVALID, "No rrsets given in update request")
-    edits = await read_rrsets(rrsets, apex, call.api.store.now_ms() // 1000)
+    edits = await read_rrsets(call.api.reactor, rrsets, apex, call.api.store.now_ms() // 1000)
     shown = call.read_filter()
     edits = [keep_hidden_comments(edit, apex, shown) for edit in edits]
 
     async def plan(snapshot: LmdbReader) -> Edits:
         nonlocal header
-        variant, slices = find_variant(call, snapshot), Slices()
+        variant, slices = find_variant(call, snapshot), Slices(call.api.reactor)
         header = variant.header
         require_records(variant)
         planned, operations = with_default_servers(call, snapshot, variant, edits)
@@ -346,7 +346,8 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
     with call.api.store.snapshot() as snapshot:
         _check_new(call, snapshot, apex)
         orders = read_signing_orders(call, snapshot, apex, body.members)
-    edits = await read_rrsets(body.rrsets, apex, call.api.store.now_ms() // 1000, is_new=True)
+    now_s = call.api.store.now_ms() // 1000
+    edits = await read_rrsets(call.api.reactor, body.rrsets, apex, now_s, is_new=True)
     edits, notes = with_suspension(call.api.store.shared_snapshot(), apex, edits)
     if servers := body.find_servers(edits):
         chosen = dataclasses.replace(settings.auto_zones, name_servers=servers)
@@ -354,13 +355,13 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
         host, may_ask = call.api.store.host, not is_local(apex, settings)
         with call.api.store.snapshot() as snapshot:
             chosen = choose_name_servers(snapshot, apex, settings, host, may_ask=may_ask)
-    rows = await compose_contents(apex, edits, zone_template(apex, chosen))
+    rows = await compose_contents(call.api.reactor, apex, edits, zone_template(apex, chosen))
     with call.api.store.snapshot() as snapshot:
         grants = master_key_edits(call, snapshot, apex, body.members.get(MASTER_KEY_IDS, []))
         may_omit = not servers and call.may(need_of(zone_key(apex)))
         attributes = replace(note_of(body.members), may_omit_servers=may_omit)
         notes += write(snapshot, zone_key(apex), attributes)
-        slices = Slices()
+        slices = Slices(call.api.reactor)
         for edit in edits:
             await slices.rest()
             subject = edit.owner, edit.rrtype
@@ -390,7 +391,7 @@ async def _load(
     """Create a large zone through the zone file loader, with the serial that a small new zone would
     get."""
     now_ms = call.api.store.now_ms()
-    floor, slices = serial_floor(now_ms), Slices()
+    floor, slices = serial_floor(now_ms), Slices(call.api.reactor)
     note = msgspec.json.encode(note_of(body.members)).decode()
     if floor and has_time_serials(note, call.api.store.shared_snapshot().meta().schema):
         floor = now_ms // 1000

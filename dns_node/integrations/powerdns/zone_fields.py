@@ -114,7 +114,7 @@ async def check_same_records(
     call: Call, snapshot: LmdbReader, variant: Variant, rrsets: list[Any]
 ) -> None:
     """Raise ActionError unless *rrsets* are those of *variant*, apart from the serial."""
-    ours, slices = set(), Slices()
+    ours, slices = set(), Slices(call.api.reactor)
     for found in search_shown_rrsets(call, snapshot, variant):
         await slices.rest()
         if found:

@@ -145,7 +145,7 @@ class Connection(Protocol):
         try:
             found = read_header(data, peer, own[0], self.factory.proxies().protocol)
         except ProxyHeaderError as error:
-            log_problem(error.problem, peer[0])
+            log_problem(error.problem, peer[0], self.reactor.seconds())
             self.transport.abortConnection()
             return b""
         if found is None:
@@ -163,7 +163,7 @@ class Connection(Protocol):
         peer, local = (self.client.address, self.client.port), self.ends[1][0]
         client = client_of_forwarded(peer, local, head.fields, self.factory.proxies().http)
         if client.problem is not None:
-            log_problem(client.problem, client.proxy)
+            log_problem(client.problem, client.proxy, self.reactor.seconds())
         return client
 
     def receive(self, data: bytes) -> None:
@@ -173,7 +173,8 @@ class Connection(Protocol):
         http = self._http
         if http is None:
             data = self._startup = self._startup + data
-            http = begin_server(data, self._begin, self._lose, BLOCKED_OCTETS_MAX)
+            clock = self.factory.clock
+            http = begin_server(data, self._begin, self._lose, BLOCKED_OCTETS_MAX, clock=clock)
             if http is None:
                 return
             self._http = http
@@ -361,7 +362,7 @@ class Connections(Factory):
         proxies: Callable[[], Proxies],
         certificate: Any = None,
     ):
-        self.reactor, self.service, self.proxies = reactor, service, proxies
+        self.reactor, self.clock, self.service, self.proxies = reactor, clock, service, proxies
         self.tls: Any = None
         self.protocols: dict[Connection, None] = {}
         if certificate is not None:

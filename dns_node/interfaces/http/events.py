@@ -110,8 +110,8 @@ class EventStream:
             for row in reversed(found):
                 told = row.revision
                 if part := shown.filter_revision(row):
-                    is_slow = is_slow_to_describe(part)
-                    entry = await run_step(partial(revision_of, part), is_slow=is_slow)
+                    describe, is_slow = partial(revision_of, part), is_slow_to_describe(part)
+                    entry = await run_step(describe, call.api.reactor, is_slow=is_slow)
                     yield _event("change", entry, told)
             may_read_all = shown.may_read_all
             if may_read_all and (now := call.api.alarms.texts()) != alarms:

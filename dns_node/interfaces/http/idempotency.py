@@ -2,7 +2,7 @@
 once."""
 
 from hashlib import sha256
-from typing import BinaryIO, Final
+from typing import Any, BinaryIO, Final
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.diagnostics.refusal_codes import Code
@@ -26,7 +26,7 @@ _READ_OCTETS: Final = 1 << 20
 
 
 async def digest_request(
-    endpoint: Endpoint, method: str, target: str, body: bytes, file: BinaryIO | None
+    reactor: Any, endpoint: Endpoint, method: str, target: str, body: bytes, file: BinaryIO | None
 ) -> bytes:
     """Return a digest of the request, to detect reuse of its key for a different request.
 
@@ -37,7 +37,7 @@ async def digest_request(
     if endpoint.reply is not Credentials:
         digest.update(body)
     if file is not None:
-        slices = Slices()
+        slices = Slices(reactor)
         while octets := file.read(_READ_OCTETS):
             digest.update(octets)
             await slices.rest()

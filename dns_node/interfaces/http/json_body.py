@@ -16,7 +16,7 @@ from dns_node.system.gc_pauses import without_collection
 LARGE_OCTETS: Final = 1 << 20
 
 
-async def parse_body(octets: bytes, kind: Any) -> Any:
+async def parse_body(reactor: Any, octets: bytes, kind: Any) -> Any:
     """Decode the JSON in *octets* as type *kind*. Raises ActionError for invalid JSON or a
     duplicate key (400), or for a value that does not match the type (422)."""
     is_large = len(octets) > LARGE_OCTETS
@@ -28,7 +28,8 @@ async def parse_body(octets: bytes, kind: Any) -> Any:
         raise from_validation(error) from None
     if not is_large and not _may_repeat_keys(octets):
         return body
-    if (key := await run_step(partial(find_repeated_key, text), is_slow=is_large)) is not None:
+    key = await run_step(partial(find_repeated_key, text), reactor, is_slow=is_large)
+    if key is not None:
         what = f"The key {json.dumps(key[:80])} appears twice in one object."
         raise ActionError.of(Code.MALFORMED, what, "Remove one of them.")
     return body

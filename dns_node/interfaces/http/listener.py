@@ -13,6 +13,7 @@ from dns_node.interfaces.http.detached import run_detached
 from dns_node.interfaces.http.request_queue import RequestQueue
 from dns_node.interfaces.http.router import HttpReply, HttpRequest
 from dns_node.interfaces.listening import Ports
+from dns_node.service.node import NodeApi
 from dns_node.transports.clients import LOOPBACK, NO_PROXIES, Proxies
 from dns_node.transports.http.messages import Field, HttpResponse
 from dns_node.transports.server_certificate import ServerCertificate
@@ -195,7 +196,7 @@ class HttpListener:
 
     def __init__(
         self,
-        reactor: Any,
+        api: NodeApi,
         router: Answerer,
         ports: Ports,
         certificate: ServerCertificate | None = None,
@@ -204,8 +205,8 @@ class HttpListener:
         redirects: bool = True,
     ):
         redirects = redirects and certificate is not None
-        service = _Service(reactor, router, proxies, redirects=redirects)
-        self._factory = Connections(reactor, service, proxies, certificate)
+        service = _Service(api.reactor, router, proxies, redirects=redirects)
+        self._factory = Connections(api.reactor, api.clock, service, proxies, certificate)
         self.ports = ports
 
     def start(self) -> list[int]:

@@ -148,7 +148,7 @@ class Router:
         if endpoint.reply in ONCE:
             return await store.refuse_if_behind() or False
         if endpoint.reply is None and endpoint.method != "GET":  # APIs that emulate other products.
-            return await retrying(store.refuse_if_behind) or False
+            return await retrying(store.refuse_if_behind, self._api.reactor) or False
         return not await store.is_current()
 
     def _refuse(self, request: HttpRequest, error: Exception) -> HttpReply:
@@ -214,7 +214,7 @@ class Router:
         elif endpoint.body is not None and (
             request.body or NoneType not in get_args(endpoint.body)
         ):
-            body = await parse_body(request.body, endpoint.body)
+            body = await parse_body(self._api.reactor, request.body, endpoint.body)
         # A proxy may not report that the browser uses HTTPS, but the session cookie should then
         # still be marked Secure.
         is_secure = request.is_secure or request.headers.get("origin", "").startswith("https://")
@@ -236,7 +236,7 @@ class Router:
         """Return the operation id for the Idempotency-Key *key*, and the reply to repeat if the
         request has already been executed (otherwise None)."""
         digest = await idempotency.digest_request(
-            endpoint, request.method, request.target, request.body, request.file
+            self._api.reactor, endpoint, request.method, request.target, request.body, request.file
         )
         with self._api.store.snapshot() as snapshot:
             watched = snapshot if actor.read_set is None else actor.read_set.watch(snapshot)

@@ -69,13 +69,13 @@ class Listeners:
         if "metrics" in ports:
             router = route_metrics(self._api, self._features)
             self._listeners.append(
-                HttpListener(self._reactor, router, ports["metrics"], None, self._proxies)
+                HttpListener(self._api, router, ports["metrics"], None, self._proxies)
             )
         if "directadmin" in ports:
             panels = PanelRouter(self._api, self._files, self._features.get(Logins))
             https = self._make_certificate(), self._proxies
             self._listeners.append(
-                HttpListener(self._reactor, panels, ports["directadmin"], *https, redirects=False)
+                HttpListener(self._api, panels, ports["directadmin"], *https, redirects=False)
             )
         for listener in self._listeners:
             listener.start()
@@ -100,7 +100,7 @@ class Listeners:
         )
         self._say(f"HTTP at {', '.join(urls)}")
         router = Interfaces(self._api, self._files, self._features)
-        return HttpListener(self._reactor, router, ports, self._make_certificate(), self._proxies)
+        return HttpListener(self._api, router, ports, self._make_certificate(), self._proxies)
 
     def _make_certificate(self) -> ServerCertificate:
         node, settings = self._node, lambda: self._api.settings.http

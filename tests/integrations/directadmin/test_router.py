@@ -34,11 +34,15 @@ def node(tmp_path):
     found.close()
 
 
+def files_of(node):
+    return ManagedFiles(
+        "0", node.store, lambda: node.settings, node.alarms, world=node.world, reactor=node.reactor
+    )
+
+
 @pytest.fixture
 def router(node):
-    return PanelRouter(
-        node, ManagedFiles("0", node.store, lambda: node.settings, node.alarms), node.logins
-    )
+    return PanelRouter(node, files_of(node), node.logins)
 
 
 def account(node, *rules, name="panel", password=None):
@@ -150,7 +154,7 @@ def test_a_node_that_may_be_behind_refuses_no_zone_for_good(node, router, monkey
 def test_the_token_of_a_server_changes_nothing_through_the_http_interface(node):
     made(session_at(node))
     headers = {"authorization": f"Bearer {account(node)}"}
-    router = router_of(node, ManagedFiles("0", node.store, lambda: node.settings, node.alarms))
+    router = router_of(node, files_of(node))
     for target in ("/v1/zones/example.com", "/v1/rrsets/www.example.com/A"):
         reply = asyncio.run(router.answer(HttpRequest("DELETE", target, headers, b"", HERE)))
         assert reply.status == 403

@@ -8,12 +8,13 @@ from dns_node.integrations.powerdns.rrsets import read_rrsets
 from dns_node.service.actions.errors import ActionError
 from dns_node.wire.names import parse_name
 from tests.interfaces.programs import rrset
+from tests.worlds import InlineReactor
 
 NAME = "x.a.test."
 
 
 def read(given):
-    return asyncio.run(read_rrsets([given], parse_name("a.test."), 1000))[0]
+    return asyncio.run(read_rrsets(InlineReactor(), [given], parse_name("a.test."), 1000))[0]
 
 
 def with_flags(*flags):

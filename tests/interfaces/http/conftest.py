@@ -21,7 +21,14 @@ class Client:
 
     def __init__(self, node: FakeNode, *rules: str, name: str = "tester"):
         self.node = node
-        files = ManagedFiles("0", node.store, lambda: node.settings, node.alarms)
+        files = ManagedFiles(
+            "0",
+            node.store,
+            lambda: node.settings,
+            node.alarms,
+            world=node.world,
+            reactor=node.reactor,
+        )
         self.router = router_of(node, files)
         secret = bytes(SECRET_OCTETS)
         made = asyncio.run(make_account(node.store, ME, name, rules, secret, rng=node.rng))

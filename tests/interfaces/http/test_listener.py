@@ -34,7 +34,7 @@ def clock(node):
 @pytest.fixture
 def served(client, clock):
     """The door of a node."""
-    made = HttpListener(clock, client.router, SimpleNamespace())
+    made = HttpListener(client.node, client.router, SimpleNamespace())
     yield made
     for connection in list(made._factory.protocols):
         connection.connectionLost(connectionDone)
