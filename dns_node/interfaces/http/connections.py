@@ -16,6 +16,7 @@ from dns_node.config.budget import client_connections_max
 from dns_node.features.accounts.login_limits import network_of
 from dns_node.interfaces.http.client_request import ClientRequest, Head, Service, read_head
 from dns_node.interfaces.http.shares import KNOWN_WEIGHT, UNAUTHENTICATED_WEIGHT, eviction_order
+from dns_node.system.world import Clock
 from dns_node.transports.clients import LOOPBACK, HttpClient, Place, Proxies, client_of_forwarded
 from dns_node.transports.http.messages import HttpResponse
 from dns_node.transports.http.server import Server, begin_server
@@ -358,6 +359,7 @@ class Connections(Factory):
     def __init__(
         self,
         reactor: Any,
+        clock: Clock,
         service: Service,
         proxies: Callable[[], Proxies],
         certificate: Any = None,
