@@ -18,6 +18,7 @@ from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import soa_serial
 from dns_node.wire.tsig import TsigKey
 from tests.cli.query.servers import serve
+from tests.worlds import WORLD
 
 APEX = parse_name("example.")
 KEY = TsigKey(parse_name("feed."), parse_name("hmac-sha256."), b"sixteen octets and more of them!")
@@ -56,7 +57,7 @@ def fetch(answer, key=None, serial=None, limits=TransferLimits()):  # noqa: B008
     if serial is not None:
         known = Record(APEX, SOA, IN, 60, parse_rdata(SOA, soa(serial)[2]))
     with serve(answer, closes_at_once=True) as port:
-        return list(transfer(APEX, Primary("127.0.0.1", port), key, known, limits))
+        return list(transfer(APEX, Primary("127.0.0.1", port), key, known, limits, world=WORLD))
 
 
 def owners(parts):
@@ -65,7 +66,7 @@ def owners(parts):
 
 def test_the_soa_is_fetched():
     with serve(lambda octets, _: [message(octets, soa(7))]) as port:
-        record = fetch_soa(APEX, Primary("127.0.0.1", port))
+        record = fetch_soa(APEX, Primary("127.0.0.1", port), world=WORLD)
     assert soa_serial(record.rdata) == 7
 
 

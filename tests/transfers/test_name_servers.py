@@ -5,13 +5,14 @@ from types import SimpleNamespace
 from dns_node.dns.answer.visibility import ZoneVisibility
 from dns_node.features.transfers.processes.name_servers import NameServerAddresses
 from dns_node.wire.names import parse_name
+from tests.worlds import WORLD
 
 
 def test_a_private_name_is_left_to_the_node_and_not_to_the_system_resolver():
     no_zones = SimpleNamespace(enclosing_zone=lambda _: None, zone=lambda _: None)
     visibility = ZoneVisibility().hiding(frozenset({parse_name("corp.test")}))
     name, found, asked = parse_name("ns.corp.test"), [], []
-    servers = NameServerAddresses(found.append)
+    servers = NameServerAddresses(found.append, WORLD)
     servers.unresolved.add_listener(asked.append)
     for _ in range(2):
         assert servers.find(no_zones, visibility, name) == ()

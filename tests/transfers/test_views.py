@@ -39,6 +39,7 @@ from tests.interfaces.fake_node import FakeNode
 from tests.service.background import run_tasks
 from tests.service.overlay_node import APEX, ZONE, OverlayNode
 from tests.transfers.processes.test_responder import Asking, update
+from tests.worlds import WORLD
 
 INSIDE = parse_name("inside.example")
 OFFICE = {"name": "office", "networks": ["127.0.1.0/24"], "zones": ["inside.example"]}
@@ -200,7 +201,9 @@ def test_each_view_of_a_server_is_notified_but_not_of_the_zones_of_others(node, 
     async def watch():
         states = asyncio.Queue()
         # It has none of these keys, so it sends nothing.
-        notifier = Notifier(node.store, "0", CurrentViews(tmp_path), dict, states.put_nowait)
+        notifier = Notifier(
+            node.store, "0", CurrentViews(tmp_path), dict, states.put_nowait, world=WORLD
+        )
         notifier.obey(NotifyOrders(True, servers))
         running = asyncio.ensure_future(notifier.run())
         found = await states.get()

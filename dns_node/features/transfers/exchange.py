@@ -96,7 +96,9 @@ class TransferServer:
         serials: SecondarySerials,
     ):
         self._api, self._member, self._workers = api, member, workers
-        self._processes = ChannelProcesses(reactor, _MODULE, "exchanges", self._take)
+        self._processes = ChannelProcesses(
+            reactor, _MODULE, "exchanges", self._take, world=api.world
+        )
         self._keys: dict[tuple[str, str, str], TsigKey | None] = {}
         self._opened_with: tuple[str, ...] | None = None
         """The ids of the cluster keys that opened `_keys`; None if those must be read again."""

@@ -1,6 +1,5 @@
 """Selects the secondary servers that receive NOTIFY, and tracks how up to date they are."""
 
-import time
 from typing import Final
 
 from dns_node.cluster.members.local_member import LocalMember
@@ -72,13 +71,13 @@ class NotifiedServers:
             self._coming.append(report.state)
         if report.is_last:
             self._states = self._coming[:SERVERS_SHOWN]
-            self._unix_offset_s = time.time() - time.monotonic()
+            self._unix_offset_s = self._api.clock.time() - self._api.clock.monotonic()
 
     def problems(self) -> dict[Subject, str]:
         """Return alarms, by subject, for lagging servers listed in `transfers.notify`. Servers
         known only from NS records raise no alarm, because they may be run by third parties."""
         # A jump of the clock since the states arrived must not count as a delay.
-        now_ms = int((time.monotonic() + self._unix_offset_s) * 1000)
+        now_ms = int((self._api.clock.monotonic() + self._unix_offset_s) * 1000)
         return {
             BEHIND.about(state.server): describe_delay(state, now_ms)
             for state in self._states

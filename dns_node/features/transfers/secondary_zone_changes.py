@@ -1,12 +1,10 @@
 """Commits transferred secondary zones to the Raft log, and releases or removes secondary zones."""
 
-import secrets
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
 import msgspec
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.cluster.operations.conditions import Precondition, SettingIs, ZoneIs, ZoneIsFrom
@@ -25,6 +23,7 @@ from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
+from dns_node.system.threads import run_in_pool
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 
@@ -59,7 +58,7 @@ class SecondaryZoneWriter:
 
     async def take(self, path: Path) -> str:
         """Commit the transferred zone version in the file *path*; return an error message or ''."""
-        handover, slices = await deferToThread(read_handover, path)
+        handover, slices = await run_in_pool(self._api.reactor, read_handover, path)
         apex, base = handover.apex, handover.base
         change, conditions = change_of(handover)
         if handover.names:
@@ -79,9 +78,9 @@ class SecondaryZoneWriter:
         conditions: tuple[Precondition, ...],
     ) -> Answer:  # fmt: skip
         """Stage the rows of a large zone in batches, then publish them."""
-        stage = secrets.token_bytes(OPERATION_ID_OCTETS)
+        stage = self._api.rng.randbytes(OPERATION_ID_OCTETS)
         answer: Answer = Refused.because(Code.CONFLICT, "there are no rows")
-        while (rows := await deferToThread(next, slices, None)) is not None:
+        while (rows := await run_in_pool(self._api.reactor, next, slices, None)) is not None:
             answer = await self._change((StageRows(stage, rows),))
             if not isinstance(answer, Done):
                 break

@@ -7,7 +7,6 @@ a new zone (RFC 9432 section 5.4).
 """
 
 import logging
-import time
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
@@ -146,7 +145,7 @@ class SecondaryZoneReconciler:
                 apex: None if (zone := snapshot.zone(apex)) is None else (zone.zone_id, zone.serial)
                 for apex in (parse_name(one.zone) for one in secondaries if one.is_list)
             }
-            schema, now_s = snapshot.meta().schema, time.monotonic()
+            schema, now_s = snapshot.meta().schema, self._api.clock.monotonic()
             if catalogs and now_s >= self._next_s:
                 # A transfer in progress may have created a member that its catalog has since
                 # dropped.

@@ -75,7 +75,7 @@ class SecondaryZones:
     def __init__(self, reactor: Any, api: NodeApi, member: LocalMember, readings: MemberReadings):
         self._readings = readings
         self._reactor, self._api, self._member = reactor, api, member
-        self._processes = ChannelProcesses(reactor, _MODULE, "copies", self._take)
+        self._processes = ChannelProcesses(reactor, _MODULE, "copies", self._take, world=api.world)
         self._sent_state: Any = None
         self._alarms: Mapping[str, Hint] = {}
         self._polled_s = float("-inf")

@@ -1,6 +1,5 @@
 """Checks the parent's DS records against the zone's keys, and the signatures of its servers."""
 
-import time
 from collections.abc import Collection
 from contextlib import suppress
 
@@ -45,10 +44,10 @@ def _entry_keys(apex: WireName, node: Node, ds: list[DsRecord]) -> list[ZoneKey]
     return [key for key in keys if any(each.tag == key.tag for each in signatures)]
 
 
-def why_bogus(apex: WireName, node: Node, ds: list[DsRecord]) -> str:
+def why_bogus(apex: WireName, node: Node, ds: list[DsRecord], now_s: float) -> str:
     """Return a clause that says why the DNSKEY and SOA records in *node* fail validation with the
     records *ds*, or '' if they are valid."""
-    entry_keys, now_s = _entry_keys(apex, node, ds), time.time()
+    entry_keys = _entry_keys(apex, node, ds)
     if not entry_keys:
         return "none of its signing keys matches the parent's DS records"
     # Not every validator allows for clock skew.

@@ -116,7 +116,7 @@ class ZoneChecker:
             findings = await check_records(apex, contents, Lookups(store, settings, apex, None))
             return by_severity([_describe_internal(apex), *findings]), 0
         own = OwnAddresses((each.host, each.port) for each in self._api.launch.node.query_loc)
-        internet = Internet(self._reactor, settings, own, self._keys.rows)
+        internet = Internet(self._api.world, self._reactor, settings, own, self._keys.rows)
         try:
             await internet.connect()
             lookups = Lookups(store, settings, apex, internet)

@@ -6,7 +6,6 @@ upstreams or block lists, so it finds what any other resolver would find now.
 
 import ipaddress
 import logging
-import secrets
 from collections.abc import Awaitable, Iterable
 from typing import Any, Final, TypeVar
 
@@ -32,6 +31,7 @@ from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.resolver.upstreams.random_numbers import RandomBits
 from dns_node.resolver.upstreams.streams import Streams
 from dns_node.resolver.validator.anchors import Row
+from dns_node.system.world import World
 from dns_node.transports.timers import UnixClock
 from dns_node.wire.codes import AA, FORMERR, NOERROR, NXDOMAIN, RA, SERVFAIL, TC
 from dns_node.wire.messages import Message
@@ -98,7 +98,10 @@ class Internet:
     """Sends the queries of one check, to port 53 only. *own* are the addresses at which this node
     answers, and *keys* is the state of its trust anchors. Call `connect` first and `close` last."""
 
-    def __init__(self, reactor: Any, settings: Settings, own: OwnAddresses, keys: Iterable[Row]):
+    def __init__(
+        self, world: World, reactor: Any, settings: Settings, own: OwnAddresses, keys: Iterable[Row]
+    ):
+        self.world = world
         self._reactor, self._clock, self._own = reactor, UnixClock(reactor), own
         allowed = settings.zone_checks.allowed_networks
         self._settings = replace(
@@ -144,7 +147,7 @@ class Internet:
     async def connect(self) -> None:
         """Find out whether the root servers reply. If not, all queries raise UncheckedError."""
         self._datagrams.start(self._reactor)
-        roots = secrets.SystemRandom().sample(self._roots, len(self._roots))
+        roots = self.world.rng.sample(self._roots, len(self._roots))
         by_version = [[each for each in roots if ip_version(each) == n] for n in (4, 6)]
         for at in (0, ROOTS_AT_ONCE):
             asked = [each for some in by_version for each in some[at : at + ROOTS_AT_ONCE]]
@@ -234,7 +237,9 @@ class Internet:
         tries, timeout_s = (tries, TIMEOUT_S) if transport is UDP else (1, tries * TIMEOUT_S)
         for _ in range(tries):
             self._require_capacity()
-            query = compose_query(question, secrets.randbits(16), is_do=True, payload=payload)
+            query = compose_query(
+                question, self.world.rng.getrandbits(16), is_do=True, payload=payload
+            )
             event = await self._send(Ask(0, server, transport, query, timeout_s))
             if not isinstance(event, Failed) or not event.is_timeout:
                 break

@@ -161,7 +161,8 @@ class NameServers:
         if self._internet.has_wrong_clock:
             reason = "the clock of this node is wrong, so it can't verify signatures"
             raise UncheckedError(reason, "Set the clock, and synchronize it.")
-        why = why_bogus(self._apex, {SOA: soa, DNSKEY: self._rrset_in(reply, DNSKEY)}, self._ds)
+        node = {SOA: soa, DNSKEY: self._rrset_in(reply, DNSKEY)}
+        why = why_bogus(self._apex, node, self._ds, self._internet.world.clock.time())
         probe.is_valid = not why
         if why:
             hint = "Make sure that the zone is signed anew, and that this server transfers it."

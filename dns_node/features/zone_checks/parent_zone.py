@@ -1,6 +1,5 @@
 """Finds the parent of a zone on the Internet, and reads its delegation: NS, glue and DS records."""
 
-import secrets
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
@@ -60,7 +59,7 @@ async def find_delegation(apex: WireName, lookups: Lookups, internet: Internet) 
     if await lookups.is_served_here(parent):
         return _read_own(parent, apex, lookups)
     lookups.allow(names)
-    shuffled = secrets.SystemRandom().sample(names, min(len(names), SERVERS_MAX))
+    shuffled = internet.world.rng.sample(names, min(len(names), SERVERS_MAX))
     ask = partial(_ask_server, parent, apex, lookups, internet)
     hint = "Check again later, or on another node."
     problem = UncheckedError(f"no server of {host_text(parent)} answers this node", hint)

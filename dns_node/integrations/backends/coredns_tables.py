@@ -29,6 +29,7 @@ from dns_node.integrations.backends.target import (
     TargetError,
 )
 from dns_node.integrations.backends.zone_copy import ZoneCopy, checksum_of
+from dns_node.system.world import PENDING, World
 from dns_node.transports.client_tls import client_context
 
 _WAIT_S: Final = 10
@@ -43,8 +44,11 @@ class CorednsTables(Target):
 
     zones_at_once = 100
 
-    def __init__(self, backend: BackendSection, password: str, cluster: str):
+    def __init__(
+        self, backend: BackendSection, password: str, cluster: str, *, world: World = PENDING
+    ):
         self._backend, self._password, self._cluster = backend, password, cluster
+        self._world = world
         self._connection: Any = None
 
     def open(self) -> Mapping[str, str]:
@@ -172,7 +176,7 @@ class CorednsTables(Target):
     def is_there(self) -> bool:
         """Return whether the server accepts a connection and sends a greeting."""
         try:
-            with _connect(self._backend) as connection:
+            with _connect(self._backend, self._world) as connection:
                 return bool(connection.recv(1))
         except OSError:
             return False
@@ -196,10 +200,10 @@ class CorednsTables(Target):
             raise TargetError(_reason(error), is_away=not self.is_there()) from None
 
 
-def _connect(backend: BackendSection) -> socket.socket:
+def _connect(backend: BackendSection, world: World) -> socket.socket:
     if not backend.has_socket:
-        return socket.create_connection((backend.host, port_of(backend)), timeout=_PROBE_S)
-    connection = socket.socket(socket.AF_UNIX)
+        return world.connect((backend.host, port_of(backend)), _PROBE_S)
+    connection = world.new_socket(socket.AF_UNIX, socket.SOCK_STREAM)
     connection.settimeout(_PROBE_S)
     try:
         connection.connect(backend.host)

@@ -13,7 +13,6 @@ import logging
 import os
 import socket
 import sys
-import time
 from pathlib import Path
 from typing import Any, Final
 
@@ -31,8 +30,8 @@ from dns_node.integrations.backends.target import Target
 from dns_node.integrations.backends.zone_file_server import ZoneFileServer
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
-from dns_node.system.readable import is_readable
 from dns_node.system.typed_messages import send_message
+from dns_node.system.world import Clock, World
 from dns_node.transfers.backend_state import BackendState
 from dns_node.transports.source_addresses import Sources
 
@@ -44,36 +43,36 @@ STORE_S: Final = 2.0
 _log = logging.getLogger("dns_node.backends")
 
 
-def _receive_backend(channel: socket.socket) -> tuple[BackendSection, str]:
+def _receive_backend(channel: socket.socket, world: World) -> tuple[BackendSection, str]:
     while (message := pipe.receive(channel)) is None:
-        is_readable(channel, timeout_s=None)
+        world.await_input([channel.fileno()], None)
     feed = msgspec.convert(message, Feed)
     return feed.backend, feed.password
 
 
-def _open_source(data_directory: Path, backend: BackendSection) -> StoreSource:
+def _open_source(data_directory: Path, backend: BackendSection, clock: Clock) -> StoreSource:
     while True:
         try:
             return StoreSource(data_directory, backend.zones)
         except StoreError as error:
             _log.debug("backend %s waits: %s", backend.name, error)
-            time.sleep(STORE_S)
+            clock.sleep(STORE_S)
 
 
 def make_target(
-    backend: BackendSection, password: str, cluster: str, start: dict[str, Any]
+    backend: BackendSection, password: str, cluster: str, start: dict[str, Any], world: World
 ) -> Target:
     """Create the `Target` for *backend*: a zone file server or a database."""
     if backend.type in NAME_SERVERS:
         directory = Path(start["directory"]) / backend.name
         sources = Sources(*start.get("sources", ()))
-        return ZoneFileServer(backend, directory, start["command"], cluster, sources)
-    return CorednsTables(backend, password, cluster)
+        return ZoneFileServer(backend, directory, start["command"], cluster, sources, world=world)
+    return CorednsTables(backend, password, cluster, world=world)
 
 
-def _run(start: dict[str, Any], channel: socket.socket) -> None:
-    backend, password = _receive_backend(channel)
-    source = _open_source(Path(start["data_dir"]), backend)
+def _run(start: dict[str, Any], channel: socket.socket, world: World) -> None:
+    backend, password = _receive_backend(channel, world)
+    source = _open_source(Path(start["data_dir"]), backend, world.clock)
 
     unsent: list[BackendState] = []
 
@@ -84,10 +83,9 @@ def _run(start: dict[str, Any], channel: socket.socket) -> None:
     feeder = Feeder(
         BackendState(backend.name, backend.type, start["node"]),
         source,
-        make_target(backend, password, source.cluster, start),
+        make_target(backend, password, source.cluster, start, world),
         start["check_s"],
-        time.monotonic,
-        lambda: time.time_ns() // 1_000_000,
+        world.clock,
         LastKnown(Path(start["data_dir"]) / f"backend-{backend.name}.json", str(backend)),
         removes_others=backend.remove_others,
         on_state=send,
@@ -97,23 +95,23 @@ def _run(start: dict[str, Any], channel: socket.socket) -> None:
             feeder.turn()
         except StoreError as error:  # For example while a Raft snapshot is installed.
             _log.debug("backend %s waits: %s", backend.name, error)
-            time.sleep(STORE_S)
+            world.clock.sleep(STORE_S)
         for state in tuple(unsent):  # The node was too busy to read.
             send(state)
-        time.sleep(POLL_S)
+        world.clock.sleep(POLL_S)
 
 
-def main() -> int:
+def main(world: World) -> int:
     """Keep one backend in sync with the cluster's zones, until the node stops this process."""
     start = init_helper("dns-backend")
     os.nice(NICENESS)
     logs.begin_helper_logging(start, "backend")
     try:
-        _run(start, socket.socket(fileno=start["channel"]))
+        _run(start, socket.socket(fileno=start["channel"]), world)
     except Exception:
         _log.exception("internal error")
     return 1
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(World()))

@@ -12,6 +12,7 @@ from dns_node.integrations.backends.ledger import UNKNOWN, Ledger, Work
 from dns_node.integrations.backends.retries import Retry, after_failure
 from dns_node.integrations.backends.store_source import StoreSource
 from dns_node.integrations.backends.target import NewerContentsError, Target, TargetError
+from dns_node.system.world import Clock
 from dns_node.transfers.backend_state import ERROR_CHARACTERS_MAX, BackendState
 
 CLOCK_STEP_MS: Final = 1000
@@ -35,9 +36,8 @@ class _Batch:
 class Feeder:
     """Writes the zones of *source* to *target*. Call `turn` about once a second.
 
-    All contents are verified every *check_s* seconds. *seconds()* is a monotonic clock, and
-    *now_ms()* the current Unix time. *last_known* supplies the backend's zone versions if it is
-    unreachable at startup. *on_state* is called with every new state.
+    All contents are verified every *check_s* seconds. *last_known* supplies the backend's zone
+    versions if it is unreachable at startup. *on_state* is called with every new state.
     """
 
     def __init__(
@@ -46,8 +46,7 @@ class Feeder:
         source: StoreSource,
         target: Target,
         check_s: float,
-        seconds: Callable[[], float],
-        now_ms: Callable[[], int],
+        clock: Clock,
         last_known: LastKnown,
         *,
         removes_others: bool = False,
@@ -55,9 +54,8 @@ class Feeder:
     ):
         self._about, self._source, self._target = about, source, target
         self._check_s, self._removes_others = check_s, removes_others
-        self._seconds, self._on_state = seconds, on_state
-        self._now_ms = now_ms
-        self._offset_ms = now_ms() - int(seconds() * 1000)
+        self._clock, self._on_state = clock, on_state
+        self._offset_ms = self._read_offset_ms()
         self._last_known = last_known
         self.ledger = Ledger()
         self._is_known = False
@@ -91,7 +89,7 @@ class Feeder:
     def _may_try(self) -> bool:
         if self._failure is None:
             return True
-        now_s = self._seconds()
+        now_s = self._clock.monotonic()
         if now_s >= self._failure.next_s:
             return True
         if now_s < self._probe_s:
@@ -120,10 +118,10 @@ class Feeder:
             self.ledger.begin(self._target.open())
             self._is_open = self._is_known = True
             self._last_known.clear()
-            self._next_check_s = self._seconds()
-        if self._seconds() >= self._next_check_s:
+            self._next_check_s = self._clock.monotonic()
+        if self._clock.monotonic() >= self._next_check_s:
             self._inspect()
-        while work := self.ledger.find_due(self._seconds(), self._target.zones_at_once):
+        while work := self.ledger.find_due(self._clock.monotonic(), self._target.zones_at_once):
             self._do(work)
             self._recover()
             self._report_state()
@@ -145,17 +143,17 @@ class Feeder:
         for name in found.others if self._removes_others else ():
             if name not in self.ledger.held:
                 self.ledger.acknowledge(name, UNKNOWN)
-        self._next_check_s = self._seconds() + self._check_s
+        self._next_check_s = self._clock.monotonic() + self._check_s
 
     def _do(self, work: Work) -> None:
         if self._batch is None:
-            self._batch = _Batch(self._seconds())
+            self._batch = _Batch(self._clock.monotonic())
         copies = self._source.read(work.fresh)
         refused = self._target.write(copies, work.gone, self._source.revision)
         done = {copy.name: copy.version for copy in copies} | dict.fromkeys(work.gone)
         for name, version in done.items():
             if name in refused:
-                self.ledger.fail(name, refused[name], self._seconds())
+                self.ledger.fail(name, refused[name], self._clock.monotonic())
             else:
                 self.ledger.acknowledge(name, version)
         self._written += len(done) - len(refused)
@@ -167,7 +165,7 @@ class Feeder:
         batch, self._batch = self._batch, None
         if batch is None or not batch.written + batch.failed:
             return
-        elapsed_s = max(self._seconds() - batch.began_s, 0.001)
+        elapsed_s = max(self._clock.monotonic() - batch.began_s, 0.001)
         self._rate = round(batch.written / elapsed_s, 1)
         why = why or (self._find_refusal() if batch.failed else "")
         _log.log(
@@ -189,9 +187,9 @@ class Feeder:
             self.ledger.begin(held)
             self._is_known = True
         self._end_batch(str(error))
-        self._failure = after_failure(self._failure, str(error), self._seconds())
+        self._failure = after_failure(self._failure, str(error), self._clock.monotonic())
         self._was_away = error.is_away
-        self._probe_s = self._seconds()
+        self._probe_s = self._clock.monotonic()
         if self._failure.failures == 1:
             _log.warning("backend %s can't be fed: %s", self._about.name, error)
 
@@ -209,7 +207,7 @@ class Feeder:
         if not self.ledger.pending and self._failure is None:
             self._behind_since_s = None
         elif self._behind_since_s is None:
-            self._behind_since_s = self._seconds()
+            self._behind_since_s = self._clock.monotonic()
         refusals = self.ledger.failures.values()
         retry = self._failure or min(refusals, key=lambda one: one.next_s, default=None)
         why = AlarmText.of(self._failure.why if self._failure else self._find_refusal())
@@ -232,8 +230,11 @@ class Feeder:
             self.state, self._has_reported = state, True
             self._on_state(state)
 
+    def _read_offset_ms(self) -> int:
+        return self._clock.time_ns() // 1_000_000 - int(self._clock.monotonic() * 1000)
+
     def _unix_ms(self, at_s: float | None) -> int | None:
-        offset_ms = self._now_ms() - int(self._seconds() * 1000)
+        offset_ms = self._read_offset_ms()
         if abs(offset_ms - self._offset_ms) > CLOCK_STEP_MS:
             self._offset_ms = offset_ms
         return None if at_s is None else max(0, self._offset_ms + int(at_s * 1000))

@@ -5,7 +5,6 @@ A new leader resumes where the old one stopped, because each backend records whi
 has.
 """
 
-import time
 from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 from typing import Any, Final
@@ -27,6 +26,7 @@ from dns_node.service.requests.sealed_settings import find_password
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
 from dns_node.system.typed_messages import parse_message
+from dns_node.system.world import World
 from dns_node.transfers.backend_state import BackendState, describe_delay
 
 NOT_FED: Final = AlarmKind("backend", Audience.CLUSTER, Place("cluster"))
@@ -55,8 +55,8 @@ def find_unowned(backends: Iterable[BackendSection], nodes: Collection[str]) -> 
 class FeedProcesses:
     """The feeder processes, by backend name. Call `look` once a second."""
 
-    def __init__(self, reactor: Any):
-        self._processes = ChannelProcesses(reactor, _MODULE, "feeds", self._take)
+    def __init__(self, world: World, reactor: Any):
+        self._processes = ChannelProcesses(reactor, _MODULE, "feeds", self._take, world=world)
         self._states: dict[str, BackendState] = {}
 
     def look(self, wanted: Mapping[str, ProcessStart]) -> None:
@@ -91,7 +91,7 @@ class BackendFeeds:
 
     def __init__(self, reactor: Any, api: NodeApi, member: LocalMember):
         self._api, self._member = api, member
-        self._processes = FeedProcesses(reactor)
+        self._processes = FeedProcesses(api.world, reactor)
         self._views = FixedViews(Path(api.launch.node.data_dir))
         self._locked: set[str] = set()
         self._unowned: dict[Subject, str] = {}
@@ -161,7 +161,7 @@ class BackendFeeds:
     @alarm_check(may_begin=has_work)
     def problems(self) -> dict[Subject, str]:
         """Return {alarm subject: message} for the problems with backends."""
-        now_ms = time.time_ns() // 1_000_000
+        now_ms = self._api.clock.time_ns() // 1_000_000
         found = dict(self._unowned)
         found |= {NOT_FED.about(one.name): describe_delay(one, now_ms) for one in self.states()}
         for name in self._processes.failing():

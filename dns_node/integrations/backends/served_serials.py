@@ -8,6 +8,7 @@ import dns.flags
 import dns.message
 import dns.rdatatype
 
+from dns_node.system.world import PENDING, World
 from dns_node.transports.dns_client import Endpoint, ask_udp, resolve_address
 from dns_node.transports.source_addresses import Sources, bind_address
 
@@ -16,7 +17,12 @@ ANSWER_S: Final = 1.0
 
 
 def ask_serials(
-    host: str, port: int, zones: Iterable[str], sources: Sources | None = None
+    host: str,
+    port: int,
+    zones: Iterable[str],
+    sources: Sources | None = None,
+    *,
+    world: World = PENDING,
 ) -> dict[str, int | None]:
     """Return the serials of *zones* by name, with None for a zone for which the server is not
     authoritative. Zones without an answer within a second are left out. The source addresses in
@@ -28,16 +34,23 @@ def ask_serials(
     for source in sources.candidates(peer):
         local = bind_address(source, peer)
         for at in range(0, len(names), ASKED_AT_ONCE):
-            found |= _ask(server, local, names[at : at + ASKED_AT_ONCE])
+            found |= _ask(server, local, names[at : at + ASKED_AT_ONCE], world)
         if any(serial is not None for serial in found.values()):
             sources.note_success(peer, source)
             break
     return found
 
 
-def _ask(server: Endpoint, source: Endpoint, zones: list[str]) -> Mapping[str, int | None]:
-    queries = [dns.message.make_query(zone, dns.rdatatype.SOA, flags=0) for zone in zones]
-    replies = ask_udp(server, [query.to_wire() for query in queries], ANSWER_S, source=source)
+def _ask(
+    server: Endpoint, source: Endpoint, zones: list[str], world: World
+) -> Mapping[str, int | None]:
+    queries = [
+        dns.message.make_query(zone, dns.rdatatype.SOA, id=world.rng.getrandbits(16), flags=0)
+        for zone in zones
+    ]
+    replies = ask_udp(
+        server, [query.to_wire() for query in queries], ANSWER_S, source=source, world=world
+    )
     found = {}
     for index, octets in replies.items():
         try:

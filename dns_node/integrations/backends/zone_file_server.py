@@ -5,7 +5,6 @@ its plugin *auto*.
 """
 
 import subprocess
-import time
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Final
@@ -21,6 +20,7 @@ from dns_node.integrations.backends.software import (
 from dns_node.integrations.backends.target import Inspection, Target, TargetError
 from dns_node.integrations.backends.zone_copy import ZoneCopy
 from dns_node.integrations.backends.zone_directory import ZoneDirectory
+from dns_node.system.world import PENDING, World
 from dns_node.transports.source_addresses import Sources
 
 COMMAND_S: Final = 60
@@ -42,9 +42,9 @@ class ZoneFileServer(Target):
 
     def __init__(
         self, backend: BackendSection, directory: Path, command: Sequence[str], cluster: str,
-        sources: Sources | None = None,
+        sources: Sources | None = None, *, world: World = PENDING,
     ):  # fmt: skip
-        self._sources = sources
+        self._sources, self._world = sources, world
         self._host, self._port = backend.host, port_of(backend)
         self._software = SOFTWARE[backend.type]
         self._command = [word.replace("{name}", backend.name) for word in command]
@@ -148,7 +148,7 @@ class ZoneFileServer(Target):
         """Wait up to *wait_s* until the server serves each zone with its serial in *serials* (None:
         until it no longer serves the zone). Return {zone name: problem} for the zones that timed
         out."""
-        until_s = time.monotonic() + wait_s
+        until_s = self._world.clock.monotonic() + wait_s
         waiting = dict(serials)
         served: dict[str, int | None] = {}
         while True:
@@ -158,9 +158,9 @@ class ZoneFileServer(Target):
                 for name, serial in waiting.items()
                 if name not in served or served[name] != serial
             }
-            if not waiting or time.monotonic() > until_s:
+            if not waiting or self._world.clock.monotonic() > until_s:
                 break
-            time.sleep(POLL_S)
+            self._world.clock.sleep(POLL_S)
         if waiting and not served:
             raise TargetError(self._describe_unreachable(), is_away=True)
         return {name: self._describe(serial, served.get(name)) for name, serial in waiting.items()}
@@ -178,7 +178,7 @@ class ZoneFileServer(Target):
 
     def _ask(self, names: Iterable[str]) -> dict[str, int | None]:
         try:
-            return ask_serials(self._host, self._port, names, self._sources)
+            return ask_serials(self._host, self._port, names, self._sources, world=self._world)
         except OSError:  # Such as "connection refused" while it starts.
             return {}
 

@@ -7,9 +7,7 @@ import subprocess
 from typing import Any, Final
 
 import msgspec
-from twisted.internet import reactor as _reactor
 from twisted.internet.task import deferLater
-from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
@@ -22,9 +20,8 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.node import NodeApi
 from dns_node.service.requests.request import Actor
 from dns_node.system.memory_file import create_memory_file
-from dns_node.system.process import exit_reason, start_helper
-
-reactor: Any = _reactor
+from dns_node.system.process import exit_reason
+from dns_node.system.threads import run_in_pool
 
 POLL_S: Final = 0.1
 TIMEOUT_S: Final = 3600
@@ -62,7 +59,7 @@ class ImportActions:
             what = f"The import can't be started: {error.strerror}."
             raise ActionError.of(Code.UNAVAILABLE, what) from None
         finally:
-            await deferToThread(self._remove_upload)
+            await run_in_pool(self._api.reactor, self._remove_upload)
             self._is_running = False
 
     async def _run(self, request: ImportRequest, actor: Actor) -> ImportReport:
@@ -83,10 +80,12 @@ class ImportActions:
             stdin.write(msgspec.msgpack.encode(request))
             stdin.flush()
             stdin.seek(0)
-            process = start_helper(_MODULE, start, stdin=stdin.fileno(), stdout=stdout.fileno())
+            process = self._api.world.start_helper(
+                _MODULE, start, stdin=stdin.fileno(), stdout=stdout.fileno()
+            )
             self._api.helper_actors[process.pid] = actor
             try:
-                await _wait(process)
+                await _wait(self._api.reactor, process)
             finally:
                 process.kill()  # Without its entry, it would have all rights.
                 del self._api.helper_actors[process.pid]
@@ -100,7 +99,7 @@ class ImportActions:
         shutil.rmtree(self._upload_dir, ignore_errors=True)
 
 
-async def _wait(process: "subprocess.Popen[bytes]") -> None:
+async def _wait(reactor: Any, process: "subprocess.Popen[bytes]") -> None:
     """Wait until *process* ends, and kill it after `TIMEOUT_S`. Raises ActionError if it fails."""
     deadline_s = reactor.seconds() + TIMEOUT_S
     while process.poll() is None:

@@ -36,6 +36,7 @@ from dns_node.integrations.importing.transferred_zones import with_transfers
 from dns_node.integrations.importing.verify.zones import Verification
 from dns_node.interfaces.console.node_selection import with_running_node
 from dns_node.system.privileges import service_user
+from dns_node.system.world import PENDING, World
 from dns_node.transfers.client import Primary
 from dns_node.transfers.tsig_key import BadKey, read_key
 from dns_node.wire.names import name_text
@@ -47,7 +48,7 @@ EXIT_NOT_VERIFIED: Final = 2
 """Exit status with ``--strict`` if nothing differs, but something could not be compared."""
 
 
-def import_command(words: list[str]) -> int:
+def import_command(words: list[str], world: World = PENDING) -> int:
     """Run ``dns-node import``; returns the exit status."""
     options = _parse_options(words)
     launch = prepare(member_arguments(with_running_node(options)))
@@ -62,9 +63,11 @@ def import_command(words: list[str]) -> int:
     server = None if options.transfer is None else _address(options.transfer, "--transfer")
     here = query_address(node)
     user = service_user(node.data_dir, launch.settings.user)
-    running = RunningNode(node.data_dir, user, options.replace, options.force, options.dry_run)
+    running = RunningNode(
+        world, node.data_dir, user, options.replace, options.force, options.dry_run
+    )
     running.check_running()  # If it does not answer, say so before reading all zones.
-    source = _open(options)
+    source = _open(options, world)
     if source.resolver and (options.zone or there or server or options.view):
         what = "a resolver is imported as a whole, without ZONE, --view, --transfer or --verify."
         raise InputError([Problem(options.source, what)])
@@ -73,7 +76,7 @@ def import_command(words: list[str]) -> int:
         source = without_stock_zones(source, running.zone_names())
     found = _choose(source.configuration, wanted) if wanted else source.configuration
     if server is not None:
-        source = with_transfers(source, found.zones, server)
+        source = with_transfers(source, found.zones, server, world)
     name = source.resolver.name if source.resolver else _name_of(options)
     result = ImportRun(running, here, source, name, launch.settings.access.recursion)
     checklist = Checklist()
@@ -169,10 +172,10 @@ def _new_parser() -> argparse.ArgumentParser:
     return parser
 
 
-def _open(options: argparse.Namespace) -> Source:
+def _open(options: argparse.Namespace, world: World) -> Source:
     source: str = options.source
     if source.startswith(("http://", "https://")):
-        return open_powerdns(source, read_text(options.key).strip() if options.key else "")
+        return open_powerdns(source, read_text(options.key).strip() if options.key else "", world)
     if not source.startswith("@"):
         needs_files = options.transfer is None
         return open_configuration(source, options.root, options.view, needs_files=needs_files)
@@ -185,7 +188,7 @@ def _open(options: argparse.Namespace) -> Source:
         raise InputError([Problem(source, "the zones of a server can't be listed over DNS.", hint)])
     place = _address(source[1:], source)
     primary = Primary(place.host, place.port)
-    found = open_server(primary, key, options.catalog, options.zone)
+    found = open_server(primary, key, options.catalog, options.zone, world=world)
     options.zone = []
     return found
 

@@ -33,6 +33,7 @@ from dns_node.integrations.importing.stock_zones import without_stock_zones
 from dns_node.integrations.importing.uploaded_folder import UploadedFiles, UploadedFolder
 from dns_node.integrations.importing.zone_plan import read_zone
 from dns_node.system.process import init_helper
+from dns_node.system.world import World
 
 NICENESS: Final = 10
 """Imports run at a lower priority than answering queries."""
@@ -52,14 +53,14 @@ class Start(msgspec.Struct, frozen=True):
         return text.replace(self.upload_dir, "").encode(errors="backslashreplace").decode()
 
 
-def main() -> None:
+def main(world: World) -> int:
     """Run the import, and write its outcome."""
     start = msgspec.convert(init_helper("dns-import"), Start)
     os.nice(NICENESS)
     request = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=ImportRequest)
     outcome: ImportReport | list[Problem]
     try:
-        outcome = _import(request, start)
+        outcome = _import(request, start, world)
     except InputError as error:
         outcome = [
             Problem(
@@ -68,6 +69,7 @@ def main() -> None:
             for each in error.problems
         ]
     sys.stdout.buffer.write(msgspec.msgpack.encode(outcome))
+    return 0
 
 
 def open_upload(upload: UploadSource, root: str) -> tuple[Source, UploadedFiles]:
@@ -86,14 +88,14 @@ def open_upload(upload: UploadSource, root: str) -> tuple[Source, UploadedFiles]
     return replace(source, configuration=without_file_settings(source.configuration)), files
 
 
-def _import(request: ImportRequest, start: Start) -> ImportReport:
+def _import(request: ImportRequest, start: Start, world: World) -> ImportReport:
     given, files = request.source, None
     if isinstance(given, UploadSource):
         source, files = open_upload(given, start.upload_dir)
         name = source.resolver.name if source.resolver else f"upload:{given.server}"
     else:
-        source, name = open_powerdns(given.url, given.key.strip()), given.url.rstrip("/")
-    node = RunningNode(start.data_dir, None, request.replace, request.force, request.dry_run)
+        source, name = open_powerdns(given.url, given.key.strip(), world), given.url.rstrip("/")
+    node = RunningNode(world, start.data_dir, None, request.replace, request.force, request.dry_run)
     source = without_stock_zones(source, node.zone_names())
     run = ImportRun(node, parse_address(start.query_address), source, name, start.file_clients)
     topics: dict[Topic, list[str]] = {"gaps": [], "not_imported": []}
@@ -122,4 +124,4 @@ def _import(request: ImportRequest, start: Start) -> ImportReport:
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main(World()))

@@ -1,8 +1,6 @@
 """Runs one import of many zones into the running node, and collects its results."""
 
-import time
 from collections.abc import Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -110,7 +108,7 @@ class ImportRun:
         with acting_as(self.node.user):
             remembered = read_remembered(self.node.data_dir)
         files, waiting = [zone for zone in zones if zone.file], []
-        with ThreadPoolExecutor(READERS) as pool:
+        with self.node.world.new_pool("reader", READERS) as pool:
             for at in range(0, len(files), AT_ONCE):
                 plain = []
                 for read in self._noted(pool.map(self._read, files[at : at + AT_ONCE])):
@@ -177,7 +175,7 @@ class ImportRun:
                     name = name_text(contents.origin)
                     self._repeated.update(f"{name}: {each.what}" for each in contents.warnings)
                 read, takeover, warnings = plan_takeover(
-                    result, self.source.files, int(time.time())
+                    result, self.source.files, int(self.node.world.clock.time())
                 )
                 self.key_warnings += warnings
                 if isinstance(takeover, Takeover):
@@ -303,7 +301,7 @@ class ImportRun:
         plain = [zone.origin for zone in zones if not is_signed(zone.nodes[zone.origin])]
         plain = [apex for apex in plain if apex not in self.takeovers]
         if there is None:
-            suspects = find_signed(self.here, plain)
+            suspects = find_signed(self.here, plain, self.node.world)
         else:
             suspects = {apex for apex in plain if name_text(apex) in there}
         # Zones that the cluster signs itself are signed again after the import.
@@ -353,7 +351,7 @@ class ImportRun:
             return
         if self.node.is_dry_run:
             new = {}
-        now_s = int(time.time())
+        now_s = int(self.node.world.clock.time())
         self._load_as_they_are(
             [self.takeovers[z.origin].sign(z, now_s) if z.origin in new else z for z in zones]
         )

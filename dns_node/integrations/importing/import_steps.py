@@ -137,7 +137,8 @@ def _list_zone_tasks(run: ImportRun, zones: Sequence[ConfiguredZone], checklist:
     if run.problems:
         checklist.add(SwitchTask.ERRORS)
     with suppress(InputError):  # A node that answers no query must still get the rights.
-        signed = find_signed(run.here, [z.apex for z in zones if name_text(z.apex) in run.taken])
+        taken = [z.apex for z in zones if name_text(z.apex) in run.taken]
+        signed = find_signed(run.here, taken, run.node.world)
         if expiring := [apex for apex in signed if run.node.signer(apex) == "elsewhere"]:
             checklist.add(SwitchTask.SIGNING, map(name_text, expiring))
     if run.unusable:

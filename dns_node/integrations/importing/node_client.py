@@ -41,6 +41,7 @@ from dns_node.service.reading import rrsets_of
 from dns_node.service.reports.extent import Extent
 from dns_node.system.local_addresses import reachable_here
 from dns_node.system.privileges import User, acting_as
+from dns_node.system.world import World
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import canonical_key, name_text, parse_name
 from dns_node.wire.rdata import parse_rdata, parse_type
@@ -112,6 +113,7 @@ class RunningNode:
     The methods raise InputError if the node refuses or does not answer.
     """
 
+    world: World
     data_dir: str
     user: User | None
     is_replacing: bool = False

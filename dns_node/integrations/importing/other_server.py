@@ -13,6 +13,7 @@ from dns_node.integrations.importing.model.configuration import (
 )
 from dns_node.integrations.importing.powerdns.lua_records import without_lua
 from dns_node.integrations.importing.source import Source
+from dns_node.system.world import PENDING, World
 from dns_node.transfers.catalog import CatalogError, read_members
 from dns_node.transfers.client import Primary, TransferError, transfer
 from dns_node.transfers.parts import BadTransfer
@@ -23,20 +24,25 @@ from dns_node.wire.tsig import TsigKey
 
 
 def open_server(
-    primary: Primary, key: TsigKey | None, catalogs: Iterable[str], names: Iterable[str]
+    primary: Primary,
+    key: TsigKey | None,
+    catalogs: Iterable[str],
+    names: Iterable[str],
+    *,
+    world: World = PENDING,
 ) -> Source:
     """Return a source that transfers zones from the server *primary*: the zones in *names*, and the
     members of the catalog zones in *catalogs*. Raises InputError if a catalog can't be transferred
     or is invalid."""
 
     def read(zone: ConfiguredZone) -> ZoneContents:
-        nodes = _transfer(primary, key, zone.apex)
+        nodes = _transfer(primary, key, zone.apex, world)
         return without_lua(ZoneContents(zone.apex, nodes, has_serial=True))
 
     apexes = [read_apex(name, name) for name in names]
     for catalog in catalogs:
         apex = read_apex(catalog, "--catalog")
-        apexes += find_members(apex, _transfer(primary, key, apex))
+        apexes += find_members(apex, _transfer(primary, key, apex, world))
     zones = (ConfiguredZone(apex, name_text(apex), str(primary)) for apex in dict.fromkeys(apexes))
     return Source(OtherConfiguration(tuple(zones)), read, "transferred", has_unknown_view=True)
 
@@ -51,11 +57,11 @@ def find_members(catalog: WireName, nodes: Mapping[WireName, Node]) -> list[Wire
         raise InputError([Problem(name_text(catalog), what)]) from None
 
 
-def _transfer(primary: Primary, key: TsigKey | None, apex: WireName) -> PlainNodes:
+def _transfer(primary: Primary, key: TsigKey | None, apex: WireName, world: World) -> PlainNodes:
     """Transfer the zone at *apex* from *primary* by AXFR, and return its records. Raises InputError
     if the transfer fails."""
     try:
-        return PlainNodes(build_zone({}, transfer(apex, primary, key)))
+        return PlainNodes(build_zone({}, transfer(apex, primary, key, world=world)))
     except (TransferError, BadTransfer) as error:
         what = f"{primary} does not transfer the zone: {error}."
         hint = "Allow it there (allow-transfer, provide-xfr, acl), or give the key with --key."

@@ -27,19 +27,22 @@ from dns_node.integrations.importing.verify.local_clients import (
     transfer_as,
     usable_keys,
 )
+from dns_node.system.world import World
 from dns_node.transfers.client import TransferError, TransferLimits
 from dns_node.transports.dns_client import Stream
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import Node, WireName
 
 
-def with_transfers(source: Source, zones: Sequence[ConfiguredZone], server: Address) -> Source:
+def with_transfers(
+    source: Source, zones: Sequence[ConfiguredZone], server: Address, world: World
+) -> Source:
     """Return *source* with the contents of *zones* taken from the running *server*. Raises
     InputError if the server, or one of the views of *zones*, can't be reached."""
     if server.is_wildcard:  # Views can depend on the address that a request really goes to.
         raise InputError([Problem(str(server), "this is not one address.", "Try 127.0.0.1.")])
     try:
-        Stream((server.host, server.port), TransferLimits().silence_s).close()
+        Stream((server.host, server.port), TransferLimits().silence_s, world=world).close()
     except OSError as error:
         what = f"it does not answer: {error.strerror or error}."
         raise InputError([Problem(str(server), what)]) from None
@@ -49,7 +52,7 @@ def with_transfers(source: Source, zones: Sequence[ConfiguredZone], server: Addr
         statements, _ = read_statements(source.path, source.files.read)
         interfaces = list_interfaces() if is_local(server.host) else None
         selection = ViewSelection(statements, server.host, interfaces)
-    transfers = _Transfers(source, server, selection)
+    transfers = _Transfers(source, server, selection, world)
     if problems := [problem for view in views for problem in transfers.check_view(view)]:
         raise InputError(problems)
     return replace(source, read=transfers.read)
@@ -75,8 +78,11 @@ class _Transferred:
 class _Transfers:
     """Transfers the zones of *source* from *server*. *selection* is None if it has no views."""
 
-    def __init__(self, source: Source, server: Address, selection: ViewSelection | None):
+    def __init__(
+        self, source: Source, server: Address, selection: ViewSelection | None, world: World
+    ):
         self._source, self._server, self._selection = source, server, selection
+        self._world = world
         self._addresses = LocalAddresses((server,))
         self._keys = usable_keys(source.configuration)
         self._reaches: dict[str, dict[str, Addresses]] = {}
@@ -131,7 +137,7 @@ class _Transfers:
         view, reasons = zone.old_view, []
         for client in self._clients(zone):
             try:
-                nodes = PlainNodes(transfer_as(client, self._server, zone.apex))
+                nodes = PlainNodes(transfer_as(client, self._server, zone.apex, self._world))
             except TransferError as error:
                 reasons.append(f" to {client}: {error}")
                 continue

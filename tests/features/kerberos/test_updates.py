@@ -35,6 +35,7 @@ from tests.interfaces.http.conftest import Client as HttpClient
 from tests.needs import need
 from tests.system_clock import YEAR_S, set_clock_error
 from tests.transfers.processes.exchange_process import ExchangeProcess
+from tests.worlds import WORLD
 
 SPNEGO, KERBEROS = "1.3.6.1.5.5.2", "1.2.840.113554.1.2.2"
 HOST, COMPUTER, USER = "host/pc1.ad.example", "PC2$", "alice"
@@ -65,7 +66,9 @@ class Server:
         self.negotiator = Negotiator(folder)
         self.negotiator.use_keytab(self.service.keytab)
         files = ExpiredZones(folder), CurrentViews(folder)
-        self.responder = Responder(self.node.store, None, None, *files, self.negotiator)
+        self.responder = Responder(
+            self.node.store, None, None, *files, self.negotiator, clock=WORLD.clock
+        )
         self.exchange = ExchangeProcess(self.node, folder, self.negotiator)
         self.exchange.meanwhile = lambda: [self.do(line) for line in self.meanwhile]
         self.do("ADD: ad.example TXT here", f"ACCOUNT machines {MACHINES}")

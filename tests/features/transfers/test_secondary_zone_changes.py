@@ -10,7 +10,6 @@ from dns_node.cluster.operations.staged_rows import encode_rows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.features.transfers import secondary_zone_changes as copy_log
 from dns_node.features.transfers.processes.handover import Handover, write_handover
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.service.reports.answer import Refused
@@ -40,11 +39,7 @@ ODD = {
 
 
 @pytest.fixture
-def node(request, tmp_path, monkeypatch):
-    async def at_once(work, *arguments):
-        return work(*arguments)
-
-    monkeypatch.setattr(copy_log, "deferToThread", at_once)  # No reactor runs here.
+def node(request, tmp_path):
     made = FakeNode(tmp_path, getattr(request, "param", STORE_SCHEMA))
     asyncio.run(made.apply(PutSetting("transfers.secondaries", LISTED)))
     yield made

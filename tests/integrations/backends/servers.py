@@ -14,6 +14,7 @@ from dns_node.config.typed_values import ParseContext
 from dns_node.integrations.backends.served_serials import ask_serials
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
+from tests.worlds import WORLD
 
 USER, PASSWORD = "coredns", "it's 100% \\secret"
 ANSWER = """SELECT data FROM records JOIN zones ON zones.id = zone_id
@@ -139,13 +140,13 @@ class NameServerProcess(Server):
 
     def is_up(self) -> bool:
         try:
-            return bool(ask_serials("127.0.0.1", self.port, ["."]))
+            return bool(ask_serials("127.0.0.1", self.port, ["."], world=WORLD))
         except OSError:
             return False
 
     def serial(self, zone: str) -> int | None:
         """Return the serial that it serves, None if it does not have the zone."""
-        return ask_serials("127.0.0.1", self.port, [zone]).get(zone)
+        return ask_serials("127.0.0.1", self.port, [zone], world=WORLD).get(zone)
 
     def backend(self, node: str = "0", **more: Any) -> dict[str, Any]:
         """Return the entry for the setting."""

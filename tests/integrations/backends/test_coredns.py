@@ -13,6 +13,7 @@ from dns_node.integrations.backends.zone_file_server import ZoneFileServer
 from tests.end_to_end.cluster import Cluster
 from tests.integrations.backends.servers import Coredns, section_of
 from tests.integrations.backends.test_feeding import CHECK_S, RARE, Clock, do, feed
+from tests.worlds import WORLD
 
 pytestmark = pytest.mark.needs("coredns")
 
@@ -79,7 +80,7 @@ def test_it_answers_as_the_node_does(node: Cluster, server: Coredns) -> None:
     source = StoreSource(node.data_dir(0), ["*.example"])
     place = section_of(server.backend()), server.included.parent, server.control
     clock = Clock()
-    feeder = feed(source, ZoneFileServer(*place, source.cluster), clock)
+    feeder = feed(source, ZoneFileServer(*place, source.cluster, world=WORLD), clock)
     feeder.turn()
     assert (feeder.state.zones, feeder.state.pending) == (2, 0), feeder.state
     for zone, label, rrtype in product(("plain", "signed"), NAMES, TYPES):
@@ -105,7 +106,7 @@ def test_what_others_have_changed_is_repaired_though_the_serial_stays(
     source = StoreSource(node.data_dir(0), ["plain.example"])
     place = section_of(server.backend()), server.included.parent, server.control
     clock = Clock()
-    feeder = feed(source, ZoneFileServer(*place, source.cluster), clock)
+    feeder = feed(source, ZoneFileServer(*place, source.cluster, world=WORLD), clock)
     feeder.turn()
     file = server.included.parent / "zones" / "plain.example.zone"
     file.write_text(file.read_text().replace("192.0.2.2", "203.0.113.9"))
@@ -121,7 +122,7 @@ def test_zones_that_it_cant_serve_are_named(node: Cluster, server: Coredns) -> N
     do(node, "DNSSEC signed.example. nsec3")
     source = StoreSource(node.data_dir(0), ["*.example"])
     place = section_of(server.backend()), server.included.parent, server.control
-    feeder = feed(source, ZoneFileServer(*place, source.cluster), Clock())
+    feeder = feed(source, ZoneFileServer(*place, source.cluster, world=WORLD), Clock())
     feeder.turn()
     assert feeder.state.refused == 1 and "NSEC3" in feeder.state.last_error, feeder.state
     assert server.serial("plain.example.")

@@ -23,8 +23,7 @@ def test_the_lag_is_true_after_the_clock_has_been_corrected(tmp_path, ahead_s):
         SimpleNamespace(follow=lambda ledger: ledger.want("example.", "1")),
         SimpleNamespace(open=refuse, close=lambda: None, is_there=lambda: False),
         600.0,
-        lambda: clock.steady_s,
-        lambda: clock.unix_ms,
+        SimpleNamespace(monotonic=lambda: clock.steady_s, time_ns=lambda: clock.unix_ms * 10**6),
         LastKnown(tmp_path / "known", "it"),
     )
     feeder.turn()

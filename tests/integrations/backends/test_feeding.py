@@ -28,6 +28,7 @@ from tests.integrations.backends.servers import (
     Nsd,
     section_of,
 )
+from tests.worlds import WORLD
 
 CHECK_S = 600.0
 NOWHERE = Path("/proc/none")
@@ -67,8 +68,11 @@ class Clock:
     def __init__(self) -> None:
         self.now_s = 1000.0
 
-    def __call__(self) -> float:
+    def monotonic(self) -> float:
         return self.now_s
+
+    def time_ns(self) -> int:
+        return self.unix_ms() * 10**6
 
     def unix_ms(self) -> int:
         return 10**12 + int(self.now_s * 1000)
@@ -127,11 +131,11 @@ def feed(
     source.revision = -1
     about = BackendState("it", "a type", "0")
     last_known = LastKnown(known, "it")
-    return Feeder(about, source, target, CHECK_S, clock, clock.unix_ms, last_known, **more)
+    return Feeder(about, source, target, CHECK_S, clock, last_known, **more)
 
 
 def tables_of(database: MariaDb, source: StoreSource) -> CorednsTables:
-    return CorednsTables(section_of(database.backend()), PASSWORD, source.cluster)
+    return CorednsTables(section_of(database.backend()), PASSWORD, source.cluster, world=WORLD)
 
 
 def check_rows(database: MariaDb, source: StoreSource, feeder: Feeder) -> None:
@@ -221,7 +225,7 @@ def test_a_node_that_starts_knows_what_a_database_has_that_is_away(
 
 def test_a_database_is_fed_through_its_socket(source: StoreSource, database: MariaDb) -> None:
     place = {**database.backend(), "host": f"{database.folder}/socket", "port": None}
-    target = CorednsTables(section_of(place), PASSWORD, source.cluster)
+    target = CorednsTables(section_of(place), PASSWORD, source.cluster, world=WORLD)
     feeder = feed(source, target, Clock())
     feeder.turn()
     check_rows(database, source, feeder)
@@ -291,7 +295,7 @@ def test_an_old_leader_and_another_cluster_overwrite_nothing(
         old.write([], ["z1.example."], source.revision - 1)
     old.close()
     with pytest.raises(TargetError, match=source.cluster):
-        CorednsTables(section_of(database.backend()), PASSWORD, "another").open()
+        CorednsTables(section_of(database.backend()), PASSWORD, "another", world=WORLD).open()
     assert tables_of(database, source).open() == held
 
 
@@ -309,7 +313,7 @@ def test_a_server_that_is_no_database_is_reported_like_one_that_is_away(greeting
         thread.start()
         backend = {"name": "db", "type": "coredns_mysql", "port": server.getsockname()[1]}
         with pytest.raises(TargetError):
-            CorednsTables(section_of(backend), PASSWORD, "cluster").open()
+            CorednsTables(section_of(backend), PASSWORD, "cluster", world=WORLD).open()
         thread.join()
 
 
@@ -329,7 +333,7 @@ def test_a_name_server_follows_and_its_files_are_repaired(
 ) -> None:
     server, clock, name = name_server, Clock(), name_server.kind
     place = section_of(server.backend()), server.included.parent, server.control
-    feeder = feed(source, ZoneFileServer(*place, source.cluster), clock)
+    feeder = feed(source, ZoneFileServer(*place, source.cluster, world=WORLD), clock)
     feeder.turn()
     check_files(server, source, feeder)
     for data in RARE:
@@ -383,7 +387,7 @@ def test_a_name_server_follows_and_its_files_are_repaired(
     feeder.turn()
     check_files(server, source, feeder)
     with pytest.raises(TargetError, match=source.cluster):
-        ZoneFileServer(*place, "another").open()
+        ZoneFileServer(*place, "another", world=WORLD).open()
 
 
 pytestmark = pytest.mark.needs(

@@ -15,6 +15,7 @@ from dns_node.integrations.backends.feeding import FeedProcesses
 from dns_node.store.writer import StoreWriter
 from tests.end_to_end.waiting import eventually
 from tests.integrations.backends.servers import section_of
+from tests.worlds import WORLD
 
 
 class Reactor(Clock):
@@ -39,7 +40,7 @@ def reactor() -> Reactor:
 @pytest.fixture
 def processes(reactor: Reactor) -> Iterator[FeedProcesses]:
     """No process yet."""
-    made = FeedProcesses(reactor)
+    made = FeedProcesses(WORLD, reactor)
     yield made
     made.stop()
     assert not reactor.readers and not made.pids

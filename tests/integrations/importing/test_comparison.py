@@ -16,6 +16,7 @@ from dns_node.integrations.importing.verify.local_clients import Client
 from dns_node.wire.names import name_text, parse_name
 from tests.cli.query.servers import serve
 from tests.end_to_end.ports import free_ports
+from tests.worlds import WORLD
 
 ZONE = """$ORIGIN example.com.
 @ 60 SOA ns h 1 1 1 1 1
@@ -64,7 +65,7 @@ def differences(here, pool=(), **options):
     pools = {parse_name("ns.example.com"): Pool(tuple(map(PoolMember, pool)))} if pool else {}
     with serve(server_of(ZONE)) as old, serve(server_of(here, **options)) as new:
         places = Address("127.0.0.1", old), Address("127.0.0.1", new)
-        return list(compare(*places, list(questions_about(NODES)), Client(), pools))
+        return list(compare(*places, list(questions_about(NODES)), Client(), pools, WORLD))
 
 
 def test_equal_answers_are_equal_in_any_order_over_udp_and_tcp_and_after_a_loss(monkeypatch):
@@ -99,7 +100,7 @@ def test_a_server_that_is_not_there_is_an_error():
     (port,) = free_ports(1)
     with pytest.raises(InputError, match=f"127.0.0.1:{port}"):
         place = Address("127.0.0.1", port)
-        list(compare(place, place, list(questions_about(NODES)), Client(), {}))
+        list(compare(place, place, list(questions_about(NODES)), Client(), {}, WORLD))
 
 
 def test_a_server_that_sends_only_errors_without_a_question_is_an_error():
@@ -108,7 +109,7 @@ def test_a_server_that_sends_only_errors_without_a_question_is_an_error():
 
     with serve(refuse) as port, pytest.raises(InputError, match=f"127.0.0.1:{port}"):
         place = Address("127.0.0.1", port)
-        list(compare(place, place, list(questions_about(NODES)), Client(), {}))
+        list(compare(place, place, list(questions_about(NODES)), Client(), {}, WORLD))
 
 
 def test_a_catalog_zone_lists_its_members():

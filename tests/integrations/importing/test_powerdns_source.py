@@ -15,6 +15,7 @@ from dns_node.integrations.powerdns.replies import describe_rrset
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import NS, SOA
 from dns_node.wire.soa import soa_serial
+from tests.worlds import WORLD
 
 APEX = parse_name("a.example")
 ZONE = {"id": "a", "name": "a.example.", "kind": "Master"}
@@ -40,7 +41,7 @@ def source_of():
         replies["zones/a/metadata"] = [{"kind": k, "metadata": v} for k, v in metadata.items()]
         replies["zones/a/export"] = "@ 60 SOA ns. h. 7 2 3 4 5\n@ 60 NS ns.\n"
         replies.update({"zones": [ZONE], "tsigkeys": [], **dict(others)})
-        return open_powerdns(f"http://127.0.0.1:{server.server_port}", "key")
+        return open_powerdns(f"http://127.0.0.1:{server.server_port}", "key", WORLD)
 
     with HTTPServer(("127.0.0.1", 0), Api) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()

@@ -12,6 +12,7 @@ from dns_node.features.transfers.processes.exchange_control import CatchUp, Upda
 from dns_node.features.transfers.processes.node_requests import NodeRequests
 from dns_node.features.transfers.processes.updates import UpdateResponder
 from dns_node.wire.codes import NOERROR, SERVFAIL
+from tests.worlds import WORLD
 
 
 class ExchangeProcess:
@@ -21,11 +22,13 @@ class ExchangeProcess:
     def __init__(self, node, folder, negotiator=None):
         self._node, self._clock, self._sent = node, Clock(), []
         self.batches, self.meanwhile = [], lambda: None
-        self._requests = NodeRequests(self._send, lambda call: self._clock.callLater(0, call))
+        self._requests = NodeRequests(
+            self._send, lambda call: self._clock.callLater(0, call), WORLD.clock
+        )
         self._requests.may_batch = True
         self._forwarded = ForwardedUpdates(self._clock, node, self._take_results)
         self._responder = UpdateResponder(
-            node.store, CurrentViews(folder), negotiator, self._requests
+            node.store, CurrentViews(folder), negotiator, self._requests, WORLD
         )
         self._load_keys()
 

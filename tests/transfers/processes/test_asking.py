@@ -13,6 +13,7 @@ from dns_node.wire.messages import Message, Record, compose, parse
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.tsig import TsigKey
+from tests.worlds import WORLD
 
 APEX = parse_name("example.com")
 KEY = TsigKey(parse_name("ns2."), parse_name("hmac-sha256."), b"secret of the tests")
@@ -48,7 +49,7 @@ def ask(server, *kinds):
         loop = asyncio.get_running_loop()
         transport, _ = await loop.create_datagram_endpoint(lambda: server, ("127.0.0.1", 0))
         target = Secondary("127.0.0.1", transport.get_extra_info("sockname")[1], KEY.name)
-        asker = NotifyClient()
+        asker = NotifyClient(world=WORLD)
         tasks = [asker.ask(Task(kind, target, APEX, 7), {KEY.name: KEY}) for kind in kinds]
         found = await asyncio.gather(*tasks)
         asker.stop()

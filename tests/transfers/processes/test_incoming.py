@@ -27,6 +27,7 @@ from dns_node.transfers.refresh import Version
 from dns_node.wire.names import parse_name
 from tests.cli.query.servers import serve
 from tests.cluster.operations.commands import Store, add, candidates
+from tests.worlds import WORLD
 
 APEX = parse_name("example.com.")
 WANTED = ConfiguredSecondaryZone(APEX, Secondary(), None)
@@ -77,7 +78,7 @@ class Site:
     def __init__(self, path):
         self.store = Store(path)
         (path / "copies").mkdir()
-        self.fetcher = Fetcher(OwnStore(self.store), path / "copies")
+        self.fetcher = Fetcher(OwnStore(self.store), path / "copies", WORLD)
         self.zone = self.difference = ()
 
     def answer(self, octets, _transport):

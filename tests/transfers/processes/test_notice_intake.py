@@ -16,6 +16,7 @@ from dns_node.service.access.rules import parse_rule
 from dns_node.service.requests.request import Actor
 from dns_node.wire.codes import NOERROR, NOTAUTH, REFUSED
 from dns_node.wire.names import parse_name
+from tests.worlds import WORLD
 
 ZONE = parse_name("example.")
 PRIMARY = "192.0.2.1"
@@ -30,7 +31,7 @@ def intake(tmp_path):
     )
     write_list(tmp_path / DIRECTORY, SecondaryZoneList((listed,), 1, 1))
     told = []
-    return NotifyReceiver(tmp_path, told.append), told
+    return NotifyReceiver(tmp_path, told.append, WORLD.clock), told
 
 
 @pytest.mark.parametrize(

@@ -18,6 +18,7 @@ from dns_node.transfers.secondary_state import BEHIND_S_MAX
 from tests.cluster.operations.commands import add
 from tests.service.overlay_node import APEX, ZONE, OverlayNode
 from tests.system_clock import YEAR_S, set_clock_error
+from tests.worlds import WORLD
 
 
 async def acknowledge_notify(secondary):
@@ -34,7 +35,9 @@ async def acknowledge_notify(secondary):
 def test_notify_and_lag_follow_a_corrected_clock(tmp_path, monkeypatch, ahead_s):
     async def correct_clock(store, secondary):
         states = asyncio.Queue()
-        notifier = Notifier(store, "0", CurrentViews(tmp_path), dict, states.put_nowait)
+        notifier = Notifier(
+            store, "0", CurrentViews(tmp_path), dict, states.put_nowait, world=WORLD
+        )
         notifier.obey(NotifyOrders(True, (f"127.0.0.1:{secondary.getsockname()[1]}",)))
         running = asyncio.ensure_future(notifier.run())
         await acknowledge_notify(secondary)
@@ -60,7 +63,7 @@ def test_notify_and_lag_follow_a_corrected_clock(tmp_path, monkeypatch, ahead_s)
 
 def test_the_leader_asks_the_secondaries_of_each_zone_for_its_serial(tmp_path, monkeypatch):
     async def ask(store, secondary, server):
-        notifier = Notifier(store, "0", CurrentViews(tmp_path), dict, print)
+        notifier = Notifier(store, "0", CurrentViews(tmp_path), dict, print, world=WORLD)
         notifier.obey(NotifyOrders(False, (server,)))
         assert await notifier.ask_serials([APEX]) is None
         notifier.obey(NotifyOrders(True, (server,)))
@@ -86,7 +89,9 @@ def test_the_leader_asks_the_secondaries_of_each_zone_for_its_serial(tmp_path, m
 
 def test_a_resumed_notifier_knows_the_serials_and_announces_what_it_missed(tmp_path, monkeypatch):
     def make_notifier(states):
-        return Notifier(node.store, "0", CurrentViews(tmp_path), dict, states.put_nowait)
+        return Notifier(
+            node.store, "0", CurrentViews(tmp_path), dict, states.put_nowait, world=WORLD
+        )
 
     async def suspend():
         loop, states = asyncio.get_running_loop(), asyncio.Queue()

@@ -24,6 +24,7 @@ from dns_node.wire.messages import BULK_LIMITS, parse
 from tests.cluster.operations.commands import add
 from tests.cluster.operations.conftest import example, store
 from tests.cluster.operations.test_zone_files import serial
+from tests.worlds import WORLD
 
 __all__ = ["example", "store"]
 
@@ -64,7 +65,9 @@ async def collect(transfers, request):
 
 @pytest.fixture
 def transfers(example, tmp_path):
-    made = OutgoingTransfers(OneStore(example.writer), str(tmp_path), CurrentViews(tmp_path))
+    made = OutgoingTransfers(
+        OneStore(example.writer), str(tmp_path), CurrentViews(tmp_path), world=WORLD
+    )
     yield made
     made.stop()
 

@@ -27,6 +27,7 @@ from dns_node.wire.soa import SoaTimers, is_later
 from tests.cli.query.servers import reply_to, serve
 from tests.transfers.processes.test_incoming import APEX, NS, WANTED, a, reply, soa
 from tests.transfers.processes.test_signed_copies import SigningSite
+from tests.worlds import WORLD
 
 FRESH_S, EXPIRED_S = 100, 700
 
@@ -194,5 +195,5 @@ def test_a_new_process_reports_nothing_before_it_knows_the_zones(tmp_path):
     node, process = socket.socketpair(type=socket.SOCK_SEQPACKET)
     with node, process:
         with pytest.raises(TimeoutError):
-            asyncio.run(asyncio.wait_for(ZoneRefresher(str(tmp_path), process).run(), 0.01))
+            asyncio.run(asyncio.wait_for(ZoneRefresher(str(tmp_path), process, WORLD).run(), 0.01))
         assert not select.select([node], [], [], 0)[0]

@@ -23,6 +23,7 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.interfaces.fake_node import ME, FakeNode
 from tests.transfers.processes.exchange_process import ExchangeProcess
+from tests.worlds import WORLD
 
 
 class Asking:
@@ -34,9 +35,9 @@ class Asking:
         self.passed = self.exchange.batches
         change = Add(parse_name("www.example.com"), A, 60, (bytes(4),))
         asyncio.run(self.node.store.change(ME, Edits((change,))))
-        intake = NotifyReceiver(folder, self.passed.append)
+        intake = NotifyReceiver(folder, self.passed.append, WORLD.clock)
         files = ExpiredZones(folder), CurrentViews(folder)
-        self.responder = Responder(self.node.store, None, intake, *files, None)
+        self.responder = Responder(self.node.store, None, intake, *files, None, clock=WORLD.clock)
 
     def rcode(self, message, *rules, address="192.0.2.1"):
         """Return the reply's rcode where *rules* are in force."""

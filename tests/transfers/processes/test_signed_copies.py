@@ -40,6 +40,7 @@ from tests.resolver.signed_zone import SignedZone
 from tests.resolver.signing import key
 from tests.service.background import run_tasks, signer_tasks
 from tests.transfers.processes.test_incoming import APEX, NS, OwnStore, a, reply, soa
+from tests.worlds import WORLD
 
 pytestmark = pytest.mark.usefixtures("forked_signers")
 
@@ -54,7 +55,7 @@ class SigningSite:
         self.node = FakeNode(folder)
         self.node.store.keys = lambda: first_keyring()[1]
         (folder / "copies").mkdir()
-        self.fetcher = Fetcher(OwnStore(self.node.machine), folder / "copies")
+        self.fetcher = Fetcher(OwnStore(self.node.machine), folder / "copies", WORLD)
         self.serial, self.addresses = 5, {"ns": 1, "www": 1}
         self.before, self.has_ixfr, self.text = (), True, ()
 

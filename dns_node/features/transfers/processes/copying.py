@@ -16,11 +16,8 @@ a `CopyReport`.  The names of expired zones are written to a file (`expired_zone
 import asyncio
 import logging
 import os
-import random
 import socket
 import sys
-import time
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import count, islice
 from pathlib import Path
@@ -61,6 +58,7 @@ from dns_node.store.shared_store import SharedStore
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
+from dns_node.system.world import World
 from dns_node.transfers.client import Primary, TransferError
 from dns_node.transfers.secondary_zone_state import read_states, write_states
 from dns_node.wire.names import name_text, parse_name
@@ -87,18 +85,19 @@ class ZoneRefresher:
     """The main loop of the transfer process, which refreshes secondary zones from their
     primaries."""
 
-    def __init__(self, data_directory: str, channel: socket.socket):
+    def __init__(self, data_directory: str, channel: socket.socket, world: World):
+        self._clock, self._rng = world.clock, world.rng
         self._directory = Path(data_directory) / DIRECTORY
         make_directory(self._directory)
         self._data_directory = Path(data_directory)
         self._store = SharedStore(self._data_directory)
-        self._fetcher = Fetcher(self._store, self._directory)
+        self._fetcher = Fetcher(self._store, self._directory, world)
         self._copies = RefreshSchedule()
         self._channel, self._numbers = channel, count(1)
         self._committing: dict[int, asyncio.Future[str]] = {}
-        self._checks = ThreadPoolExecutor(CHECKS, "check")
-        self._transfers = ThreadPoolExecutor(TRANSFERS, "transfer")
-        now_ms = time.time_ns() // 1_000_000
+        self._checks = world.new_pool("check", CHECKS)
+        self._transfers = world.new_pool("transfer", TRANSFERS)
+        now_ms = self._clock.time_ns() // 1_000_000
         self._saved_ms = {parse_name(one.name): one.good_ms for one in read_states(self._directory)}
         self._ages_s: dict[WireName, float] = {
             apex: max(0.0, (now_ms - good_ms) / 1000) for apex, good_ms in self._saved_ms.items()
@@ -116,7 +115,7 @@ class ZoneRefresher:
         asyncio.get_running_loop().add_reader(self._channel, self._on_node_message)
         while True:
             try:
-                self._tick(time.monotonic())
+                self._tick(self._clock.monotonic())
             except StoreError as error:
                 _log.debug("zone refresh is postponed: %s", error)
             await asyncio.sleep(TICK_S)
@@ -145,7 +144,7 @@ class ZoneRefresher:
             send_message(self._channel, RefreshStatus(alarms, names))
         if now_s - self._written_s >= WRITE_S + len(self._copies.zones) / ZONES_PER_WRITE_S:
             self._written_s = now_s
-            now_ms = time.time_ns() // 1_000_000
+            now_ms = self._clock.time_ns() // 1_000_000
             self._copies.recall(self._saved_ms, now_s, now_ms)
             write_states(self._directory, self._copies.states(now_s, now_ms))
 
@@ -189,16 +188,16 @@ class ZoneRefresher:
     async def _check_with(self, copy: ZoneProgress, is_forced: bool) -> str:
         """Refresh the secondary zone *copy*. Return '' on success, otherwise the reasons for the
         failure."""
-        check = RefreshCheck(self._copies, copy, self, time.monotonic, is_forced=is_forced)
+        check = RefreshCheck(self._copies, copy, self, self._clock.monotonic, is_forced=is_forced)
         result = await check.run()
         if result.problem:
             copy.is_forced |= is_forced
             if result.problem != copy.problem:
                 _log.warning("the zone %s: %s", name_text(copy.wanted.apex), result.problem)
-        now_s = time.monotonic()
+        now_s = self._clock.monotonic()
         with self._store.snapshot() as snapshot:
             self._read_version(snapshot, copy, now_s)
-        self._copies.end(copy, result, now_s, random.random())
+        self._copies.end(copy, result, now_s, self._rng.random())
         return str(result.problem)
 
     async def query(self, copy: ZoneProgress, primary: Primary, *, is_optional: bool) -> Offer:
@@ -208,7 +207,7 @@ class ZoneRefresher:
         if offer.stored_serial != copy.serial:
             # Another node has stored a new version, which must not be treated as expired.
             with self._store.snapshot() as snapshot:
-                self._read_version(snapshot, copy, time.monotonic())
+                self._read_version(snapshot, copy, self._clock.monotonic())
         return offer
 
     async def transfer(
@@ -220,7 +219,7 @@ class ZoneRefresher:
         replacement: Offer | None,
     ) -> None:
         """Run `Fetcher.fetch` in a thread, and have the node store the result."""
-        started_s = time.monotonic()
+        started_s = self._clock.monotonic()
         fetch = partial(
             self._fetcher.fetch, wanted, primary, is_forced=is_forced, replacement=replacement
         )
@@ -235,7 +234,7 @@ class ZoneRefresher:
             raise TransferError(why)
         _log.info(
             "%s has serial %d now, from %s (%.1f s)",
-            name_text(wanted.apex), serial, primary, time.monotonic() - started_s,
+            name_text(wanted.apex), serial, primary, self._clock.monotonic() - started_s,
         )  # fmt: skip
 
     async def _hand_over(self, path: Path) -> str:
@@ -259,7 +258,7 @@ class ZoneRefresher:
     def _on_node_message(self) -> None:
         while (message := pipe.receive(self._channel)) is not None:
             try:
-                self._run_command(message, time.monotonic())
+                self._run_command(message, self._clock.monotonic())
             except (OSError, ValueError, KeyError, msgspec.ValidationError):
                 _log.exception("invalid message from the node")
 
@@ -286,21 +285,21 @@ class ZoneRefresher:
                     future.set_result(AlarmText.of(why))
 
 
-def main() -> int:
+def main(world: World) -> int:
     """Run until the parent terminates this process."""
     start = init_helper("dns-copying")
     os.nice(NICENESS)
     logs.begin_helper_logging(start, "copies")
 
     async def copy() -> None:
-        await ZoneRefresher(start["data_dir"], socket.socket(fileno=start["channel"])).run()
+        await ZoneRefresher(start["data_dir"], socket.socket(fileno=start["channel"]), world).run()
 
     try:
-        asyncio.run(copy())
+        world.run_async(copy())
     except Exception:
         _log.exception("internal error")
     return 1
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(World()))

@@ -1,7 +1,6 @@
 """Transfers zones from their primaries, compares them with the store, and writes the changes to a
 handover file.  All functions block: call them in threads."""
 
-import time
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from hashlib import sha256
@@ -39,6 +38,7 @@ from dns_node.resolver.validator.whole_zone import check_zone, verify_zone
 from dns_node.store.changed_zone import walk_changed
 from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
+from dns_node.system.world import World
 from dns_node.transfers.client import Primary, TransferError, TransferLimits, fetch_soa, transfer
 from dns_node.transfers.parts import BadTransfer, Difference, Part, ZonePart
 from dns_node.transfers.refresh import Version, compare_serials
@@ -136,8 +136,8 @@ def find_known(snapshot: LmdbReader, wanted: ConfiguredSecondaryZone) -> Known |
 class Fetcher:
     """Checks and transfers zones, writing handover files to *directory*."""
 
-    def __init__(self, store: SharedStore, directory: Path):
-        self._store, self._directory = store, directory
+    def __init__(self, store: SharedStore, directory: Path, world: World):
+        self._store, self._directory, self._world = store, directory, world
         self.limits = TransferLimits()
         self._unreachable_until_s: dict[Primary, float] = {}
 
@@ -153,13 +153,13 @@ class Fetcher:
             name, owner = name_text(wanted.apex), describe_owner(owner_of(header))
             what = f"it belongs to {owner}. To make it a secondary zone, delete the zone here first"
             raise ForeignZone(AlarmText.with_hints(what, console=f"(ZONE remove {name})"))
-        started_s = time.monotonic()
+        started_s = self._world.clock.monotonic()
         if is_optional and started_s < self._unreachable_until_s.get(primary, 0.0):
             raise TransferError("it was unreachable recently")
         try:
-            reply = fetch_soa(wanted.apex, primary, wanted.key, CHECK_LIMITS)
+            reply = fetch_soa(wanted.apex, primary, wanted.key, CHECK_LIMITS, world=self._world)
         except TransferError:
-            if time.monotonic() - started_s >= SLOW_FAILURE_S:
+            if self._world.clock.monotonic() - started_s >= SLOW_FAILURE_S:
                 self._unreachable_until_s[primary] = started_s + UNREACHABLE_S
             raise
         if reply.expire_s == 0:
@@ -188,11 +188,13 @@ class Fetcher:
         if known is not None and not is_forced and replacement is None:
             soa = Record(wanted.apex, SOA, IN, known.soa.ttl_s, known.soa.rdatas[0])
             try:
-                parts = transfer(wanted.apex, primary, wanted.key, soa, self.limits)
+                parts = transfer(
+                    wanted.apex, primary, wanted.key, soa, self.limits, world=self._world
+                )
                 return self._take(wanted, known, primary, parts, None, is_forced=False)
             except (BadTransfer, TransferError):
                 pass  # Fall back to AXFR: the server may lack IXFR or the history.
-        parts = transfer(wanted.apex, primary, wanted.key, None, self.limits)
+        parts = transfer(wanted.apex, primary, wanted.key, None, self.limits, world=self._world)
         return self._take(wanted, known, primary, parts, replacement, is_forced=is_forced)
 
     def _take(

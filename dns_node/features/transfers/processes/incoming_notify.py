@@ -4,7 +4,6 @@ Messages for the same zone are coalesced, so a flood reaches neither the node no
 """
 
 import asyncio
-import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -23,6 +22,7 @@ from dns_node.features.transfers.processes.messages import ExchangeOutcome
 from dns_node.service.access.refusals import explain_expiry
 from dns_node.service.access.rules import Need
 from dns_node.service.requests.request import Actor
+from dns_node.system.world import Clock
 from dns_node.wire.codes import NOERROR, NOTAUTH, REFUSED
 from dns_node.wire.edns_codes import PROHIBITED
 from dns_node.wire.names import name_text, parse_name
@@ -42,8 +42,9 @@ address."""
 class NotifyReceiver:
     """Accepts NOTIFY messages for the secondary zones of the node in *data_directory*."""
 
-    def __init__(self, data_directory: Path, tell: Tell):
+    def __init__(self, data_directory: Path, tell: Tell, clock: Clock):
         self._path, self._tell = data_directory / DIRECTORY / FILE, tell
+        self._clock = clock
         self._stamp = 0
         self._zones: dict[WireName, ListedSecondaryZone] = {}
         self._waiting: dict[str, str] = {}
@@ -54,7 +55,7 @@ class NotifyReceiver:
         copy = self._zones.get(apex)
         if copy is None:
             return NOT_COPIED
-        now_ms = int(time.time() * 1000)
+        now_ms = int(self._clock.time() * 1000)
         may = partial(self._may, copy, actor, apex)
         if not may(now_ms):
             why = f"this is no primary of the zone here{explain_expiry(actor.rules, now_ms, may)}"

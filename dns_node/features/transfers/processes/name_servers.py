@@ -3,13 +3,13 @@
 import asyncio
 import ipaddress
 import socket
-import time
 from collections.abc import Callable
 from typing import Final
 
 from dns_node.cluster.event import Event
 from dns_node.dns.answer.visibility import ZoneVisibility
 from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.system.world import World
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, A
@@ -17,14 +17,16 @@ from dns_node.wire.rrtypes import AAAA, A
 FOUND_S: Final = 3600.0
 UNKNOWN_S: Final = 600.0
 NAMES_MAX: Final = 10_000
+LOOKUPS_AT_ONCE: Final = 32
 
 
 class NameServerAddresses:
     """Looks up names in the cluster's zones, and otherwise with the system resolver in the
     background.  *on_found* is called with the name when a background lookup succeeds."""
 
-    def __init__(self, on_found: Callable[[WireName], None]):
-        self._on_found = on_found
+    def __init__(self, on_found: Callable[[WireName], None], world: World):
+        self._on_found, self._clock = on_found, world.clock
+        self._threads = world.new_pool("lookup", LOOKUPS_AT_ONCE)
         self.known: dict[WireName, tuple[float, tuple[str, ...]]] = {}
         """The results of lookups: their expiry on the monotonic clock, and the addresses."""
         self._sought: dict[WireName, asyncio.Task[None]] = {}
@@ -46,7 +48,7 @@ class NameServerAddresses:
                 for rdata in node[rrtype].rdatas
             )
         until_s, addresses = self.known.get(name, (0.0, ()))
-        if until_s < time.monotonic() and name not in self._sought:
+        if until_s < self._clock.monotonic() and name not in self._sought:
             if visibility.is_private_name(snapshot, name):
                 self._leave_to_node(name)
             else:
@@ -66,8 +68,8 @@ class NameServerAddresses:
     async def _seek(self, name: WireName) -> None:
         found: tuple[str, ...] = ()
         try:
-            rows = await asyncio.get_running_loop().getaddrinfo(
-                name_text(name), None, type=socket.SOCK_DGRAM
+            rows = await asyncio.get_running_loop().run_in_executor(
+                self._threads, socket.getaddrinfo, name_text(name), None, 0, socket.SOCK_DGRAM
             )
             found = tuple(sorted({str(row[4][0]) for row in rows}))
         except (OSError, UnicodeError):
@@ -86,6 +88,6 @@ class NameServerAddresses:
         """Remember the addresses *found* for *name*."""
         if len(self.known) >= NAMES_MAX:
             self.known.clear()
-        self.known[name] = time.monotonic() + (FOUND_S if found else UNKNOWN_S), found
+        self.known[name] = self._clock.monotonic() + (FOUND_S if found else UNKNOWN_S), found
         if found:
             self._on_found(name)

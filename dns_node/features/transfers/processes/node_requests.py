@@ -1,6 +1,5 @@
 """The requests of the exchange process that the node answers: updates and catch-ups."""
 
-import time
 from collections.abc import Callable
 from itertools import count
 from typing import Final
@@ -14,6 +13,7 @@ from dns_node.features.transfers.processes.exchange_control import (
     UpdateBatch,
     UpdateResult,
 )
+from dns_node.system.world import Clock
 from dns_node.transports.relaying import CaughtUp
 from dns_node.wire.codes import NOERROR, SERVFAIL
 
@@ -30,11 +30,14 @@ class NodeRequests:
     a function when the requests that have already arrived are processed."""
 
     def __init__(
-        self, send: Callable[[Struct], bool], call_soon: Callable[[Callable[[], None]], object]
+        self,
+        send: Callable[[Struct], bool],
+        call_soon: Callable[[Callable[[], None]], object],
+        clock: Clock,
     ):
-        self._send, self._call_soon = send, call_soon
+        self._send, self._call_soon, self._clock = send, call_soon, clock
         # The node may still send results that were meant for an earlier process.
-        self._numbers = count(time.monotonic_ns())
+        self._numbers = count(clock.monotonic_ns())
         self._pending: dict[int, tuple[TakeResult, float]] = {}
         self._unsent: list[ForwardedUpdate] = []
         self.may_batch = False
@@ -76,7 +79,7 @@ class NodeRequests:
 
     def _register(self, take: TakeResult) -> int:
         number = next(self._numbers)
-        self._pending[number] = take, time.monotonic()
+        self._pending[number] = take, self._clock.monotonic()
         return number
 
     def _send_updates(self) -> None:

@@ -6,7 +6,6 @@ serials, starting with recently changed zones, and notifies those that are behin
 
 import asyncio
 import logging
-import time
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from itertools import islice
@@ -31,6 +30,7 @@ from dns_node.service.access.zone_access import existing_keys, read_access
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.local_addresses import is_local_address
+from dns_node.system.world import PENDING, World
 from dns_node.transfers.notify_schedule import NotifyScheduler, NotifyState, Secondary, Task
 from dns_node.transfers.secondary_state import SecondaryState, describe_states, show_server
 from dns_node.transports.source_addresses import Sources
@@ -77,18 +77,21 @@ class Notifier:
         views: CurrentViews,
         keys: Callable[[], Mapping[WireName, TsigKey]],
         report: Callable[[list[SecondaryState]], None],
+        *,
+        world: World = PENDING,
     ):
         self._store, self._node, self._keys, self._report = store, node, keys, report
         self._current_views, self._views = views, NO_VIEWS
+        self._clock = world.clock
         self._orders = NotifyOrders()
         self._notices = NotifyScheduler()
         self._revision = -1
-        self.name_servers = NameServerAddresses(self._on_address)
+        self.name_servers = NameServerAddresses(self._on_address, world)
         self._waiting: defaultdict[WireName, set[WireName]] = defaultdict(set)
         """Zones waiting for a name server's addresses, keyed by that server's name."""
         self._again: set[WireName] = set()
         self._requested: set[WireName] = set()
-        self._asker = NotifyClient()
+        self._asker = NotifyClient(world=world)
         self._tasks: set[asyncio.Task[None]] = set()
         self.worked_s = 0.0
         """When the notifier last followed a change or sent a message."""
@@ -96,7 +99,7 @@ class Notifier:
     def suspend(self) -> Suspended | None:
         """Return the state for a later process, or None if there is work now or soon."""
         due_s, zones = self._notices.next_due_s, self._notices.zones
-        wait_s = None if due_s is None else due_s - time.monotonic()
+        wait_s = None if due_s is None else due_s - self._clock.monotonic()
         has_zones_to_check = self._orders.is_active and (self._requested or self._again)
         if self._tasks or self.name_servers.is_busy or has_zones_to_check:
             return None
@@ -149,9 +152,9 @@ class Notifier:
                     await self._follow()
                     self._schedule_requested()
                     self._send()
-                if time.monotonic() - reported_s > REPORT_S:
+                if self._clock.monotonic() - reported_s > REPORT_S:
                     self._report_states()
-                    reported_s = time.monotonic()
+                    reported_s = self._clock.monotonic()
             except StoreError as error:
                 _log.debug("NOTIFY is postponed: %s", error)
             except Exception:
@@ -160,7 +163,7 @@ class Notifier:
             await asyncio.sleep(TICK_S)
 
     def _report_states(self) -> None:
-        unix_offset_s = time.time() - time.monotonic()
+        unix_offset_s = self._clock.time() - self._clock.monotonic()
         self._report(describe_states(self._notices, self._node, unix_offset_s))
 
     # ---- what has changed
@@ -175,7 +178,7 @@ class Notifier:
             changed = find_changed(snapshot, self._revision, revision)
             if changed is not None:
                 for apex in changed | self._again:
-                    self.worked_s = time.monotonic()
+                    self.worked_s = self._clock.monotonic()
                     self._want(snapshot, apex)
         self._again = set()
         if changed is None:
@@ -195,7 +198,7 @@ class Notifier:
                 self._want(snapshot, apex)
 
     def _want(self, snapshot: LmdbSnapshot, apex: WireName) -> None:
-        header, now_s = snapshot.zone(apex), time.monotonic()
+        header, now_s = snapshot.zone(apex), self._clock.monotonic()
         servers = [] if header is None else self._find_servers(snapshot, apex, header)
         self._notices.keep_only(apex, servers)
         for server in servers:
@@ -207,7 +210,7 @@ class Notifier:
         batch of zones is read from a new snapshot, so that none is held for long."""
         number, after, orders = 0, None, self._orders
         while orders is self._orders:
-            self.worked_s = time.monotonic()
+            self.worked_s = self._clock.monotonic()
             with self._store.snapshot() as snapshot:
                 if self._current_views.read(snapshot) is not self._views:
                     return  # The next loop iteration starts over.
@@ -217,7 +220,7 @@ class Notifier:
                 part = list(islice(snapshot.search_zones(b"", after), ZONES_AT_ONCE))
                 for apex, header in filter(None, part):
                     number += apex not in (recent or ())
-                    due_s = time.monotonic()
+                    due_s = self._clock.monotonic()
                     due_s += number / CHECKS_PER_S if apex not in (recent or ()) else 0.0
                     for server in self._find_servers(snapshot, apex, header):
                         self._notices.check(server, apex, header.serial, due_s)
@@ -280,12 +283,12 @@ class Notifier:
 
     def _send(self) -> None:
         free_slots = ASKED_AT_ONCE - len(self._tasks)
-        for task in self._notices.take_due(time.monotonic(), free_slots):
+        for task in self._notices.take_due(self._clock.monotonic(), free_slots):
             self.start(self._run_task(self._notices, task))
 
     def start(self, work: Awaitable[None]) -> None:
         """Run *work*, which sends messages, in the background."""
-        self.worked_s = time.monotonic()
+        self.worked_s = self._clock.monotonic()
         sending = asyncio.ensure_future(work)
         self._tasks.add(sending)
         sending.add_done_callback(self._tasks.discard)
@@ -321,4 +324,4 @@ class Notifier:
 
     async def _run_task(self, notices: NotifyScheduler, task: Task) -> None:
         reply = await self._asker.ask(task, self._keys())
-        notices.on_reply(task, reply, time.monotonic())
+        notices.on_reply(task, reply, self._clock.monotonic())

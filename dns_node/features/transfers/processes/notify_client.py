@@ -1,14 +1,13 @@
 """Sends NOTIFY messages and SOA queries to other servers over UDP."""
 
 import asyncio
-import secrets
-import time
 from collections.abc import Mapping
 from typing import Final
 
 import dns.rcode
 
 from dns_node.diagnostics.errors import WireError
+from dns_node.system.world import PENDING, World
 from dns_node.transfers.notify_schedule import Task, TaskResult
 from dns_node.transports.source_addresses import Sources, bind_address, is_always_reachable
 from dns_node.wire import tsig
@@ -29,7 +28,8 @@ _Place = tuple[str, int]
 class NotifyClient(asyncio.DatagramProtocol):
     """A UDP client with one socket for each source address and IP version."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, world: World = PENDING):
+        self._clock, self._rng = world.clock, world.rng
         self.sources = Sources()
         self._sockets: dict[tuple[str, bool], asyncio.DatagramTransport] = {}
         self._opening = asyncio.Lock()
@@ -62,14 +62,14 @@ class NotifyClient(asyncio.DatagramProtocol):
 
     async def _ask_from(self, source: str, task: Task, key: TsigKey | None) -> TaskResult:
         server = task.server
-        message_id = secrets.randbelow(1 << 16)
+        message_id = self._rng.randrange(1 << 16)
         opcode, flags = (NOTIFY, AA) if task.kind == "notify" else (QUERY, 0)
         octets, mac = (
             compose(Message(message_id, opcode, flags, question=Question(task.apex, SOA))),
             b"",
         )
         if key is not None:
-            octets, mac = tsig.sign(octets, key, int(time.time()))
+            octets, mac = tsig.sign(octets, key, int(self._clock.time()))
         place = server.address, server.port
         future = asyncio.get_running_loop().create_future()
         self._waiting[place, message_id] = future
@@ -82,7 +82,7 @@ class NotifyClient(asyncio.DatagramProtocol):
             return TaskResult(error=error.strerror or str(error))
         finally:
             self._waiting.pop((place, message_id), None)
-        return read_reply(answer, task, key, mac, int(time.time()))
+        return read_reply(answer, task, key, mac, int(self._clock.time()))
 
     async def _socket(self, source: str, peer: str) -> asyncio.DatagramTransport:
         kind = source, ":" in peer

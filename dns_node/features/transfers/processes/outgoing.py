@@ -4,10 +4,8 @@ temporary file."""
 import asyncio
 import logging
 import os
-import time
 from collections import Counter
 from collections.abc import AsyncGenerator, AsyncIterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import aclosing
 from typing import Final
 
@@ -25,6 +23,7 @@ from dns_node.features.transfers.processes.messages import (
 )
 from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
+from dns_node.system.world import PENDING, World
 from dns_node.transfers.response import TransferRequest, TransferResponse, datagram_size_max
 from dns_node.wire.codes import FORMERR, QR, REFUSED, SERVFAIL
 from dns_node.wire.messages import Message, compose
@@ -77,9 +76,11 @@ def evaluate_request(request: RelayedRequest, message: Message) -> ExchangeOutco
 class OutgoingTransfers:
     """Answers AXFR and IXFR requests from clients that are already authorized."""
 
-    def __init__(self, store: SharedStore, directory: str, views: CurrentViews):
+    def __init__(
+        self, store: SharedStore, directory: str, views: CurrentViews, *, world: World = PENDING
+    ):
         self._store, self._directory, self._views = store, directory, views
-        self._threads = ThreadPoolExecutor(COPIERS, "transfer")
+        self._clock, self._threads = world.clock, world.new_pool("transfer", COPIERS)
         self._places = ConcurrencyLimiter(AT_ONCE_MAX, PER_CLIENT_MAX, REQUESTS_MAX)
         self._files: set[GrowingFile] = set()
         self.counts: Counter[str] = Counter()
@@ -122,9 +123,9 @@ class OutgoingTransfers:
         client_s, sent = 0.0, 0
         try:
             while reply := await _read_next(file, is_signed=message.tsig is not None):
-                before_s = time.monotonic()
+                before_s = self._clock.monotonic()
                 yield reply
-                client_s += time.monotonic() - before_s
+                client_s += self._clock.monotonic() - before_s
                 sent += len(reply)
                 if sent < (client_s - TIMEOUT_S) * RATE_MIN:
                     raise ConnectionAbortedError("the client is reading too slowly")

@@ -17,10 +17,8 @@ import asyncio
 import contextlib
 import logging
 import os
-import signal
 import socket
 import sys
-import time
 from collections import Counter
 from collections.abc import AsyncGenerator, Callable
 from functools import partial
@@ -72,6 +70,7 @@ from dns_node.system import pipe
 from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
 from dns_node.system.unix_socket import bind_privately
+from dns_node.system.world import World
 from dns_node.transfers.secondary_state import SecondaryState
 from dns_node.transports.framing import frame
 from dns_node.wire.codes import UPDATE
@@ -118,29 +117,37 @@ class Exchange:
     """The server of the exchange process. It answers the transfer, UPDATE and NOTIFY requests that
     workers relay, using the TSIG keys that it receives from the node."""
 
-    def __init__(self, data_directory: str, node: str, channel: socket.socket):
+    def __init__(self, data_directory: str, node: str, channel: socket.socket, world: World):
+        self._world, self._clock = world, world.clock
         store = SharedStore(Path(data_directory))
         views = CurrentViews(Path(data_directory))
-        transfers = OutgoingTransfers(store, data_directory, views)
+        transfers = OutgoingTransfers(store, data_directory, views, world=world)
         expired = ExpiredZones(Path(data_directory))
-        notices = NotifyReceiver(Path(data_directory), self._report_notifies)
+        notices = NotifyReceiver(Path(data_directory), self._report_notifies, world.clock)
         self._transfers = transfers
         self._negotiator = Negotiator(Path(data_directory))
-        self._responder = Responder(store, transfers, notices, expired, views, self._negotiator)
+        self._responder = Responder(
+            store, transfers, notices, expired, views, self._negotiator, clock=world.clock
+        )
         self._channel = channel
         call_soon = asyncio.get_running_loop().call_soon
-        self._node = NodeRequests(partial(send_message, channel), call_soon)
-        self._updates = UpdateResponder(store, views, self._negotiator, self._node)
+        self._node = NodeRequests(partial(send_message, channel), call_soon, world.clock)
+        self._updates = UpdateResponder(store, views, self._negotiator, self._node, world)
         self._coming = KeysAndRules()
         self._notifier = Notifier(
-            store, node, views, lambda: self._responder.access.keys, self._report_states
+            store,
+            node,
+            views,
+            lambda: self._responder.access.keys,
+            self._report_states,
+            world=world,
         )
         self._notifier.name_servers.unresolved.add_listener(self._ask_for_addresses)
         self._reported: list[SecondaryState] | None = None
         self._is_configured = asyncio.Event()
         self._connections: set[asyncio.Task[None]] = set()
         self._has_keytab = False
-        self._idle_s, self._worked_s = inf, time.monotonic()
+        self._idle_s, self._worked_s = inf, self._clock.monotonic()
 
     async def run(self, listening: socket.socket) -> None:
         """Accept connections from workers on *listening*, and send NOTIFY messages, forever."""
@@ -168,16 +175,16 @@ class Exchange:
     async def _suspend_when_idle(self) -> None:
         while True:
             await asyncio.sleep(IDLE_CHECK_S)
-            self._node.expire(time.monotonic())
-            idle_s = time.monotonic() - max(self._worked_s, self._notifier.worked_s)
+            self._node.expire(self._clock.monotonic())
+            idle_s = self._clock.monotonic() - max(self._worked_s, self._notifier.worked_s)
             # The security contexts of Kerberos exist only in this process.
             if self._connections or self._has_keytab or idle_s < self._idle_s:
                 continue
             if state := self._notifier.suspend():
                 send_message(self._channel, RequestCounts(self._counts()))
                 if send_message(self._channel, state):
-                    while True:  # New connections and commands are left for the next process.
-                        signal.pause()
+                    # Block forever. New connections and commands are left for the next process.
+                    self._world.new_event().wait()
 
     def _counts(self) -> Counter[str]:
         return self._responder.counts + self._updates.counts + self._transfers.counts
@@ -190,7 +197,7 @@ class Exchange:
             counts = self._counts()
             if counts != told and send_message(self._channel, RequestCounts(counts)):
                 told = counts
-            state = self._negotiator.state(int(time.time()))
+            state = self._negotiator.state(int(self._clock.time()))
             if state != told_state and send_message(self._channel, KerberosReport(state)):
                 told_state = state
             await asyncio.sleep(COUNTS_S)
@@ -218,7 +225,7 @@ class Exchange:
             writer.close()
             with contextlib.suppress(OSError):
                 await writer.wait_closed()  # The end of a transfer may still be in the buffer.
-            self._worked_s = time.monotonic()
+            self._worked_s = self._clock.monotonic()
 
     async def _serve_many(self, requests: list[RelayedRequest], stream: _WorkerStream) -> None:
         """Answer *requests* and all later ones on a shared *stream* concurrently."""
@@ -304,7 +311,7 @@ class Exchange:
                 self._reported = None
 
 
-def main() -> int:
+def main(world: World) -> int:
     """Serve until the parent terminates this process."""
     start = init_helper("dns-exchange")
     os.nice(NICENESS)
@@ -317,14 +324,14 @@ def main() -> int:
         else:  # The parent still runs release 1.2.
             listening = bind_privately(start["data_dir"], SOCKET, socket.SOCK_STREAM)
             listening.listen(BACKLOG)
-        await Exchange(start["data_dir"], start["node"], channel).run(listening)
+        await Exchange(start["data_dir"], start["node"], channel, world).run(listening)
 
     try:
-        asyncio.run(serve())
+        world.run_async(serve())
     except Exception:
         _log.exception("internal error")
     return 1
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(World()))

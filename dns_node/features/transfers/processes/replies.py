@@ -2,12 +2,12 @@
 
 import logging
 import struct
-import time
 from typing import Final
 
 from dns_node.diagnostics.logs import LineLimit
 from dns_node.dns.answer import query
 from dns_node.features.transfers.processes.messages import ExchangeOutcome, RelayedRequest
+from dns_node.system.world import Clock
 from dns_node.wire.codes import NOTAUTH, NOTIFY, QR, QUERY, UPDATE
 from dns_node.wire.edns import Edns, compose_opt
 from dns_node.wire.edns_codes import EDE
@@ -42,8 +42,8 @@ def compose_reply(asked: query.Query, outcome: ExchangeOutcome, flags: int = 0) 
 class RefusalLog:
     """Logs refused requests at a limited rate, because few clients display the reason."""
 
-    def __init__(self) -> None:
-        self._limit = LineLimit()
+    def __init__(self, clock: Clock):
+        self._limit, self._clock = LineLimit(), clock
 
     def add(
         self, request: RelayedRequest, key_name: WireName | None, reason: str, view_name: str = ""
@@ -60,5 +60,5 @@ class RefusalLog:
             who += "" if key in reason else f" with the key {key}"
         who += f" in the view {view_name}" if view_name else ""
         text = f"{what} for {name_text(asked.qname)} from {who} refused: {reason}"
-        for line in self._limit.lines((request.address, reason), text, time.monotonic()):
+        for line in self._limit.lines((request.address, reason), text, self._clock.monotonic()):
             _log.info(line)

@@ -1,7 +1,6 @@
 """Answers the requests that workers relay: authenticates the client, then handles the transfer,
 NOTIFY, TKEY query or TSIG signing. `updates` answers DNS UPDATE."""
 
-import time
 from collections import Counter
 from collections.abc import AsyncGenerator
 from contextlib import aclosing, suppress
@@ -40,6 +39,7 @@ from dns_node.service.access.rules import TRANSFER_OVER_TLS, Need
 from dns_node.service.requests.request import Actor
 from dns_node.service.requests.zone_grants import with_zone_rules
 from dns_node.store.shared_store import SharedStore
+from dns_node.system.world import PENDING, Clock
 from dns_node.wire.codes import (
     HEADER_SIZE_OCTETS,
     IN,
@@ -103,18 +103,20 @@ class Responder:
         expired: ExpiredZones,
         views: CurrentViews,
         negotiator: Negotiator,
+        *,
+        clock: Clock = PENDING.clock,
     ):
         self.access = KeysAndRules()
         self.counts: Counter[str] = Counter()
         self._store, self._transfers = store, transfers
-        self._refusals = RefusalLog()
+        self._refusals, self._clock = RefusalLog(clock), clock
         self._notices, self._expired, self._views = notices, expired, views
         self._negotiator = negotiator
 
     async def answer(self, request: RelayedRequest) -> AsyncGenerator[bytes, None]:
         """Yield the reply messages for *request*.  A malformed request gets a header-only error
         reply."""
-        now_s = int(time.time())
+        now_s = int(self._clock.time())
         try:
             if request.reply is not None:
                 yield self._sign_for_worker(request, request.reply, now_s)
@@ -141,7 +143,11 @@ class Responder:
             asked = self._identify(request, message, signature)
             async with aclosing(self._route(asked)) as replies:
                 async for reply in replies:
-                    yield reply if signature is None else signature.sign(reply, int(time.time()))
+                    yield (
+                        reply
+                        if signature is None
+                        else signature.sign(reply, int(self._clock.time()))
+                    )
         except StoreError as error:
             reply = compose_reply(
                 query.parse(request.octets), ExchangeOutcome(SERVFAIL, str(error))
@@ -217,7 +223,7 @@ class Responder:
                 )
                 actor = find_actor(snapshot, key_name, request.address, self.access.rules)
                 return bool(
-                    zone and _may_update(with_zone_rules(snapshot, actor, zone[0]), zone[0])
+                    zone and self._may_update(with_zone_rules(snapshot, actor, zone[0]), zone[0])
                 )
         return False
 
@@ -233,7 +239,7 @@ class Responder:
             self.counts["transfers_refused"] += 1
             outcome = refusal
         else:
-            may_update = _may_update(asked.actor, asked.apex)
+            may_update = self._may_update(asked.actor, asked.apex)
             async for reply in self._transfers.answer(request, message, may_update=may_update):
                 yield reply
             return
@@ -254,17 +260,16 @@ class Responder:
         actor = asked.actor
         if asked.request.transport == TLS.name:
             actor = replace(actor, interface=TRANSFER_OVER_TLS)
-        now_ms = int(time.time() * 1000)
+        now_ms = int(self._clock.time() * 1000)
         may = partial(actor.may, Need("transfer", plain(asked.apex)))
         if not may(now_ms):
             why = f"no rule allows this transfer{explain_expiry(actor.rules, now_ms, may)}"
             return ExchangeOutcome(REFUSED, why, PROHIBITED)
         return evaluate_request(asked.request, asked.message)
 
-
-def _may_update(actor: Actor, apex: WireName) -> bool:
-    """Return whether *actor* may change some records of the zone at *apex*."""
-    return may_update_zone(actor, apex, int(time.time() * 1000))
+    def _may_update(self, actor: Actor, apex: WireName) -> bool:
+        """Return whether *actor* may change some records of the zone at *apex*."""
+        return may_update_zone(actor, apex, int(self._clock.time() * 1000))
 
 
 def _header(octets: bytes, rcode: int) -> bytes:

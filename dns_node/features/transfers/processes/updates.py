@@ -5,7 +5,6 @@ leader finds them outdated. A refusal is sent only if it still holds after a cat
 """
 
 import logging
-import time
 from collections import Counter
 from collections.abc import Callable
 from concurrent.futures import Future
@@ -29,6 +28,7 @@ from dns_node.features.transfers.processes.replies import RefusalLog, compose_re
 from dns_node.features.transfers.processes.unsigned_retries import SignedOriginals
 from dns_node.service.requests.read_set import OutdatedError
 from dns_node.store.shared_store import SharedStore
+from dns_node.system.world import World
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
 from dns_node.transports.relaying import WAITING_MAX
 from dns_node.wire.codes import FORMERR, REFUSED, SERVFAIL
@@ -75,18 +75,24 @@ class UpdateResponder:
     """Authenticates updates, and forwards to *node* those that some rule may allow."""
 
     def __init__(
-        self, store: SharedStore, views: CurrentViews, negotiator: Negotiator, node: NodeRequests
+        self,
+        store: SharedStore,
+        views: CurrentViews,
+        negotiator: Negotiator,
+        node: NodeRequests,
+        world: World,
     ):
         self.counts: Counter[str] = Counter()
         self._store, self._views, self._negotiator, self._node = store, views, negotiator, node
-        self._access, self._refusals = KeysAndRules(), RefusalLog()
+        self._clock = world.clock
+        self._access, self._refusals = KeysAndRules(), RefusalLog(world.clock)
         self._signed = CatchUpQueue(partial(node.catch_up, is_limited=False), WAITING_MAX)
         self._unsigned = CatchUpQueue(partial(node.catch_up, is_limited=True), UNAUTHENTICATED_MAX)
         self._admissions: dict[Updater, Admitted] = {}
         """The admissions of the current second; rules can expire in the next. The leader verifies
         the reads of an admission each time that it is used."""
         self._admissions_s = 0
-        self._originals = SignedOriginals()
+        self._originals = SignedOriginals(world)
 
     def configure(self, access: KeysAndRules) -> None:
         """Use *access*, and the node's current configuration file, from now on."""
@@ -105,7 +111,7 @@ class UpdateResponder:
         update.attempts += 1
         try:
             if may_go_on and update.attempts <= ATTEMPTS_MAX:
-                self._evaluate(update, int(time.time()))
+                self._evaluate(update, int(self._clock.time()))
             else:
                 self._finish(update, _UNCONFIRMED)
         except BadSignature as bad:
@@ -203,7 +209,7 @@ class UpdateResponder:
         self.counts["updates"] += 1
         reply = compose_reply(update.asked, outcome)
         try:
-            signed = update.signer.sign(reply, int(time.time())) if update.signer else reply
+            signed = update.signer.sign(reply, int(self._clock.time())) if update.signer else reply
         except Exception:  # The other updates of the batch still need their replies.
             _log.exception("internal error")
             signed = b""

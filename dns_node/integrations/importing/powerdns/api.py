@@ -31,13 +31,14 @@ from dns_node.integrations.importing.powerdns.records import read_records
 from dns_node.integrations.importing.powerdns.settings import Settings
 from dns_node.integrations.importing.powerdns.views import join_variants
 from dns_node.integrations.importing.source import Source
+from dns_node.system.world import World
 from dns_node.transfers.tsig_key import TsigKeyText
 
 
-def open_powerdns(url: str, key: str) -> Source:
+def open_powerdns(url: str, key: str, world: World) -> Source:
     """Return a source for the zones of the PowerDNS server whose API is at *url*. Raises InputError
     if an API request fails."""
-    api = PowerDns(url.rstrip("/"), key)
+    api = PowerDns(url.rstrip("/"), key, world)
     values = {each.name: each.value for each in api.read("/config", list[Setting])}
     settings = Settings(api.url, values)
     left = list(settings.problems())

@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Struct
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.system.world import World
 from dns_node.transports.http.client import FetchError, fetch
 
 ANSWER_S: Final = 60.0
@@ -122,6 +123,7 @@ class PowerDns:
 
     url: str
     key: str = field(repr=False)
+    world: World
 
     def get(self, path: str, accepts: str = "application/json") -> bytes:
         """Return the response body for *path*, relative to the API's server URL. Raises InputError
@@ -131,7 +133,9 @@ class PowerDns:
         url = f"{scheme}://{place.netloc.rpartition('@')[2]}/api/v1/servers/localhost{path}"
         headers = {"X-API-Key": self.key, "Accept": accepts}
         try:
-            reply = fetch(url, headers, timeout_s=ANSWER_S, size_octets_max=SIZE_OCTETS_MAX)
+            reply = fetch(
+                url, headers, timeout_s=ANSWER_S, size_octets_max=SIZE_OCTETS_MAX, world=self.world
+            )
         except FetchError as error:
             raise InputError([Problem(self.url, f"PowerDNS does not answer: {error}.")]) from None
         if reply.status == 401:

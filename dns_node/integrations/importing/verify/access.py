@@ -16,6 +16,7 @@ from dns_node.integrations.importing.verify.comparison import questions_about
 from dns_node.integrations.importing.verify.findings import Findings
 from dns_node.integrations.importing.verify.local_clients import Client, is_granted, transfer_as
 from dns_node.integrations.importing.verify.update_probes import UNUSED_RDATAS, Probe
+from dns_node.system.world import World
 from dns_node.transfers.client import TransferError
 from dns_node.wire.messages import Question
 from dns_node.wire.names import ParseError, is_subdomain, name_text, parse_name
@@ -39,6 +40,7 @@ class AccessComparison:
     zone: ConfiguredZone
     is_understood: bool
     found: Findings
+    world: World
 
     def compare_transfers(self) -> set[Question]:
         """Compare who may transfer; return questions for all that the old server sent."""
@@ -46,7 +48,9 @@ class AccessComparison:
         questions: set[Question] = set()
         unseen = {each.zone.file: each.view for each in zone.versions} | {zone.file: ""}
         for client in kinds.clients:
-            old, new = (_transfer(each, zone.apex, client) for each in (self.there, self.here))
+            old, new = (
+                _transfer(each, zone.apex, client, self.world) for each in (self.there, self.here)
+            )
             questions.update(questions_about(old))
             if old:
                 unseen.pop(self.kinds.file_of(zone, client), None)
@@ -69,7 +73,7 @@ class AccessComparison:
         probes = list(dict.fromkeys(self._probes()))
         kinds = self._kinds_of("update")
         for client in kinds.clients:
-            is_accepted = probes[0].is_accepted(self.here, client)
+            is_accepted = probes[0].is_accepted(self.here, client, world=self.world)
             for probe in probes:
                 # The node checks names and types only after the prerequisites, so its rules tell.
                 is_allowed = is_accepted and self.cluster.allows(client, _need(probe))
@@ -81,8 +85,8 @@ class AccessComparison:
 
     def _compare_update(self, probe: Probe, client: Client, new: bool | None) -> None:
         is_stated = is_granted(self.zone, "update", client, plain(probe.owner), probe.rrtype)
-        old = probe.is_accepted(self.there, client)
-        if old and not is_stated and probe.is_refused_later(self.there, client):
+        old = probe.is_accepted(self.there, client, world=self.world)
+        if old and not is_stated and probe.is_refused_later(self.there, client, world=self.world):
             old = False
         elif old and not is_stated and probe.rrtype in (PTR, SRV):
             # With `update-policy`, BIND lets anybody delete such a record if it does not exist.
@@ -170,9 +174,11 @@ def _only_rules(subject: str, part: Addresses) -> str:
     return f"{subject} {describe(part)}, {why}"
 
 
-def _transfer(server: Address, apex: WireName, client: Client) -> dict[WireName, Node]:
+def _transfer(
+    server: Address, apex: WireName, client: Client, world: World
+) -> dict[WireName, Node]:
     """Return the zone as *server* transfers it to *client*; it is empty if the transfer fails."""
     try:
-        return dict(transfer_as(client, server, apex))
+        return dict(transfer_as(client, server, apex, world))
     except TransferError:
         return {}

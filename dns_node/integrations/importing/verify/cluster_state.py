@@ -1,7 +1,6 @@
 """Reads the views, rules, pools and records that the cluster has stored."""
 
 import re
-import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import dropwhile
@@ -52,7 +51,7 @@ class ClusterState:
     if the node does not answer."""
 
     def __init__(self, node: RunningNode):
-        self._reader = _Reader(node.data_dir, node.user)
+        self._reader = _Reader(node.world, node.data_dir, node.user)
         self.views = Views(
             read_shared(VIEWS, msgspec.json.encode(node.setting(VIEWS).value).decode())
         )
@@ -71,7 +70,9 @@ class ClusterState:
     def allows(self, client: Client, need: Need) -> bool:
         """Return whether the rules give *client* the permission *need* over plain DNS."""
         rules = self._rules.get(client.key_name, ())
-        return Actor("dns", "", rules, client.address).may(need, int(time.time() * 1000))
+        return Actor("dns", "", rules, client.address).may(
+            need, int(self._reader.world.clock.time() * 1000)
+        )
 
     def pool(self, owner: WireName) -> set[str]:
         """Return the options and each active member of the pool at *owner*, in console syntax and

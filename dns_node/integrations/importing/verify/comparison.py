@@ -1,6 +1,5 @@
 """Compares how two servers answer for every name and type of the imported zones."""
 
-import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from ipaddress import ip_address
 from typing import Final
@@ -13,6 +12,7 @@ from dns_node.dns.zone.pool import Pool
 from dns_node.integrations.importing.powerdns.lua_records import LUA
 from dns_node.integrations.importing.verify.answers import IN_FLIGHT_MAX, ask_all
 from dns_node.integrations.importing.verify.local_clients import Client
+from dns_node.system.world import World
 from dns_node.wire.codes import AA, NOERROR
 from dns_node.wire.messages import Message, Question
 from dns_node.wire.names import name_text
@@ -70,22 +70,22 @@ def questions_about(types: Mapping[WireName, Iterable[int]]) -> Iterator[Questio
         yield from (Question(owner, each) for each in types[owner] if each not in _NOT_COMPARED)
 
 
-def find_signed(here: Address, apexes: Sequence[WireName]) -> set[WireName]:
+def find_signed(here: Address, apexes: Sequence[WireName], world: World) -> set[WireName]:
     """Return those of the zones at *apexes* that have a DNSKEY record on the server *here*. Raises
     InputError if the server can't be reached."""
     found = set()
     for at in range(0, len(apexes), IN_FLIGHT_MAX):
         questions = [Question(apex, DNSKEY) for apex in apexes[at : at + IN_FLIGHT_MAX]]
-        for reply in ask_all(here, questions, Client()):
+        for reply in ask_all(here, questions, Client(), world):
             answer = () if reply is None else reply.answer
             found |= {record.owner for record in answer if record.rrtype == DNSKEY}
     return found
 
 
-def serves(server: Address, apex: WireName, client: Client) -> bool:
+def serves(server: Address, apex: WireName, client: Client, world: World) -> bool:
     """Return whether *server* answers *client* from the zone at *apex*. Raises InputError if the
     server can't be reached."""
-    (reply,) = ask_all(server, [Question(apex, SOA)], client)
+    (reply,) = ask_all(server, [Question(apex, SOA)], client, world)
     if reply is None or not reply.flags & AA:
         return False
     return any((each.owner, each.rrtype) == (apex, SOA) for each in reply.answer)
@@ -107,26 +107,28 @@ def compare(
     questions: Sequence[Question],
     client: Client,
     pools: Mapping[WireName, Pool],
+    world: World,
 ) -> Iterator[str]:
     """Ask both servers all *questions* as *client*; yield a line for each that they answer
     differently. *pools* are those of the old server. Raises InputError if one can't be reached."""
     for at in range(0, len(questions), IN_FLIGHT_MAX):
         some = questions[at : at + IN_FLIGHT_MAX]
-        replies = (ask_all(one, some, client) for one in (there, here))
+        replies = (ask_all(one, some, client, world) for one in (there, here))
         for question, old, new in zip(some, *replies, strict=True):
-            if line := _difference(question, old, new, pools.get(question.qname)):
+            now_s = int(world.clock.time())
+            if line := _difference(question, old, new, pools.get(question.qname), now_s):
                 yield f"{name_text(question.qname)} {type_text(question.qtype)}: {line}"
 
 
 def _difference(
-    question: Question, old: Message | None, new: Message | None, pool: Pool | None
+    question: Question, old: Message | None, new: Message | None, pool: Pool | None, now_s: int
 ) -> str:
     if old is None or new is None:
         return f"no answer from {'there' if old is None else 'here'}"
     before, after = answer_in(old, question), answer_in(new, question)
     if before != after and not _is_expected(question.qtype, before, after, pool):
         return f"there {before.text_without(after)}, here {after.text_without(before)}"
-    if _is_signed(old, question) and not _is_signed(new, question):
+    if _is_signed(old, question, now_s) and not _is_signed(new, question, now_s):
         return "there signed, here without a current signature"
     return ""
 
@@ -149,8 +151,8 @@ def _is_expected(rrtype: int, before: GivenAnswer, after: GivenAnswer, pool: Poo
     return False
 
 
-def _is_signed(reply: Message, question: Question) -> bool:
+def _is_signed(reply: Message, question: Question, now_s: int) -> bool:
     """Return whether the answer has an unexpired signature (RFC 4034 section 3.1.5)."""
     records = [each for each in reply.answer if each.owner == question.qname] or reply.authority
     expirations = (int.from_bytes(each.rdata[8:12]) for each in records if each.rrtype == RRSIG)
-    return any(is_later(each, int(time.time())) for each in expirations)
+    return any(is_later(each, now_s) for each in expirations)

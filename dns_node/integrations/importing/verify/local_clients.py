@@ -14,6 +14,7 @@ from dns_node.integrations.importing.model.configuration import ConfiguredZone, 
 from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.service.access.rules import plain_pattern
 from dns_node.system.local_addresses import socket_address
+from dns_node.system.world import World
 from dns_node.transfers.client import Primary, TransferError, transfer
 from dns_node.transfers.parts import BadTransfer
 from dns_node.transfers.tsig_key import BadKey
@@ -75,11 +76,13 @@ def is_granted(
     return False
 
 
-def transfer_as(client: Client, server: Address, apex: WireName) -> Mapping[WireName, Node]:
+def transfer_as(
+    client: Client, server: Address, apex: WireName, world: World
+) -> Mapping[WireName, Node]:
     """Return the zone at *apex* as *server* transfers it to *client*; raises TransferError."""
     primary = Primary(server.host, server.port, sources=_FixedSource(client.address))
     try:
-        return build_zone({}, transfer(apex, primary, client.key))
+        return build_zone({}, transfer(apex, primary, client.key, world=world))
     except BadTransfer as error:
         raise TransferError(str(error)) from None
 

@@ -4,14 +4,13 @@ Each request has two independent safeguards. RFC 2136 obliges the server to reje
 and all that it asks for is the deletion of one record at a value that no zone has.
 """
 
-import secrets
-import time
 from dataclasses import dataclass
 from typing import Final
 
 from dns_node.config.address import Address
 from dns_node.integrations.importing.verify.answers import STREAM_S
 from dns_node.integrations.importing.verify.local_clients import Client
+from dns_node.system.world import PENDING, World
 from dns_node.transports.dns_client import Stream
 from dns_node.wire import tsig
 from dns_node.wire.codes import NO_CLASS, NOTAUTH, NOTIMP, REFUSED, UPDATE, YXDOMAIN
@@ -43,23 +42,25 @@ class Probe:
     owner: WireName
     rrtype: int
 
-    def is_accepted(self, server: Address, client: Client) -> bool | None:
+    def is_accepted(
+        self, server: Address, client: Client, *, world: World = PENDING
+    ) -> bool | None:
         """Return whether *server* goes on to the prerequisites, or None if its reply doesn't tell.
         The prerequisite is that the apex does not exist (RFC 2136 section 2.4.5)."""
         impossible = Record(self.apex, ANY, NO_CLASS, 0, b"")
-        rcode = self._send(server, client, (impossible,), ())
+        rcode = self._send(server, client, (impossible,), (), world)
         if rcode in (REFUSED, NOTAUTH, NOTIMP):
             return False
         return True if rcode == YXDOMAIN else None
 
-    def is_refused_later(self, server: Address, client: Client) -> bool:
+    def is_refused_later(self, server: Address, client: Client, *, world: World = PENDING) -> bool:
         """Return whether *server* refuses once the prerequisites hold. Older releases of BIND check
         rights only then, as in RFC 2136 section 3.3. A record outside of the zone makes this
         request invalid (section 3.4.1.3)."""
         if self.apex == ROOT:
             return False
         outside = Record(ROOT, TXT, NO_CLASS, 0, UNUSED_RDATAS[TXT])
-        return self._send(server, client, (), (outside,)) == REFUSED
+        return self._send(server, client, (), (outside,), world) == REFUSED
 
     def _send(
         self,
@@ -67,18 +68,19 @@ class Probe:
         client: Client,
         prerequisites: tuple[Record, ...],
         more: tuple[Record, ...],
+        world: World,
     ) -> int | None:
         """Return the rcode of the reply, or None if there is no reply."""
         deletion = Record(self.owner, self.rrtype, NO_CLASS, 0, UNUSED_RDATAS[self.rrtype])
         request = compose(Message(
-            secrets.randbelow(1 << 16), UPDATE, question=Question(self.apex, SOA),
+            world.rng.randrange(1 << 16), UPDATE, question=Question(self.apex, SOA),
             answer=prerequisites, authority=(deletion, *more),
         ))  # fmt: skip
         if client.key is not None:
-            request, _ = tsig.sign(request, client.key, int(time.time()))
+            request, _ = tsig.sign(request, client.key, int(world.clock.time()))
         source = (client.address, 0) if client.address else None
         try:
-            with Stream((server.host, server.port), STREAM_S, source=source) as stream:
-                return stream.ask(request, time.monotonic() + STREAM_S)[3] & 0x0F
+            with Stream((server.host, server.port), STREAM_S, source=source, world=world) as stream:
+                return stream.ask(request, world.clock.monotonic() + STREAM_S)[3] & 0x0F
         except OSError:
             return None

@@ -1,6 +1,5 @@
 """Verifies imported zones: compares the answers and the rights that each kind of client gets."""
 
-import time
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
@@ -59,11 +58,12 @@ class Verification:
 
     def run(self) -> Iterator[str]:
         """Compare all zones, and yield the report. Raises InputError if a server is unreachable."""
-        settled_s, questions = time.monotonic() + SETTLING_S, 0
+        clock = self._node.world.clock
+        settled_s, questions = clock.monotonic() + SETTLING_S, 0
         gaps: dict[str, list[str]] = {}
         for zone in self._configuration.zones:
-            while (found := self._verify(zone)).differences and time.monotonic() < settled_s:
-                time.sleep(0.5)
+            while (found := self._verify(zone)).differences and clock.monotonic() < settled_s:
+                clock.sleep(0.5)
             shown = found.differences[: max(0, DIFFERENCES_SHOWN - self.differences)]
             yield from (f"Different: {line}" for line in shown)
             self.differences += len(found.differences)
@@ -93,7 +93,14 @@ class Verification:
             found.gaps.append("other clients, since the old server's configuration is unknown")
         is_understood = not self._source.has_unknown_view and zone.apex not in self._reported
         access = AccessComparison(
-            self._there, self._here, self._cluster, self._kinds, zone, is_understood, found
+            self._there,
+            self._here,
+            self._cluster,
+            self._kinds,
+            zone,
+            is_understood,
+            found,
+            self._node.world,
         )
         questions = dict.fromkeys(_questions_in_files(read))
         questions |= dict.fromkeys(self._questions_here(name_text(zone.apex)))
@@ -108,7 +115,7 @@ class Verification:
                 yield from questions_about(self._node.types_by_name(zone, view))
 
     def _compare_answers(self, read: ReadZone, questions: list[Question], found: Findings) -> None:
-        apex = read.zone.apex
+        apex, world = read.zone.apex, self._node.world
         groups = [view.clients for view in self._configuration.views]
         groups += (clients for _, clients in (*splits_of(read.zone), *read.splits()))
         if any(each.has_places for each in groups):
@@ -131,7 +138,7 @@ class Verification:
         is_served = False
         for client in kinds.clients:
             suffix = f" (for {client})" if len(kinds.clients) > 1 else ""
-            old, new = (serves(each, apex, client) for each in (self._there, self._here))
+            old, new = (serves(each, apex, client, world) for each in (self._there, self._here))
             found.questions += len(questions) if old and new else 1
             is_served |= old or new
             if new and not old and self._kinds.is_resolved_for(read.zone, client):
@@ -140,7 +147,7 @@ class Verification:
                 side = "there" if old else "here"
                 found.differences.append(f"{name_text(apex)}: answered only {side}{suffix}")
             elif old:
-                lines = compare(self._there, self._here, questions, client, pools)
+                lines = compare(self._there, self._here, questions, client, pools, world)
                 found.differences += (line + suffix for line in lines)
         is_suspended = any(suspension_key(apex) in each.notes for each, _ in read.files.values())
         if not is_served and not is_suspended:
