@@ -98,7 +98,7 @@ class CatalogUpdater:
     async def _update(self, catalog: WireName, hidden: frozenset[WireName]) -> bool:
         """Update *catalog* to list all zones except the *hidden* ones, creating it if necessary.
         Return True if the edits did not fit into one change, so that another call is needed."""
-        members, slices = [], Slices()
+        members, slices = [], Slices(self._api.reactor)
         listed: dict[str, list[tuple[WireName, WireName]]] = {}
         with self._api.store.snapshot() as snapshot:
             views = views_in_force(snapshot, self._api.settings)
@@ -112,7 +112,7 @@ class CatalogUpdater:
                     each.name: each.zone_id for each in header.overlays if each.name != POOLS
                 }
                 for name, zone_id in {"": header.zone_id, **overlays}.items():
-                    listed[name] = await _read_listed(snapshot, catalog, zone_id)
+                    listed[name] = await _read_listed(snapshot, catalog, zone_id, slices)
         if header is None:
             await self._change(catalog, (self._begin(catalog),))
         public = (apex for apex in members if views.is_visible(apex))
@@ -155,11 +155,11 @@ class CatalogUpdater:
 
 
 async def _read_listed(
-    snapshot: LmdbReader, catalog: WireName, zone_id: int
+    snapshot: LmdbReader, catalog: WireName, zone_id: int, slices: Slices
 ) -> list[tuple[WireName, WireName]]:
     """Return (owner name, member zone) for each member PTR record of *catalog*. *zone_id* selects
     the rows to read: those of the base zone or of one view."""
-    listed, slices = [], Slices()
+    listed = []
     for owner, node in snapshot.walk(zone_id):
         await slices.rest()
         if PTR in node and is_subdomain(owner, ZONES + catalog):

@@ -168,13 +168,13 @@ class SecondaryZoneReconciler:
     ) -> None:
         entries = {parse_name(one.zone): one for one in secondaries}
         with self._api.store.snapshot() as snapshot:
-            owned, slices = {}, Slices()
+            owned, slices = {}, Slices(self._api.reactor)
             for key, row in snapshot.rows_of("zones"):
                 await slices.rest()
                 # Parsing takes longer than looking for a word that few rows have.
                 if _MARK in row and isinstance(owner := owner_of(parse_zone(row)), Secondary):
                     owned[parse_zone_key(key)] = owner
-            catalogs, problems = await _read_catalogs(snapshot, entries, owned)
+            catalogs, problems = await _read_catalogs(snapshot, entries, owned, slices)
             has_labels = snapshot.meta().schema >= LABELS_SCHEMA
         copied = frozenset(apex for apex, entry in entries.items() if not entry.own_catalog)
         found = plan(copied, catalogs, owned, percent, is_quiet=is_quiet, has_labels=has_labels)
@@ -221,10 +221,11 @@ async def _read_catalogs(
     snapshot: LmdbReader,
     entries: Mapping[WireName, SecondarySection],
     owned: Mapping[WireName, Secondary],
+    slices: Slices,
 ) -> tuple[Catalogs, dict[str, str]]:
     """Return the members of each catalog, and errors by catalog. A broken catalog keeps its
     previous members."""
-    catalogs, problems, slices = {}, {}, Slices()
+    catalogs, problems = {}, {}
     for apex, entry in entries.items():
         if not entry.is_list:
             continue

@@ -58,9 +58,10 @@ class ViewSerials:
             # A new leader learns from the history what is left, but no file is recorded there.
             is_local = has_moved and (is_in_file(before, VIEWS) or is_in_file(settings, VIEWS))
             with self._api.store.snapshot() as snapshot:
-                apexes = await _zones_with_views(snapshot)
+                slices = Slices(self._api.reactor)
+                apexes = await _zones_with_views(snapshot, slices)
                 if self._pending is None and not is_local:
-                    apexes = await _unchanged_since_move(snapshot, apexes)
+                    apexes = await _unchanged_since_move(snapshot, apexes, slices)
             self._pending = sorted(apexes)
         self._settings = settings
         if self._pending:
@@ -86,8 +87,8 @@ class ViewSerials:
             raise StoreError(refusal_text(answer))
 
 
-async def _zones_with_views(snapshot: LmdbReader) -> set[WireName]:
-    apexes, slices = set(), Slices()
+async def _zones_with_views(snapshot: LmdbReader, slices: Slices) -> set[WireName]:
+    apexes = set()
     for apex, header in snapshot.zones():
         await slices.rest()
         if has_views(header):
@@ -95,10 +96,12 @@ async def _zones_with_views(snapshot: LmdbReader) -> set[WireName]:
     return apexes
 
 
-async def _unchanged_since_move(snapshot: LmdbReader, apexes: set[WireName]) -> set[WireName]:
+async def _unchanged_since_move(
+    snapshot: LmdbReader, apexes: set[WireName], slices: Slices
+) -> set[WireName]:
     """Return the zones among *apexes* that have kept their serials since the cluster's settings
     last moved clients; none if the history has no such change."""
-    left, slices = set(apexes), Slices()
+    left = set(apexes)
     for value in snapshot.stored_histories():
         row = parse_outline(value)
         left -= {zone.apex for zone in row.zones if zone.serial_after != zone.serial_before}

@@ -42,9 +42,7 @@ class Probe:
     owner: WireName
     rrtype: int
 
-    def is_accepted(
-        self, server: Address, client: Client, *, world: World = PENDING
-    ) -> bool | None:
+    def is_accepted(self, server: Address, client: Client, *, world: World) -> bool | None:
         """Return whether *server* goes on to the prerequisites, or None if its reply doesn't tell.
         The prerequisite is that the apex does not exist (RFC 2136 section 2.4.5)."""
         impossible = Record(self.apex, ANY, NO_CLASS, 0, b"")
