@@ -1,9 +1,10 @@
 """The options of ``dns-node resolver``. Its help is printed without importing the resolver."""
 
 from dns_node.config.option_parser import new_parser
+from dns_node.system.world import PENDING, World
 
 
-def resolver_command(words: list[str]) -> int:
+def resolver_command(words: list[str], world: World = PENDING) -> int:
     """Run only a resolver; return the exit status."""
     parser = new_parser(
         "dns-node resolver",
@@ -15,4 +16,4 @@ def resolver_command(words: list[str]) -> int:
     options = parser.parse_args(words)
     from dns_node.cli import resolver_process
 
-    return resolver_process.run(options.scenario)
+    return resolver_process.run(world, options.scenario)

@@ -48,6 +48,7 @@ from dns_node.resolver.settings import CacheSettings, ResolverSettings, Route
 from dns_node.system.local_addresses import location
 from dns_node.system.privileges import confine
 from dns_node.system.sockets import bind_worker
+from dns_node.system.world import World
 from dns_node.transports.answering import Answering
 from dns_node.transports.tcp import TcpFactory
 from dns_node.transports.udp import UdpReader
@@ -202,15 +203,17 @@ def _anchors(lines: Iterable[str]) -> Iterator[tuple[WireName, int, bytes]]:
 class ResolverProcess:
     """A standalone resolver that answers any client on the address *listen* and *port*."""
 
-    def __init__(self, listen: str, port: int, settings: ResolverSettings, reactor: Any):
+    def __init__(
+        self, world: World, listen: str, port: int, settings: ResolverSettings, reactor: Any
+    ):
         self._reactor = reactor
         sockets = bind_worker(((listen, port),))
         self._where = location(listen, port)
-        self._answering = Answering(Counters(), _report)
+        self._answering = Answering(Counters(), _report, clock=world.clock)
         self._answering.settings = AnswerSettings(recursion=ANYONE)
         self._answering.reader = NoZones()
         self._resolving = Resolving(
-            self._answering, reactor, listening=((listen, port),), native=find_module()
+            self._answering, reactor, listening=((listen, port),), native=find_module(), world=world
         )
         self._resolving.configure(ANYONE, settings, QuestionLimitsSection())
         assert self._resolving.pipeline is not None, "there are clients"
@@ -260,17 +263,18 @@ def _report(what: str, error: BaseException) -> None:
     say(f"resolver: error: {what}: {text}", sys.stderr)
 
 
-def run(path: str) -> int:
+def run(world: World, path: str) -> int:
     """Run a resolver with the scenario file *path* until SIGTERM; return the exit status."""
     scenario = read_scenario(path)
     settings = settings_of(scenario)
-    from twisted.internet import reactor
-
+    reactor = world.install_reactor()
+    # Scenarios let time pass by setting the clock, and the timers must follow.
+    reactor.seconds = world.clock.time
     listen, port = scenario.get("listen") or "127.0.0.1", scenario.get("port") or DNS_PORT
     # The program writes no files, but if it leaves a core dump, it should be here.
     if os.path.isdir(scratch := str(scenario.get("dir") or "")):
         os.chdir(scratch)
-    resolver = ResolverProcess(str(listen), int(port), settings, reactor)
+    resolver = ResolverProcess(world, str(listen), int(port), settings, reactor)
     confine(is_root_too=True)
     resolver.run()
     return 0

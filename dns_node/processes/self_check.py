@@ -4,11 +4,12 @@ Supervisors of other releases call `check`, so the names of the module and the f
 """
 
 import os
+import runpy
 from importlib import import_module
 from importlib.util import find_spec
 from typing import Final
 
-from dns_node.system.launch import START_VARIABLE, read_start
+from dns_node.system.launch import START_VARIABLE
 
 LIBRARIES: Final = (
     "acme", "aioquic", "cryptography", "dns", "h11", "h2", "hpack", "josepy", "joserfc", "lmdb",
@@ -19,7 +20,7 @@ LIBRARIES: Final = (
 """The required libraries. Importing `_PROGRAMS` would miss those that are loaded on first use."""
 
 _PROGRAMS: Final = (
-    "dns_node.processes.node.__main__",  # First, because it installs the reactor.
+    "dns_node.processes.node.__main__",
     "dns_node.processes.worker.worker_start",
     "dns_node.processes.node_start",
     "dns_node.processes.supervisor.supervisor",
@@ -29,12 +30,10 @@ _PROGRAMS: Final = (
 
 def check() -> None:
     """Raise an exception if a library is missing, or a process's code can't be imported. As the
-    child of a supervisor, also exit with the reason if this release can't run that node."""
+    child of a supervisor, go on with `upgrade_trial`, which ends the process."""
     if missing := [name for name in LIBRARIES if find_spec(name) is None]:
         raise ModuleNotFoundError(f"not installed: {', '.join(missing)}")
     for name in _PROGRAMS:
         import_module(name)
     if START_VARIABLE in os.environ:
-        from dns_node.processes.upgrade_trial import run_trial
-
-        run_trial(read_start(os.environ))  # type: ignore[arg-type]
+        runpy.run_module("dns_node.processes.upgrade_trial", run_name="__main__")

@@ -6,7 +6,6 @@ The worker gets the node's settings and reads its store, but has its own port an
 import os
 import shutil
 import socket
-import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -14,7 +13,6 @@ from typing import Any, Final
 
 import dns.exception
 import dns.message
-import dns.query
 import dns.rcode
 
 from dns_node.config.child_arguments import worker_settings
@@ -24,10 +22,11 @@ from dns_node.dns.zone.owner import is_secondary
 from dns_node.processes.supervisor.slots import WorkerSlot, make_block, note_running
 from dns_node.store.reader import LmdbReader
 from dns_node.system import pipe, process
-from dns_node.system.forking import Child, start_child
+from dns_node.system.forking import Child
 from dns_node.system.launch import WORKER_COMMAND
-from dns_node.system.readable import is_readable
 from dns_node.system.sockets import bind_worker, resolve_ports
+from dns_node.system.world import World
+from dns_node.transports.dns_client import ask_udp
 from dns_node.transports.native_core import BUILT, CHOICE_VARIABLE, NATIVE, PYTHON
 from dns_node.wire.names import name_text
 
@@ -38,7 +37,7 @@ WATCH_S: Final = 1.2
 _POLL_S: Final = 0.1
 
 
-def try_worker(launch: Launch) -> None:
+def try_worker(world: World, launch: Launch) -> None:
     """Raise DnsNodeError or OSError unless a worker can answer from the store of *launch*. The
     caller limits the time that the worker may take to load."""
     name = _name_to_ask(launch.node.data_dir)
@@ -47,14 +46,14 @@ def try_worker(launch: Launch) -> None:
         _trial_folder(launch.node.data_dir) as folder,
         closing(WorkerSlot.make(0, sockets)) as slot,
     ):
-        worker = _start(launch, slot, folder)
+        worker = _start(world, launch, slot, folder)
         try:
-            while not _next_report(worker, slot.pair.far, folder).get("loaded"):
+            while not _next_report(world, worker, slot.pair.far, folder).get("loaded"):
                 pass
-            _ask(name, sockets.udp[0].port)
-            end_s = time.monotonic() + WATCH_S
-            while time.monotonic() < end_s:
-                _next_report(worker, slot.pair.far, folder)
+            _ask(world, name, sockets.udp[0].port)
+            end_s = world.clock.monotonic() + WATCH_S
+            while world.clock.monotonic() < end_s:
+                _next_report(world, worker, slot.pair.far, folder)
         finally:
             worker.kill()
             worker.wait()
@@ -78,7 +77,7 @@ def _trial_folder(data_dir: str) -> Iterator[Path]:
         shutil.rmtree(folder, ignore_errors=True)
 
 
-def _start(launch: Launch, slot: WorkerSlot, folder: Path) -> Child:
+def _start(world: World, launch: Launch, slot: WorkerSlot, folder: Path) -> Child:
     settings = worker_settings(launch)
     settings["access"] |= {"query": ["any"], "proxy": [], "recursion": []}
     settings["logging"] |= {"query_log": None, "dnstap": None, "format": "text"}
@@ -94,13 +93,15 @@ def _start(launch: Launch, slot: WorkerSlot, folder: Path) -> Child:
     }
     with open(block, "rb"), open(folder / "log", "wb") as log:
         descriptors = [*slot.descriptors(), block]
-        return start_child(WORKER_COMMAND, lambda: start, descriptors, stderr=log.fileno())
+        return world.start_child(WORKER_COMMAND, lambda: start, descriptors, stderr=log.fileno())
 
 
-def _next_report(worker: Child, control: socket.socket, folder: Path) -> dict[str, Any]:
+def _next_report(
+    world: World, worker: Child, control: socket.socket, folder: Path
+) -> dict[str, Any]:
     """Return the worker's next message, or {} after a short wait. Raises DnsNodeError if the worker
     has ended or reports a failure."""
-    is_readable(control, _POLL_S)
+    world.await_input([control.fileno()], _POLL_S)
     if (returncode := worker.poll()) is not None:
         reason = process.exit_reason(returncode)
         raise DnsNodeError(f"its worker ended by {reason}. {_last_logged(folder)}")
@@ -120,11 +121,15 @@ def _last_logged(folder: Path) -> str:
     return (folder / "log").read_text(errors="replace").strip().rpartition("\n")[2]
 
 
-def _ask(name: str, port: int) -> None:
-    query = dns.message.make_query(name, "SOA", flags=0)
+def _ask(world: World, name: str, port: int) -> None:
+    query = dns.message.make_query(name, "SOA", flags=0, id=world.rng.getrandbits(16))
+    failure = f"its worker does not answer a query for {name}"
+    replies = ask_udp(("127.0.0.1", port), [query.to_wire()], ANSWER_TIMEOUT_S, world=world)
+    if not replies:
+        raise DnsNodeError(f"{failure} within {ANSWER_TIMEOUT_S:g} seconds.")
     try:
-        reply = dns.query.udp(query, "127.0.0.1", ANSWER_TIMEOUT_S, port)
+        reply = dns.message.from_wire(replies[0])
     except dns.exception.DNSException as error:
-        raise DnsNodeError(f"its worker does not answer a query for {name}: {error}") from None
+        raise DnsNodeError(f"{failure}: {error}") from None
     if reply.rcode() == dns.rcode.SERVFAIL:
         raise DnsNodeError(f"its worker answers a query for {name} with SERVFAIL.")

@@ -21,26 +21,32 @@ from dns_node.features.configuration.acceptance import accept_configuration
 from dns_node.processes.command_line import read_launch
 from dns_node.processes.trial_worker import try_worker
 from dns_node.system import data_directory, privileges
+from dns_node.system.launch import read_start
 from dns_node.system.running_nodes import LOCK_NAME
+from dns_node.system.world import World
 
 _REASON_CHARACTERS_MAX = 800
 _VARIABLE_OCTETS_MAX = 32 * os.sysconf("SC_PAGESIZE")
 """The limit of Linux for one environment variable."""
 
 
-def run_trial(start: dict[str, Any]) -> None:
-    """Exit with the reason, in one line, if this release could not take over. *start* has the
-    supervisor's *words* and the *environment* variables with which it has joined, and says
-    whether it *passes_files* to its successor if a variable is too small."""
+def main(world: World) -> int:
+    """Exit with the reason, in one line, if this release could not take over.
+
+    The start description has the supervisor's *words* and the *environment* variables with which it
+    has joined, and says whether it *passes_files* to its successor if a variable is too small.
+    """
+    start = read_start(os.environ)  # type: ignore[arg-type]
     try:
         start = start or _inspect_parent()
         if start["words"] is not None:
-            _try(start["words"], start["environment"], start.get("passes_files", False))
+            _try(world, start["words"], start["environment"], start.get("passes_files", False))
     except (DnsNodeError, OSError) as error:
         sys.exit(" ".join(str(error).split())[:_REASON_CHARACTERS_MAX])
+    return 0
 
 
-def _try(words: list[str], environment: dict[str, str], passes_files: bool) -> None:
+def _try(world: World, words: list[str], environment: dict[str, str], passes_files: bool) -> None:
     # The supervisor keeps these secrets from its children, but passes them to its successor.
     for name in environment.keys() & {JOIN.variable, TOKEN.variable}:
         os.environ[name] = environment[name]
@@ -58,7 +64,7 @@ def _try(words: list[str], environment: dict[str, str], passes_files: bool) -> N
         )
     data_directory.check_writable(data_dir)
     if data_directory.has_store(data_dir) and not launch.node.is_witness:
-        try_worker(launch)
+        try_worker(world, launch)
 
 
 def _old_handover_octets(launch: Launch) -> int:
@@ -110,3 +116,7 @@ def program_arguments(command: Sequence[str]) -> list[str]:
         elif not word.startswith("-") or (word.startswith("-m") and word != "-m"):
             break
     return list(words)
+
+
+if __name__ == "__main__":
+    sys.exit(main(World()))

@@ -1,6 +1,7 @@
 """The native shortcut through HTTP/2 sends what the definition sends, octet for octet."""
 
 import base64
+from types import SimpleNamespace
 
 import dns.message
 import dns.rrset
@@ -19,6 +20,8 @@ from dns_node.transports.http.messages import HttpResponse
 from tests.transports.http.test_http2 import ATTACKS, POST, frame
 
 pytestmark = pytest.mark.needs("native")
+
+CLOCK = SimpleNamespace(time=lambda: 1_700_000_000.5)
 
 
 def make_reply(rcode=0, flags=0, answer=(), authority=()):
@@ -67,19 +70,15 @@ def receive(server, octets):
 
 
 def state(server):
-    found = {key: getattr(server, key) for key in vars(Http2(HttpRequest))}
+    found = {key: getattr(server, key) for key in vars(Http2(HttpRequest, CLOCK))}
     return found | {"_decoder": server._decoder.entries, "_incoming": [*server._incoming]}
-
-
-def clock():
-    return 1_700_000_000.5
 
 
 def compare(reads):
     """Give both the *reads*; return how many requests took the shortcut."""
     server, definition, count = (
-        FastPathDoh(find_module(), clock),
-        Http2(HttpRequest, clock=clock),
+        FastPathDoh(find_module(), CLOCK),
+        Http2(HttpRequest, CLOCK),
         0,
     )
     for octets in [PREFACE + frame(4, 0, 0), *reads]:
@@ -195,7 +194,7 @@ def test_everyday_requests_take_the_shortcut(is_post, is_coded, has_priority):
 
 @pytest.mark.parametrize("path", ["/dns-query/tab", "/dns-query/tablet", "/dns-query"])
 def test_only_requests_for_the_path_of_the_connection_take_the_shortcut(path):
-    server = FastPathDoh(find_module())
+    server = FastPathDoh(find_module(), CLOCK)
     server.receive(PREFACE + frame(4, 0, 0))
     server.path = b"/dns-query/tab"
     fields = [(":method", "GET"), (":scheme", "https"), (":path", f"{path}?dns={'A' * 16}", True)]

@@ -27,6 +27,7 @@ from tests.dns.answer.example_zones import EXAMPLE, OTHER
 from tests.dns.answer.test_devices import read
 from tests.model.native import native
 from tests.transports.worker_process import fill
+from tests.worlds import WORLD
 
 pytestmark = pytest.mark.needs("native")
 
@@ -74,7 +75,10 @@ class Log(list):
 
 
 def make_answering(reader, core):
-    answering, log = Answering(Counters(), lambda what, error: pytest.fail(repr(error))), Log()
+    answering, log = (
+        Answering(Counters(), lambda what, error: pytest.fail(repr(error)), clock=WORLD.clock),
+        Log(),
+    )
     answering.native, answering.reader = core, reader
     answering.configure(SETTINGS)
     answering.use_logs([log], "node", 0)

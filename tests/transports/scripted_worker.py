@@ -17,6 +17,7 @@ from dns_node.transports import answering, relaying
 from dns_node.transports.framing import frame
 from dns_node.transports.tcp import TcpFactory
 from dns_node.transports.udp import UdpReader
+from tests.worlds import WORLD
 
 MESSAGES = 1000
 MESSAGE_SIZE_OCTETS = 60_000
@@ -101,7 +102,10 @@ def main() -> None:
     answering.respond = script.respond
     relaying.WAITING_MAX = WAITING_MAX
     made = answering.Answering(
-        Counters(), lambda text, error: print(text, error, flush=True), link=script
+        Counters(),
+        lambda text, error: print(text, error, flush=True),
+        link=script,
+        clock=WORLD.clock,
     )
     udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     udp.bind(("127.0.0.1", 0))

@@ -19,6 +19,7 @@ from dns_node.transports.connection_limits import ConnectionLimits
 from dns_node.transports.quic_port import QuicPort
 from tests.transports.quic_client import QuicClient
 from tests.transports.secure_client import trusting
+from tests.worlds import WORLD
 
 
 @pytest.fixture(scope="module")
@@ -43,7 +44,7 @@ def report(_text, error):
 
 def make_server(module, path):
     """Return the factory of the transport in *module*, and the certificate at *path*."""
-    answering, reactor = Answering(Counters(), report), MemoryReactorClock()
+    answering, reactor = Answering(Counters(), report, clock=WORLD.clock), MemoryReactorClock()
     reactor.seconds = time.monotonic  # QUIC paces its packets.
     limits = ConnectionLimits(answering.block, answering.counters)
     certificate = Certificate([module.Connections.kind], report)
@@ -78,7 +79,7 @@ def test_a_closed_tls_connection_frees_its_session(module, certificate):
 def test_a_closed_quic_connection_frees_its_session(module, alpn, certificate):
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as udp:
         udp.bind(("127.0.0.1", 0))
-        port = QuicPort(udp, *make_server(module, certificate))
+        port = QuicPort(udp, *make_server(module, certificate), WORLD.rng)
         with QuicClient(port.local[1], alpn=alpn) as client:
             before = count(quic_tls.Context)
             client.until(lambda: port.doRead() or client.seen(events.HandshakeCompleted))

@@ -9,6 +9,7 @@ from dns_node.diagnostics.metrics import Counters
 from dns_node.dns.answer.respond import Client
 from dns_node.transports.answering import Answering
 from dns_node.transports.framing import frame
+from tests.worlds import WORLD
 
 LOCAL = "127.0.0.1", 53
 
@@ -38,7 +39,9 @@ class Link:
 )
 def test_the_state_after_the_catch_up_decides(key, is_current, is_offered, rcode):
     link, replies = Link(), []
-    answering = Answering(Counters(), lambda text, error: pytest.fail(text), link=link)
+    answering = Answering(
+        Counters(), lambda text, error: pytest.fail(text), link=link, clock=WORLD.clock
+    )
     octets = dns.update.UpdateMessage("example.com", keyring=key).to_wire()
     answering.begin()
     decision = answering.answer(octets, Client("192.0.2.1", 5353), LOCAL)

@@ -18,12 +18,17 @@ from tests.system_clock import YEAR_S
 from tests.transports.test_logs import until
 from tests.transports.test_query_search import BEGIN_S, event, numbers
 from tests.transports.worker_process import DEADLINE_S, WorkerProcess
+from tests.worlds import WORLD
 
 DAY_S = 86_400
 
 
 def kept(directory) -> list[int]:
-    return numbers(search_log(list_files(directory), Search("0", QueryFilter(), limit=10_000)))
+    return numbers(
+        search_log(
+            list_files(directory), Search("0", QueryFilter(), limit=10_000), clock=WORLD.clock
+        )
+    )
 
 
 def size_of(directory) -> int:

@@ -18,6 +18,7 @@ from dns_node.query_log.lines import QueryLog, line_of
 from dns_node.system.privileges import acting_as
 from tests.other_user import nobody, reachable_folder
 from tests.transports.worker_process import DEADLINE_S, WorkerProcess
+from tests.worlds import WORLD
 
 QUERY = dns.message.make_query("web.example.", "A", flags=0)
 CLIENT, LOCAL = Client("192.0.2.9", 4711), ("192.0.2.1", 53)
@@ -105,7 +106,7 @@ def test_a_dnstap_message_has_the_fields_of_its_schema():
 
 def test_a_dnstap_stream_begins_and_ends_as_frame_streams_wants_it(tmp_path):
     collector = Collector(tmp_path / "tap")
-    tap = dnstap.Dnstap(str(tmp_path / "tap"), b"", b"")
+    tap = dnstap.Dnstap(WORLD, str(tmp_path / "tap"), b"", b"")
     tap.write([EVENT, EVENT])
     tap.close()
     until(lambda: collector.controls == [4, 2, 3])
@@ -114,7 +115,7 @@ def test_a_dnstap_stream_begins_and_ends_as_frame_streams_wants_it(tmp_path):
 
 def test_dnstap_tells_resolved_queries_from_authoritative_ones_and_has_their_latency(tmp_path):
     collector = Collector(tmp_path / "tap")
-    tap = dnstap.Dnstap(str(tmp_path / "tap"), b"", b"")
+    tap = dnstap.Dnstap(WORLD, str(tmp_path / "tap"), b"", b"")
     own, cached = (b"\0\0" + flags + bytes(8) for flags in (b"\x85\x80", b"\x81\x80"))
     events = [
         Event(100.0, CLIENT, LOCAL, EVENT.query, reply, resolving_s=resolving_s)
@@ -130,7 +131,9 @@ def test_dnstap_tells_resolved_queries_from_authoritative_ones_and_has_their_lat
 
 def test_a_connection_that_the_collector_does_not_read_is_replaced(tmp_path):
     collector = Collector(tmp_path / "tap", hangs=True)
-    tap = dnstap.Dnstap(str(tmp_path / "tap"), b"", b"", timeout_s=3)  # It limits handshakes too.
+    tap = dnstap.Dnstap(
+        WORLD, str(tmp_path / "tap"), b"", b"", timeout_s=3
+    )  # It limits handshakes too.
     # No write may fail: the connection is replaced long before its buffer is full.
     until(lambda: tap.write([EVENT]) or collector.frames, every_s=0.1)
     tap.close()
@@ -138,7 +141,7 @@ def test_a_connection_that_the_collector_does_not_read_is_replaced(tmp_path):
 
 def test_a_new_collector_takes_over_from_one_that_hangs_at_once(tmp_path):
     Collector(tmp_path / "tap", hangs=True)
-    tap = dnstap.Dnstap(str(tmp_path / "tap"), b"", b"")
+    tap = dnstap.Dnstap(WORLD, str(tmp_path / "tap"), b"", b"")
     tap.write([EVENT])
     (tmp_path / "tap").rename(tmp_path / "old")
     collector = Collector(tmp_path / "tap")
@@ -159,7 +162,7 @@ def test_a_full_ring_drops_and_never_blocks(tmp_path):
         def close(self):
             pass
 
-    ring = EventRing(Stuck(), "stuck", lambda number, error: None)
+    ring = EventRing(WORLD, Stuck(), "stuck", lambda number, error: None)
     taken = sum(ring.put(EVENT) for _ in range(RING_SIZE_MAX * 2))
     gate.set()
     ring.close()
@@ -176,7 +179,7 @@ def test_events_that_the_writer_can_not_take_are_reported():
         def close(self):
             pass
 
-    ring = EventRing(Broken(), "broken", lambda number, error: lost.append(number))
+    ring = EventRing(WORLD, Broken(), "broken", lambda number, error: lost.append(number))
     for _ in range(3):
         ring.put(EVENT)
     ring.close(DEADLINE_S)

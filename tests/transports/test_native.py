@@ -38,6 +38,7 @@ from tests.transports.worker_process import (
     framed,
     receive_messages,
 )
+from tests.worlds import WORLD
 
 SETTINGS = {"query": ["127.0.0.0/8", "::1", "192.0.2.0/24"], "proxy": ["127.0.0.1"]}
 
@@ -262,7 +263,9 @@ class BrokenCore:
 @natively
 def test_a_core_that_fails_is_left_out_from_then_on(data_path):
     reported = []
-    answering = Answering(Counters(), lambda what, error: reported.append((what, str(error))))
+    answering = Answering(
+        Counters(), lambda what, error: reported.append((what, str(error))), clock=WORLD.clock
+    )
     answering.native = BrokenCore()
     assert answering.serve(3, False, ("127.0.0.1", 53)) == (0, [])
     assert answering.native is None and reported[0][1] == "broken"

@@ -20,6 +20,7 @@ from dns_node.query_log.ignored_queries import Ignored
 from dns_node.query_log.lines import QueryLog, line_of, rotated_files
 from dns_node.query_log.query_filter import QueryFilter
 from dns_node.query_log.query_search import NoFile, Search, search_log
+from tests.worlds import WORLD
 
 BEGIN_S = 1_700_000_000
 ALL = QueryFilter()
@@ -56,12 +57,14 @@ def path(tmp_path) -> str:
 
 
 def test_pages_have_each_query_once_also_when_the_log_rotates_between_them(path):
-    found = search_log(rotated_files(path), Search("0", ALL))
+    found = search_log(rotated_files(path), Search("0", ALL), clock=WORLD.clock)
     for old, new in ((".2", ".3"), (".1", ".2"), ("", ".1")):
         os.rename(path + old, path + new)
     seen = numbers(found)
     while found.next:
-        found = search_log(rotated_files(path), Search("0", ALL, after=found.next))
+        found = search_log(
+            rotated_files(path), Search("0", ALL, after=found.next), clock=WORLD.clock
+        )
         seen += numbers(found)
     assert seen == list(range(999, -1, -1))
     assert datetime.fromisoformat(found.oldest) == at(0)
@@ -69,23 +72,30 @@ def test_pages_have_each_query_once_also_when_the_log_rotates_between_them(path)
 
 def test_a_search_ends_at_its_bound_and_says_how_far_it_came(path, monkeypatch):
     monkeypatch.setattr(query_search, "READ_OCTETS_MAX", 50_000)
-    found = search_log(rotated_files(path), Search("0", QueryFilter(name="nowhere")))
+    found = search_log(
+        rotated_files(path), Search("0", QueryFilter(name="nowhere")), clock=WORLD.clock
+    )
     assert found.next and at(700) < datetime.fromisoformat(found.reached) < at(999)
     for first in range(0, 950, 37):  # Lines outside the times cost nothing.
-        found = search_log(rotated_files(path), Search("0", ALL, at(first), at(first + 50)))
+        found = search_log(
+            rotated_files(path), Search("0", ALL, at(first), at(first + 50)), clock=WORLD.clock
+        )
         assert (numbers(found), found.next) == (list(range(first + 50, first - 1, -1)), None)
 
 
 def test_torn_lines_and_those_of_other_nodes_are_skipped(tmp_path):
     lines = [line_of(event(f"{n}.example"), node, 0).encode() for n, node in enumerate("010")]
     (tmp_path / "q").write_bytes(b"".join([lines[0], b"\xff" * 200_000, b"\n", *lines[1:], b'{"t']))
-    assert sorted(numbers(search_log([tmp_path / "q"], Search("0", ALL)))) == [0, 2]
+    assert sorted(numbers(search_log([tmp_path / "q"], Search("0", ALL), clock=WORLD.clock))) == [
+        0,
+        2,
+    ]
 
 
 def test_a_pipe_is_not_read(tmp_path):
     os.mkfifo(tmp_path / "q")
     with pytest.raises(NoFile):
-        search_log([tmp_path / "q"], Search("0", ALL))
+        search_log([tmp_path / "q"], Search("0", ALL), clock=WORLD.clock)
 
 
 def test_a_failure_is_logged_with_its_extended_error():
@@ -111,7 +121,7 @@ def test_file_and_sample_find_the_same_among_many_others(tmp_path, wanted, expec
         event("3.example", result="NXDOMAIN"),
     ]
     (tmp_path / "q").write_text("".join(line_of(each, "0", 0) for each in events))
-    assert numbers(search_log([tmp_path / "q"], Search("0", wanted))) == expected
+    assert numbers(search_log([tmp_path / "q"], Search("0", wanted), clock=WORLD.clock)) == expected
     clock, rows = Clock(), []
     sample = QuerySample(clock, Answering(), 1, rows.extend, wanted)
     for each in events:
@@ -125,4 +135,7 @@ def test_a_logged_answer_ends_before_a_name_that_was_ignored_later(tmp_path):
     line = json.loads(line_of(event("a.example"), "0", 0)) | {"answer": answer}
     (tmp_path / "q").write_text(json.dumps(line))
     ignored = Ignored(Logging(ignored_names=("bank.example.",)))
-    assert search_log([tmp_path / "q"], Search("0", ALL), ignored).queries[0].answer == answer[:1]
+    assert (
+        search_log([tmp_path / "q"], Search("0", ALL), ignored, clock=WORLD.clock).queries[0].answer
+        == answer[:1]
+    )

@@ -12,13 +12,15 @@ from tests.end_to_end.clocks import follow, set_clock
 from pathlib import Path
 follow(sys.argv[1])
 from dns_node.system.world import World
-reactor = World().install_reactor()
+world = World()
+reactor = world.install_reactor()
 from dns_node.transports.timers import UnixClock
-began_s = UnixClock(reactor).seconds()
+unix = UnixClock(reactor, world.clock)
+began_s = unix.seconds()
 reactor.callLater(0.02, set_clock, Path(sys.argv[1]), -86400)
-reactor.callLater(0.04, lambda: UnixClock(reactor).callLater(0.02, reactor.stop))
+reactor.callLater(0.04, lambda: unix.callLater(0.02, reactor.stop))
 reactor.run()
-print(round(began_s - UnixClock(reactor).seconds(), -2))
+print(round(began_s - unix.seconds(), -2))
 """
 
 

@@ -8,6 +8,7 @@ from dns_node.diagnostics.metrics import Counters
 from dns_node.dns.answer.respond import AnswerSettings
 from dns_node.transports.answering import Answering
 from dns_node.transports.udp import BATCH_SIZE_MAX, UdpReader
+from tests.worlds import WORLD
 
 
 class Reactor(Clock):
@@ -34,7 +35,9 @@ class UnreadableStore(Answering):
 
 def test_a_fault_leaves_the_socket_watched():
     reports = []
-    answering = UnreadableStore(Counters(), lambda what, error: reports.append(str(error)))
+    answering = UnreadableStore(
+        Counters(), lambda what, error: reports.append(str(error)), clock=WORLD.clock
+    )
     answering.settings = AnswerSettings()
     reactor = Reactor()
     with (
@@ -60,7 +63,7 @@ def test_what_waits_at_a_socket_is_counted_about():
         socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as client,
     ):
         udp.bind(("127.0.0.1", 0))
-        reader = UdpReader(udp, Answering(Counters(), print), is_wildcard=False)
+        reader = UdpReader(udp, Answering(Counters(), print, clock=WORLD.clock), is_wildcard=False)
         assert reader.waiting() == 0
         for _ in range(100):
             client.sendto(b"x" * 40, udp.getsockname())

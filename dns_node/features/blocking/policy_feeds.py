@@ -40,7 +40,7 @@ class PolicyFeeds:
         self._api = api
         data_dir, resolver = api.launch.node.data_dir, fallback_resolver(reactor, api)
         self._process = PolicyProcess(
-            reactor, data_dir, api.node_id, self._zone_version, resolver, api.sources
+            api.world, reactor, data_dir, api.node_id, self._zone_version, resolver, api.sources
         )
         self._lacks_password = False
 

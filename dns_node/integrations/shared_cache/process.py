@@ -15,7 +15,6 @@ import contextlib
 import logging
 import socket
 import sys
-import time
 from collections import deque
 from collections.abc import Iterable
 from itertools import islice
@@ -48,6 +47,7 @@ from dns_node.system import pipe
 from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
 from dns_node.system.unix_socket import bind_privately
+from dns_node.system.world import Clock, World
 
 PROBE_S: Final = 0.3
 BATCH_ENTRIES: Final = 200
@@ -69,7 +69,8 @@ _log = logging.getLogger("dns_node.shared_cache")
 class SharedCache:
     """Answers the workers' lookups from *store*, and writes their newly resolved RRsets to it."""
 
-    def __init__(self, store: RedisStore, wait_s: float, channel: socket.socket):
+    def __init__(self, clock: Clock, store: RedisStore, wait_s: float, channel: socket.socket):
+        self._clock = clock
         self._store, self._wait_s, self._channel = store, wait_s, channel
         self._slow = f"a reply takes longer than {wait_s * 1000:.0f} ms"
         self._seal: Seal | None = None
@@ -169,7 +170,7 @@ class SharedCache:
     ) -> RRsetEntry | None:
         if value is None:
             return None
-        now_s = time.time()
+        now_s = self._clock.time()
         now_ms = int(now_s * 1000) + self._ahead_ms
         # A worker may learn of a flush before this process does.
         if lookup.flushed_ms > self._flushed_ms and not is_misdated(lookup.flushed_ms, now_ms):
@@ -179,14 +180,14 @@ class SharedCache:
     async def _ask(self, places: list[bytes]) -> Any:
         """Return the values of the Redis keys *places*, or None if Redis fails. A failure, or a
         reply that is too slow for the workers, counts against the circuit breaker."""
-        began_s, values = time.monotonic(), None
+        began_s, values = self._clock.monotonic(), None
         late = asyncio.get_running_loop().call_later(self._wait_s, self._note_read, self._slow)
         try:
             values, problem = await self._store.read(places), ""
         except FAILURES as error:
             problem = _text(error)
         late.cancel()
-        if time.monotonic() < began_s + self._wait_s:  # Otherwise the timer has recorded it.
+        if self._clock.monotonic() < began_s + self._wait_s:  # Otherwise the timer has noted it.
             self._note_read(problem)
         return values
 
@@ -241,7 +242,7 @@ class SharedCache:
     def _compose(self, seal: Seal, entries: Iterable[Entry]) -> list[tuple[bytes, bytes, int]]:
         """Convert the unexpired *entries* to the (key, value, lifetime in ms) tuples for
         `RedisStore.write`."""
-        now_s, ahead_ms = time.time(), self._ahead_ms
+        now_s, ahead_ms = self._clock.time(), self._ahead_ms
         return [
             (seal.place(group, entry.key), seal.compose(group, entry, ahead_ms), left_ms)
             for group, entry in entries
@@ -269,7 +270,7 @@ def _listen(data_directory: str) -> socket.socket:
     return listening
 
 
-def main() -> int:
+def main(world: World) -> int:
     """Run the shared cache's helper process until the node stops it."""
     start = init_helper("dns-cache")
     logs.begin_helper_logging(start, "cache")
@@ -277,15 +278,15 @@ def main() -> int:
 
     async def serve() -> None:
         channel = socket.socket(fileno=start["channel"])
-        cache = SharedCache(RedisStore(section), section.wait_ms / 1000, channel)
+        cache = SharedCache(world.clock, RedisStore(section), section.wait_ms / 1000, channel)
         await cache.run(_listen(start["data_dir"]))
 
     try:
-        asyncio.run(serve())
+        world.run_async(serve())
     except Exception:
         _log.exception("internal error")
     return 1
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(World()))

@@ -1,7 +1,6 @@
 """Key-value access to Redis, as a single server, through Sentinels, or as a Redis Cluster."""
 
 import asyncio
-import time
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from pathlib import Path
@@ -87,15 +86,16 @@ class RedisStore:
         for key in keys:
             parts[self._client.get_node_from_key(key).name].append(key)
         found: dict[bytes, bytes | None] = {}
+        loop = asyncio.get_running_loop()
 
         async def ask(node: str, part: list[bytes]) -> None:
-            if node in self._lost and time.monotonic() < self._lost[node][0]:
+            if node in self._lost and loop.time() < self._lost[node][0]:
                 return
             try:
                 found.update(zip(part, await self._read_together(part), strict=True))
                 self._lost.pop(node, None)
             except FAILURES as error:
-                self._lost[node] = time.monotonic() + REST_S, error
+                self._lost[node] = loop.time() + REST_S, error
 
         await asyncio.gather(*(ask(node, part) for node, part in parts.items()))
         if all(node.name in self._lost for node in self._client.get_primaries()):

@@ -1,6 +1,5 @@
 """Supervises the helper process through which this node's workers use the shared cache."""
 
-import time
 from typing import Any, Final
 
 import msgspec
@@ -32,7 +31,9 @@ class SharedCacheSupervisor:
 
     def __init__(self, reactor: Any, api: NodeApi, member: LocalMember, orders: ResolverOrders):
         self._api, self._member, self._orders = api, member, orders
-        self._processes = ChannelProcesses(reactor, _MODULE, "asks the", self._take)
+        self._processes = ChannelProcesses(
+            reactor, _MODULE, "asks the", self._take, world=api.world
+        )
         self._problem = ""
         self._pid: int | None = None
         self._key: bytes | None = None
@@ -72,7 +73,7 @@ class SharedCacheSupervisor:
     def tell(self) -> None:
         """Send the key, the clock offset and the time of the last flush to the process, if any of
         them has changed."""
-        ahead_ms = self._api.store.now_ms() - time.time_ns() // 1_000_000
+        ahead_ms = self._api.store.now_ms() - self._api.clock.time_ns() // 1_000_000
         sent_ms = 0 if self._sent is None else self._sent.ahead_ms
         if abs(ahead_ms - sent_ms) < CLOCK_STEP_MS:
             ahead_ms = sent_ms

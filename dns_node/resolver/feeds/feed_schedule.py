@@ -10,6 +10,7 @@ from urllib.parse import unquote, urlsplit
 
 from dns_node.resolver.feeds.feed_messages import Refresh, Refreshed
 from dns_node.resolver.feeds.policy_tables import definitions_path, file_checksum, table_path
+from dns_node.system.world import World
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 
@@ -29,16 +30,15 @@ ZoneVersion = Callable[[WireName], object]
 class _Probe:
     """Calls *read* in a thread, because a file system may hang. `value` is the last result."""
 
-    def __init__(self, read: Callable[[], object]):
-        self._read = read
+    def __init__(self, world: World, read: Callable[[], object]):
+        self._world, self._read = world, read
         self._thread: Thread | None = None
         self.value: object = None
 
     def start(self) -> None:
         """Renew `value` in the background."""
         if self._thread is None or not self._thread.is_alive():
-            self._thread = Thread(target=self._run, name="policy-probe", daemon=True)
-            self._thread.start()
+            self._thread = self._world.start_thread("policy-probe", self._run)
 
     def _run(self) -> None:
         self.value = self._read()
@@ -53,7 +53,7 @@ def _file_version(path: str | Path) -> object:
 
 
 def _watch(
-    entry: dict[str, Any], directory: Path, zone_version: ZoneVersion
+    world: World, entry: dict[str, Any], directory: Path, zone_version: ZoneVersion
 ) -> Callable[[], object] | None:
     """Return a function that gives the version of a feed's source, or None if that is remote."""
     if "service" in entry:
@@ -61,7 +61,7 @@ def _watch(
         return lambda: _file_version(definitions)
     url = entry.get("url", "")
     if path := unquote(urlsplit(url).path) if url.startswith("file:") else entry.get("file"):
-        probe = _Probe(lambda: _file_version(path))
+        probe = _Probe(world, lambda: _file_version(path))
 
         def last_version() -> object:
             probe.start()
@@ -75,15 +75,17 @@ def _watch(
 class FeedSchedule:
     """The schedule of the feed for *entry* (see `feed_zones`). All times are monotonic."""
 
-    def __init__(self, entry: dict[str, Any], directory: Path, zone_version: ZoneVersion):
+    def __init__(
+        self, world: World, entry: dict[str, Any], directory: Path, zone_version: ZoneVersion
+    ):
         self.entry, self.apex = entry, parse_name(entry["name"])
         self.is_running = False
         self.backoff_s = 0.0
         """The pause after the last refresh if that ended with a crash, otherwise 0."""
         path = (definitions_path if entry.get("has_services") else table_path)(directory, self.apex)
-        self._found_checksum = _Probe(lambda: file_checksum(path))
+        self._found_checksum = _Probe(world, lambda: file_checksum(path))
         self._checksum: int | None = None
-        self._read_version = _watch(entry, directory, zone_version)
+        self._read_version = _watch(world, entry, directory, zone_version)
         self._version: object = None
         self._is_new = True
         self._due_s, self._verify_s = -inf, inf

@@ -7,8 +7,6 @@ import errno
 import logging
 import os
 import tempfile
-import threading
-import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
@@ -34,6 +32,7 @@ from dns_node.resolver.policy.name_lists import ListRules, make_soa
 from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.table_writer import TableWriter
+from dns_node.system.world import World
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.soa import soa_serial
@@ -42,8 +41,6 @@ FILE_CHECK_S: Final = 1.0
 """The shortest time after which a file is read again."""
 
 FAULT_RETRY_S: Final = 60.0
-
-_COMPILING: Final = threading.RLock()
 
 _log = logging.getLogger("dns_node.policy")
 
@@ -101,14 +98,24 @@ def new_file(path: Path) -> Iterator[BinaryIO]:
             raise
 
 
+class FeedContext:
+    """What the feeds of one process share. *directory* has their tables."""
+
+    def __init__(self, world: World, directory: Path):
+        self.world, self.directory = world, directory
+        self.compile_lock = world.new_lock()
+
+
 class Feed(ABC):
     """The source of one policy zone."""
 
     is_local = True
     """Whether the source is on this machine, where the node watches it for changes."""
 
-    def __init__(self, directory: Path, name: str):
-        self.directory, self.name = directory, name
+    def __init__(self, context: FeedContext, name: str):
+        self._world, self._clock = context.world, context.world.clock
+        self._compile_lock = context.compile_lock
+        self.directory, self.name = context.directory, name
         self.apex = parse_name(name)
         self.compiling: Event[[]] = Event()
         self._needs_retry = False
@@ -148,7 +155,7 @@ class Feed(ABC):
     @contextmanager
     def _compile_alone(self) -> Iterator[None]:
         """Keep other feeds from building their tables, so that the memory does not add up."""
-        with _COMPILING:
+        with self._compile_lock:
             self.compiling.emit()
             yield
 
@@ -182,13 +189,13 @@ class Feed(ABC):
         """Make the next `turn` load the source even if it is unchanged."""
 
     def _publish(self, soa: RRset, read: ReadRules, *, may_be_wide: bool = True) -> None:
-        started_s = time.monotonic()
-        with self._compile_alone():
-            count = publish(self.directory, self.apex, soa, read, may_be_wide=may_be_wide)
+        """Write the table. Call this within `_compile_alone`."""
+        started_s = self._clock.monotonic()
+        count = publish(self.directory, self.apex, soa, read, may_be_wide=may_be_wide)
         serial = soa_serial(soa.rdatas[0])
         _log.info(
             "the policy zone %s has %d rules, serial %d (%.1f s)",
-            self.name, count, serial, time.monotonic() - started_s,
+            self.name, count, serial, self._clock.monotonic() - started_s,
         )  # fmt: skip
 
     def _write_list(
@@ -205,7 +212,7 @@ class Feed(ABC):
             writer.add(rules.others.items())
             for keys in rules.take_keys():
                 writer.add_names(keys, rules.action)
-            count = writer.finish(make_soa(int(time.time())), target)
+            count = writer.finish(make_soa(int(self._clock.time())), target)
         if not count:
             why = f"; the first line that is left out: {left_out.example}" if left_out.count else ""
             raise BlockListError(f"the list has no names that can be blocked{why}")

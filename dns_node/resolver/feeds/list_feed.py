@@ -3,9 +3,7 @@
 import hashlib
 import logging
 import os
-import time
 from contextlib import suppress
-from pathlib import Path
 from typing import Any, BinaryIO, Final, cast
 
 import msgspec
@@ -14,7 +12,7 @@ from dns_node.config.list_passwords import has_password
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 from dns_node.diagnostics.messages import Hint
-from dns_node.resolver.feeds.feeds import FILE_CHECK_S, Feed, last_table, new_table
+from dns_node.resolver.feeds.feeds import FILE_CHECK_S, Feed, FeedContext, last_table, new_table
 from dns_node.resolver.feeds.list_sources import (
     Validators,
     download,
@@ -66,11 +64,11 @@ class ListFeed(Feed):
     """
 
     def __init__(
-        self, directory: Path, name: str, url: str, refresh_s: float, loss_percent: int = 100, *,
-        is_allow_list: bool = False, password: str | None = None, update_request: str = "",
+        self, context: FeedContext, name: str, url: str, refresh_s: float, loss_percent: int = 100,
+        *, is_allow_list: bool = False, password: str | None = None, update_request: str = "",
         mirror: str | None = None, fallback: FallbackResolver | None = None,
     ):  # fmt: skip
-        super().__init__(directory, name)
+        super().__init__(context, name)
         self.url, self.refresh_s, self._loss_percent = url, refresh_s, loss_percent
         self._is_allow_list, self.is_local = is_allow_list, url.startswith("file:")
         self._password, self._update_request = password, update_request
@@ -81,7 +79,7 @@ class ListFeed(Feed):
     def first_wait_s(self) -> float:
         """Return the rest of the refresh time, or 0 if the list is due."""
         last = self._last_check()
-        age_s = time.time() - last.at_s
+        age_s = self._clock.time() - last.at_s
         if self.is_local or last.update_request != self._update_request or age_s < 0:
             return 0.0
         return max(0.0, self.refresh_s - age_s)
@@ -136,7 +134,9 @@ class ListFeed(Feed):
     def _load(self, url: str, last: _Check) -> tuple[Validators, str]:
         """Install the list at *url* if it has changed; return its validators and its digest."""
         with temporary_file(self.directory) as file:
-            found = download(url, self._password or "", last.validators, file, self._fallback)
+            found = download(
+                self._world, url, self._password or "", last.validators, file, self._fallback
+            )
             digest = last.digest if found is None else self._install(file, last.digest)
         return found or last.validators, digest
 
@@ -157,7 +157,7 @@ class ListFeed(Feed):
                     raise
 
     def _note_check(self, validators: Validators, digest: str) -> None:
-        check = _Check(time.time(), validators, digest, self._update_request)
+        check = _Check(self._clock.time(), validators, digest, self._update_request)
         check_path(self.directory, self.apex).write_bytes(add_checksum(msgspec.json.encode(check)))
         self._clear_problem()
 

@@ -15,6 +15,7 @@ from urllib.parse import unquote, urlsplit
 
 import msgspec
 
+from dns_node.system.world import World
 from dns_node.transports.host_lookup import FallbackResolver
 
 TIMEOUT_S: Final = 30.0
@@ -81,7 +82,12 @@ def unpacked(file: BinaryIO, directory: Path, octets_max: int = OCTETS_MAX) -> I
 
 
 def download(
-    url: str, password: str, known: Validators, target: BinaryIO, fallback: FallbackResolver | None
+    world: World,
+    url: str,
+    password: str,
+    known: Validators,
+    target: BinaryIO,
+    fallback: FallbackResolver | None,
 ) -> Validators | None:
     """Write the list at *url* into *target* and return its validators, or None if it is still
     the *known* version. *password* is for the user in *url*, percent-encoded.
@@ -101,7 +107,7 @@ def download(
         reply = fetch(
             url, {"User-Agent": "dns-node", "Accept-Encoding": "gzip", **conditions},
             timeout_s=TIMEOUT_S, total_s=SECONDS_MAX, size_octets_max=OCTETS_MAX, uses_proxy=True,
-            follows_redirects=True, login=login, target=target, fallback=fallback,
+            follows_redirects=True, login=login, target=target, fallback=fallback, world=world,
         )  # fmt: skip
     except FetchError as error:
         if isinstance(error.cause, socket.gaierror):

@@ -20,7 +20,6 @@ import json
 import os
 import socket
 import sys
-import threading
 from concurrent.futures import Future
 from functools import partial
 from pathlib import Path
@@ -34,25 +33,27 @@ from dns_node.resolver.feeds.feed_messages import (
     LookUpHost,
     Refresh,
 )
-from dns_node.resolver.feeds.feeds import Feed
+from dns_node.resolver.feeds.feeds import Feed, FeedContext
 from dns_node.resolver.feeds.list_feed import ListFeed
 from dns_node.resolver.feeds.service_feed import DefinitionsFeed, ServiceFeed
 from dns_node.system import out_of_memory, pipe
 from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
+from dns_node.system.world import PENDING, World
 from dns_node.transports.host_lookup import FallbackResolver
 
 
 class _NodeResolver:
     """Looks up host names through the node at the other end of *channel*."""
 
-    def __init__(self, channel: socket.socket):
+    def __init__(self, world: World, channel: socket.socket):
+        self._world = world
         self._channel, self._numbers = channel, itertools.count()
         self._waiting: dict[int, Future[list[str]]] = {}
 
     def __call__(self, host: str) -> Future[list[str]]:
         number = next(self._numbers)
-        result = self._waiting[number] = Future()
+        result = self._waiting[number] = self._world.new_future()
         send_message(self._channel, LookUpHost(number, host))
         return result
 
@@ -61,16 +62,18 @@ class _NodeResolver:
 
 
 def make_list_feed(
-    directory: Path,
+    context: FeedContext,
     entry: dict[str, Any],
     passwords: dict[str, str],
     fallback: FallbackResolver | None = None,
 ) -> Feed:
     """Return the feed for an *entry* of the start description that has a URL or a service."""
+    if isinstance(context, Path):  # PENDING
+        context = FeedContext(PENDING, context)
     if "service" in entry:
-        return ServiceFeed(directory, entry["name"], entry["service"], entry["source"])
+        return ServiceFeed(context, entry["name"], entry["service"], entry["source"])
     return (DefinitionsFeed if entry.get("has_services") else ListFeed)(
-        directory,
+        context,
         entry["name"],
         entry["url"],
         entry["refresh_max_s"],
@@ -83,17 +86,17 @@ def make_list_feed(
     )
 
 
-def _make_feeds(start: dict[str, Any], fallback: FallbackResolver) -> dict[str, Feed]:
-    directory = Path(start["directory"])
+def _make_feeds(world: World, start: dict[str, Any], fallback: FallbackResolver) -> dict[str, Feed]:
+    context = FeedContext(world, Path(start["directory"]))
     with open(start["passwords"], "rb") as file:
         passwords = json.load(file)
     lists = [each for each in start["zones"] if "url" in each or "service" in each]
-    feeds = [make_list_feed(directory, each, passwords, fallback) for each in lists]
+    feeds = [make_list_feed(context, each, passwords, fallback) for each in lists]
     if zones := [each for each in start["zones"] if each not in lists]:
         # Slow to load, and lists don't need it.
         from dns_node.resolver.feeds.zone_feeds import make_zone_feeds
 
-        feeds += make_zone_feeds(start, zones)
+        feeds += make_zone_feeds(context, start, zones)
     return {feed.name: feed for feed in feeds}
 
 
@@ -107,14 +110,14 @@ def _refresh(feed: Feed, request: Refresh, channel: socket.socket) -> None:
         os._exit(1)  # Otherwise the node would wait for the reply forever.
 
 
-def main() -> int:
+def main(world: World) -> int:
     """Refresh feeds on request, each in a thread, so that a slow server delays no other feed."""
     start = init_helper("dns-policy")
     logs.begin_helper_logging(start, "policy")
-    channel = socket.socket(fileno=start["channel"])
+    channel = world.new_socket(fileno=start["channel"])
     channel.setblocking(True)
-    resolver = _NodeResolver(channel)
-    feeds = _make_feeds(start, resolver)
+    resolver = _NodeResolver(world, channel)
+    feeds = _make_feeds(world, start, resolver)
     used: set[str] = set()
     while request := parse_message(pipe.receive(channel) or {}, HostAddresses | Refresh):
         if isinstance(request, HostAddresses):
@@ -127,9 +130,9 @@ def main() -> int:
             feed.compiling.add_listener(partial(send_message, channel, Compiling(feed.name)))
             if request.age_s is not None:
                 feed.resume(request.age_s)
-        threading.Thread(target=_refresh, args=(feed, request, channel), daemon=True).start()
+        world.start_thread("policy-feed", partial(_refresh, feed, request, channel))
     return 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(World()))

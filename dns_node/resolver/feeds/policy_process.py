@@ -31,8 +31,9 @@ from dns_node.resolver.feeds.policy_tables import (
 from dns_node.system import pipe
 from dns_node.system.idle_timeout import IdleTimeout
 from dns_node.system.memory_file import create_memory_file
-from dns_node.system.process import exit_reason, start_helper
+from dns_node.system.process import exit_reason
 from dns_node.system.typed_messages import parse_message, send_message
+from dns_node.system.world import World
 from dns_node.transports.host_lookup import FallbackResolver
 from dns_node.transports.source_addresses import Sources
 
@@ -51,14 +52,14 @@ _log = logging.getLogger("dns_node.policy")
 class _Helper:
     """A feed process and its channel. Raises OSError."""
 
-    def __init__(self, start: dict[str, Any], passwords: dict[str, str]):
+    def __init__(self, world: World, start: dict[str, Any], passwords: dict[str, str]):
         pair = pipe.make_pair()
         # The environment of a process is no place for passwords.
         with pair.far, open(create_memory_file("passwords"), "w+") as file:
             json.dump(passwords, file)
             file.seek(0)
             descriptors = {"passwords": file.fileno(), "channel": pair.far.fileno()}
-            self.process = start_helper(_MODULE, start | descriptors, descriptors.values())
+            self.process = world.start_helper(_MODULE, start | descriptors, descriptors.values())
         self.channel = pair.near
         self.compiling = ""
         """The name of the feed that is building its table, if any."""
@@ -70,12 +71,13 @@ class _Helper:
 
 
 class PolicyProcess:
-    """Has the `policy_feed` process refresh the policy zones, by the monotonic *clock*.
-    *resolver* finds the servers of lists if the machine's resolver fails."""
+    """Has the `policy_feed` process refresh the policy zones. *resolver* finds the servers of
+    lists if the machine's resolver fails."""
 
     def __init__(
         self,
-        clock: Any,
+        world: World,
+        reactor: Any,
         data_directory: str,
         node: str,
         zone_version: ZoneVersion,
@@ -83,7 +85,7 @@ class PolicyProcess:
         sources: Sources | None = None,
     ):
         self._zone_version, self._resolver = zone_version, resolver
-        self._clock, self._sources = clock, sources or Sources()
+        self._world, self._reactor, self._sources = world, reactor, sources or Sources()
         self._data_directory = Path(data_directory)
         self._directory = policy_directory(self._data_directory)
         self._node = node
@@ -166,7 +168,8 @@ class PolicyProcess:
         """Make all *zones* due, except unchanged ones that back off after a crash."""
         kept = {name: feed for name in self._crashes if (feed := self._feeds[name]).entry in zones}
         self._feeds = {
-            zone["name"]: FeedSchedule(zone, self._directory, self._zone_version) for zone in zones
+            zone["name"]: FeedSchedule(self._world, zone, self._directory, self._zone_version)
+            for zone in zones
         } | kept
         self._crashes = {name: self._crashes[name] for name in kept}
         self._idle_timeout = IdleTimeout(STEADY_S)
@@ -200,8 +203,8 @@ class PolicyProcess:
 
     def _look(self) -> None:
         has_local = any(feed.is_local for feed in self._feeds.values())
-        self._timer = self._clock.callLater(WATCH_S if has_local else LOOK_S, self._look)
-        now_s = self._clock.seconds()
+        self._timer = self._reactor.callLater(WATCH_S if has_local else LOOK_S, self._look)
+        now_s = self._reactor.seconds()
         if self._helper is not None:
             self._poll(self._helper, now_s)
         for name, feed in self._feeds.items():
@@ -218,7 +221,7 @@ class PolicyProcess:
     def _send(self, request: Refresh, now_s: float) -> bool:
         if self._helper is None:
             try:
-                self._helper = _Helper(self._start, self._passwords)
+                self._helper = _Helper(self._world, self._start, self._passwords)
             except OSError as error:
                 self._fail(request.name, f"can't be started: {error}", now_s)
                 return False

@@ -10,6 +10,7 @@ from dns_node.resolver.feeds.feeds import (
     FAULT_RETRY_S,
     FILE_CHECK_S,
     Feed,
+    FeedContext,
     new_file,
     new_table,
 )
@@ -51,8 +52,8 @@ class ServiceFeed(Feed):
     """One blocked service, whose rules come from the `DefinitionsFeed` with the name *source*. If
     the service disappears from there, its last rules stay in force."""
 
-    def __init__(self, directory: Path, name: str, service_id: str, source: str):
-        super().__init__(directory, name)
+    def __init__(self, context: FeedContext, name: str, service_id: str, source: str):
+        super().__init__(context, name)
         self._id, self._source = service_id, parse_name(source)
         self._version: tuple[int, int] | None = None
 

@@ -3,7 +3,6 @@
 import logging
 import os
 import re
-import time
 import zlib
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, suppress
@@ -21,7 +20,14 @@ from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.node_row import parse_node
 from dns_node.dns.zone.nodes import PlainNodes, StoredRow
 from dns_node.dns.zone.owner import is_secondary
-from dns_node.resolver.feeds.feeds import FILE_CHECK_S, Feed, last_table, new_file, new_table
+from dns_node.resolver.feeds.feeds import (
+    FILE_CHECK_S,
+    Feed,
+    FeedContext,
+    last_table,
+    new_file,
+    new_table,
+)
 from dns_node.resolver.feeds.list_sources import is_packed, temporary_file, unpacked
 from dns_node.resolver.feeds.policy_tables import records_path, table_path
 from dns_node.resolver.policy.list_text import read_pieces
@@ -64,8 +70,8 @@ class FileFeed(Feed):
     """A policy zone in a file. The file is read as a zone file if it has an SOA record, and
     otherwise as a list of names to block, whose very broad rules need *has_wide*."""
 
-    def __init__(self, directory: Path, name: str, path: str, *, has_wide: bool = False):
-        super().__init__(directory, name)
+    def __init__(self, context: FeedContext, name: str, path: str, *, has_wide: bool = False):
+        super().__init__(context, name)
         self.path = path
         self._has_wide = has_wide
         self._seen: tuple[int, int, int] | None = None
@@ -135,14 +141,14 @@ class StoreFeed(Feed):
 
     def __init__(
         self,
-        directory: Path,
+        context: FeedContext,
         name: str,
         open_snapshot: OpenSnapshot,
         *,
         has_wide: bool = False,
         listed_in: str = _POLICY,
     ):
-        super().__init__(directory, name)
+        super().__init__(context, name)
         self._listed_in = listed_in
         self._open_snapshot, self._has_wide = open_snapshot, has_wide
         self._seen: tuple[int, int, bytes] | None = None
@@ -191,7 +197,8 @@ class StoreFeed(Feed):
             if soa is not None:
                 is_ours = header is None or not is_secondary(header)
                 read = partial(read_stored_rules, self.apex, _read_rows(copy, sizes))
-                self._publish(soa, read, may_be_wide=is_ours or self._has_wide)
+                with self._compile_alone():
+                    self._publish(soa, read, may_be_wide=is_ours or self._has_wide)
         self._seen, self._soa = seen, None if header is None else soa
         return header is not None
 
@@ -211,7 +218,7 @@ class TransferFeed(Feed):
 
     def __init__(
         self,
-        directory: Path,
+        context: FeedContext,
         name: str,
         primaries: tuple[Primary, ...],
         key_path: str | None,
@@ -219,17 +226,17 @@ class TransferFeed(Feed):
         *,
         has_wide: bool = False,
     ):
-        super().__init__(directory, name)
+        super().__init__(context, name)
         self._has_wide = has_wide
         self.primaries, self.key_path, self.refresh_max_s = primaries, key_path, refresh_max_s
-        self._refreshed_s = time.monotonic()
-        last = last_table(table_path(directory, self.apex))
+        self._refreshed_s = self._clock.monotonic()
+        last = last_table(table_path(self.directory, self.apex))
         self._serial = None if last is None else last.header.serial
         self._timers = None if last is None else soa_timers(last.header.soa.rdatas[0])
 
     def resume(self, age_s: float) -> None:
         """Count the zone's expiry from the last successful refresh."""
-        self._refreshed_s = time.monotonic() - age_s
+        self._refreshed_s = self._clock.monotonic() - age_s
 
     def turn(self) -> float:
         """Ask the primaries for the SOA serial, in order until one answers, and transfer the zone
@@ -238,16 +245,16 @@ class TransferFeed(Feed):
         for primary in self.primaries:
             try:
                 key = read_key(self.key_path) if self.key_path else None
-                serial = soa_serial(fetch_soa(self.apex, primary, key).rdata)
+                serial = soa_serial(fetch_soa(self.apex, primary, key, world=self._world).rdata)
                 if self._serial is None or is_later(serial, self._serial):
                     self._install(self._transfer(primary, key))
             except (BadKey, TransferError, InputError, OSError) as error:
                 why.append(f"{primary}: {error}")
                 continue
-            self._refreshed_s = time.monotonic()
+            self._refreshed_s = self._clock.monotonic()
             self._clear_problem()
             return self._wait_s(3600 if self._timers is None else self._timers.refresh_s)
-        age_s = time.monotonic() - self._refreshed_s
+        age_s = self._clock.monotonic() - self._refreshed_s
         if self._timers is not None and age_s > self._timers.expire_s:
             why.append("it has not been refreshed for longer than its SOA allows")
         self._report_problem("; ".join(why))
@@ -270,13 +277,13 @@ class TransferFeed(Feed):
             try:
                 soa = stored[self.apex][SOA]
                 known = Record(self.apex, SOA, IN, soa.ttl_s, soa.rdatas[0])
-                parts = transfer(self.apex, primary, key, known)
+                parts = transfer(self.apex, primary, key, known, world=self._world)
                 nodes = build_zone(stored, parts)
                 verify_zone(self.apex, PlainNodes(nodes))
                 return nodes
             except (BadTransfer, TransferError, InputError) as error:
                 _log.info("IXFR of %s from %s failed, trying AXFR: %s", self.name, primary, error)
-        nodes = build_zone({}, transfer(self.apex, primary, key))
+        nodes = build_zone({}, transfer(self.apex, primary, key, world=self._world))
         verify_zone(self.apex, PlainNodes(nodes))
         return nodes
 
@@ -286,7 +293,8 @@ class TransferFeed(Feed):
     def _install(self, nodes: Nodes) -> None:
         soa = nodes[self.apex][SOA]
         read = partial(read_rules, self.apex, nodes.items())
-        self._publish(soa, read, may_be_wide=self._has_wide)
+        with self._compile_alone():
+            self._publish(soa, read, may_be_wide=self._has_wide)
         self._timers = soa_timers(soa.rdatas[0])
         self._serial = soa_serial(soa.rdatas[0])
         # Without this file, the next transfer is a full one.
@@ -294,27 +302,29 @@ class TransferFeed(Feed):
             file.write(zlib.compress(msgspec.msgpack.encode(nodes), level=1))
 
 
-def make_zone_feeds(start: dict[str, Any], entries: list[dict[str, Any]]) -> list[Feed]:
+def make_zone_feeds(
+    context: FeedContext, start: dict[str, Any], entries: list[dict[str, Any]]
+) -> list[Feed]:
     """Return the feeds for *entries* of ``zones`` in *start*, the start description of
     `policy_feed`."""
-    directory, store = Path(start["directory"]), SharedStore(Path(start["store"]))
+    store = SharedStore(Path(start["store"]))
     sources = Sources(*start.get("sources", ()))
-    return [_make_feed(directory, entry, store.snapshot, sources) for entry in entries]
+    return [_make_feed(context, entry, store.snapshot, sources) for entry in entries]
 
 
 def _make_feed(
-    directory: Path, entry: dict[str, Any], open_snapshot: OpenSnapshot, sources: Sources
+    context: FeedContext, entry: dict[str, Any], open_snapshot: OpenSnapshot, sources: Sources
 ) -> Feed:
     has_wide = entry.get("wide_rules", False)
     if entry.get("file"):
-        return FileFeed(directory, entry["name"], entry["file"], has_wide=has_wide)
+        return FileFeed(context, entry["name"], entry["file"], has_wide=has_wide)
     if not entry["primaries"]:
         listed_in = entry.get("listed_in", _POLICY)
         return StoreFeed(
-            directory, entry["name"], open_snapshot, has_wide=has_wide, listed_in=listed_in
+            context, entry["name"], open_snapshot, has_wide=has_wide, listed_in=listed_in
         )
     primaries = tuple(Primary(host, port, None, sources) for host, port in entry["primaries"])
     return TransferFeed(
-        directory, entry["name"], primaries, entry.get("tsig_key"), entry["refresh_max_s"],
+        context, entry["name"], primaries, entry.get("tsig_key"), entry["refresh_max_s"],
         has_wide=has_wide,
     )  # fmt: skip

@@ -9,6 +9,7 @@ import pytest
 from dns_node.config.schedules import parse_instant
 from dns_node.config.shared_settings import in_force
 from dns_node.features.blocking.policy_feeds import update_row
+from dns_node.resolver.feeds.feeds import FeedContext
 from dns_node.resolver.feeds.policy_feed import make_list_feed
 from dns_node.resolver.feeds.policy_settings import service_feeds
 from dns_node.resolver.feeds.policy_tables import (
@@ -21,6 +22,7 @@ from dns_node.wire.names import parse_name
 from tests.features.blocking import test_controls
 from tests.features.blocking.test_controls import VIEWS, Home
 from tests.interfaces.fake_node import ask
+from tests.worlds import WORLD
 
 home = test_controls.home
 LIST = "file:///lists/ads.txt"
@@ -109,7 +111,7 @@ def test_an_unknown_service_or_a_failed_download_is_reported(
         source.chmod(0o644)
         settings = in_force(home.node.settings, home.stored())
         feeds = [
-            make_list_feed(directory, each, {})
+            make_list_feed(FeedContext(WORLD, directory), each, {})
             for each in service_feeds(settings.recursion, settings.views)
         ]
         for feed in feeds:

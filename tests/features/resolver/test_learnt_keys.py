@@ -1,6 +1,5 @@
 """Learnt trust anchors reach other members and backups through the store."""
 
-import time
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -39,7 +38,8 @@ class Cluster(FakeNode):
         file.write_text("".join(f"example. DNSKEY {each.dnskey}\n" for each in configured))
         settings = replace(self.settings, recursion=read({"trust_anchors": str(file)}))
         launch = SimpleNamespace(node=replace(self.launch.node, data_dir=str(folder)))
-        api = SimpleNamespace(store=self.store, settings=settings, launch=launch)
+        clock = SimpleNamespace(time=lambda: self.store.now_ms() / 1000)
+        api = SimpleNamespace(store=self.store, settings=settings, launch=launch, clock=clock)
         run_tasks(self, LearntKeys(api))
         assert not self.alarms.texts()
         return Worker(folder, *configured)
@@ -59,9 +59,8 @@ class Cluster(FakeNode):
 
 
 @pytest.fixture
-def cluster(tmp_path, monkeypatch):
+def cluster(tmp_path):
     made = Cluster(tmp_path)
-    monkeypatch.setattr(time, "time", lambda: made.store.now_ms() / 1000)
     yield made
     made.close()
 

@@ -9,6 +9,7 @@ import pytest
 
 from dns_node.config.shared_settings import in_force
 from dns_node.interfaces.console.session import Session
+from dns_node.resolver.feeds.feeds import FeedContext
 from dns_node.resolver.feeds.list_feed import ListFeed
 from dns_node.resolver.feeds.list_sources import NO_ADDRESS
 from dns_node.resolver.feeds.policy_settings import list_name
@@ -16,6 +17,7 @@ from dns_node.resolver.feeds.policy_tables import policy_directory
 from dns_node.resolver.pipeline.explain import describe_rule
 from dns_node.service.actions.replies import REFUSED, UNKNOWN
 from tests.interfaces.fake_node import FakeNode
+from tests.worlds import WORLD
 
 
 def say(console: Session, line: str) -> tuple[int, list[str]]:
@@ -118,7 +120,9 @@ def test_policy_says_why_a_list_is_not_loaded(node, console):
     directory = policy_directory(Path(node.launch.node.data_dir))
     directory.parent.mkdir(parents=True, exist_ok=True)
     # An unknown interface makes the lookup fail without a query.
-    ListFeed(directory, "new.", "http://[fe80::1%25nowhere]/hosts.txt", 60).turn()
+    ListFeed(
+        FeedContext(WORLD, directory), "new.", "http://[fe80::1%25nowhere]/hosts.txt", 60
+    ).turn()
     assert NO_ADDRESS in say(console, "POLICY")[1][0]
 
 

@@ -8,6 +8,7 @@ from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.transports.answering import Answering
 from tests.resolver.pipeline.test_view_pipelines import use
 from tests.resolver.world import question
+from tests.worlds import WORLD
 
 
 class SettableClock:
@@ -25,7 +26,9 @@ class SettableClock:
 
 def test_failures_are_not_cached_until_the_clock_reaches_its_old_time_again():
     clock, asked = SettableClock(), question("www.example.")
-    resolving = Resolving(Answering(Counters(), lambda *_: None), clock)
+    resolving = Resolving(
+        Answering(Counters(), lambda *_: None, clock=WORLD.clock), clock, world=WORLD
+    )
     pipelines = use(resolving, lab={"upstreams": ["127.0.0.1:5"]}).values()
     for each in pipelines:
         each.resolver.cache.put_failure(asked, 5, clock.seconds())

@@ -12,6 +12,7 @@ from dns_node.resolver.upstreams.random_numbers import RandomBits
 from dns_node.system.sockets import bind_worker, listen, resolve_ports
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.end_to_end.waiting import eventually
+from tests.worlds import WORLD
 
 HOST = "fe80::1%lo"
 
@@ -27,7 +28,10 @@ def test_a_query_reaches_a_listener_at_a_link_local_address() -> None:
     def exchange() -> bytes:
         places = resolve_ports(((HOST, 53),))
         listen(HOST, 8080).close()
-        sockets, datagrams = bind_worker(places, {"tls": ((HOST, 853),)}), Datagrams(RandomBits())
+        sockets, datagrams = (
+            bind_worker(places, {"tls": ((HOST, 853),)}),
+            Datagrams(RandomBits(WORLD.rng)),
+        )
         try:
             datagrams.send(Server(*resolve_host(HOST, 53)), b"query", print, print)
             sockets.udp[0].socket.settimeout(10)

@@ -7,11 +7,13 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
+from dns_node.resolver.feeds.feeds import FeedContext
 from dns_node.resolver.feeds.list_feed import ListFeed
 from dns_node.resolver.feeds.list_sources import ListTooLargeError, unpacked
 from dns_node.resolver.feeds.policy_settings import list_name
 from dns_node.resolver.feeds.policy_tables import open_table, read_state, table_path
 from dns_node.system.launch import passed_start
+from tests.worlds import WORLD
 
 DATE = "Mon, 01 Jan 2024 00:00:00 GMT"
 
@@ -51,7 +53,9 @@ def web():
 
 def feed_of(tmp_path, url, **options):
     (tmp_path / "data").mkdir(exist_ok=True)
-    return ListFeed(tmp_path / "data" / "policy", list_name(url), url, 3600, **options)
+    return ListFeed(
+        FeedContext(WORLD, tmp_path / "data" / "policy"), list_name(url), url, 3600, **options
+    )
 
 
 def test_a_restart_neither_downloads_a_list_nor_forgets_its_version(tmp_path, web):

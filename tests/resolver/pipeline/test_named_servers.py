@@ -20,6 +20,7 @@ from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
 from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
 from dns_node.wire.transport import UDP
+from tests.worlds import WORLD
 
 OWN, ROUTER, GIVEN = "192.0.2.53", "192.0.2.254", "198.51.100.1"
 FIRST, SECOND, SIX = "203.0.113.1", "203.0.113.2", "2001:db8::1"
@@ -36,8 +37,10 @@ class Network:
         self.records, self.silent, self.unreachable = [FIRST], set(), set()
         section = read({"upstreams": ["udp://dns.provider.example"], **keys})
         [self.server] = resolver_settings(section).upstreams
-        own = OwnAddresses([(OWN, 53)])
-        bootstrap = Bootstrap(self, None, self.clock, own, Counters(), pytest.fail, resolv_conf)
+        own = OwnAddresses([(OWN, 53)], WORLD.clock)
+        bootstrap = Bootstrap(
+            self, None, self.clock, WORLD.rng, own, Counters(), pytest.fail, resolv_conf
+        )
         bootstrap.configure(bootstrap_settings(section))
         self.asks = OutgoingQueries(self, None, self.clock, bootstrap.named_servers)
 

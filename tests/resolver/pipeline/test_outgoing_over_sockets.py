@@ -17,8 +17,9 @@ from dns_node.resolver.upstreams.random_numbers import PORT_MIN, RandomBits
 from dns_node.resolver.upstreams.streams import Streams
 from dns_node.wire.transport import UDP
 from tests.end_to_end.ports import free_ports
+from tests.worlds import WORLD
 
-rng = RandomBits()
+rng = RandomBits(WORLD.rng)
 
 
 class World:
@@ -27,7 +28,9 @@ class World:
     def __init__(self):
         self.clock = Clock()
         self.datagrams = Datagrams(rng)
-        self.asks = OutgoingQueries(self.datagrams, Streams(self.clock), self.clock)
+        self.asks = OutgoingQueries(
+            self.datagrams, Streams(self.clock, WORLD.clock.monotonic), self.clock
+        )
         self.server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.server.bind(("127.0.0.1", 0))
         self.server.settimeout(5)

@@ -3,6 +3,7 @@
 import pytest
 
 from dns_node.resolver.upstreams.own_addresses import OwnAddresses
+from tests.worlds import WORLD
 
 
 @pytest.mark.parametrize(
@@ -21,7 +22,7 @@ from dns_node.resolver.upstreams.own_addresses import OwnAddresses
     ],
 )
 def test_a_node_knows_the_places_at_which_it_answers(listening, place, is_own):
-    own = OwnAddresses([listening])
+    own = OwnAddresses([listening], WORLD.clock)
     assert (place in own) == is_own
     assert (place in own) == is_own
-    assert place not in OwnAddresses([])
+    assert place not in OwnAddresses([], WORLD.clock)

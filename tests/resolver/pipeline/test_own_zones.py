@@ -14,6 +14,7 @@ from dns_node.resolver.question import Question
 from dns_node.transports.answering import Answering
 from tests.dns.answer.dict_view import view_of, wire
 from tests.dns.answer.example_zones import EXAMPLE
+from tests.worlds import WORLD
 
 VIEW = view_of(example=EXAMPLE)
 
@@ -56,7 +57,7 @@ class NotedResolver:
     ],
 )
 def test_a_question_that_has_left_our_zones_is_not_searched_there_again(qname, cut):
-    answering = Answering(Counters(), lambda *_: None)
+    answering = Answering(Counters(), lambda *_: None, clock=WORLD.clock)
     answering.reader = reader = NotedSearches(VIEW)
     octets = dns.message.make_query(qname, "A", flags=dns.flags.RD).to_wire()
     recurse = respond(octets, VIEW, Client("192.0.2.1", 4), 0.0, AnswerSettings(recursion=ANYONE))

@@ -12,6 +12,7 @@ import pytest
 from msgspec import structs
 
 from dns_node.dns.zone.owner import Secondary, compose_owner
+from dns_node.resolver.feeds.feeds import FeedContext
 from dns_node.resolver.feeds.list_feed import LIST_RETRY_S, ListFeed
 from dns_node.resolver.feeds.policy_settings import list_name
 from dns_node.resolver.feeds.policy_tables import (
@@ -34,6 +35,7 @@ from dns_node.wire.rrset import RRset
 from tests.dns.answer.dict_view import zone_from_text
 from tests.resolver.pipeline.policy_primary import PolicyPrimary
 from tests.transports.worker_process import fill
+from tests.worlds import WORLD
 
 APEX = parse_name("rpz.example.")
 HEAD = "$ORIGIN rpz.example.\n$TTL 60\n@ SOA ns.example. h.example. {} 3600 600 86400 60\n@ NS .\n"
@@ -43,6 +45,10 @@ HEAD = "$ORIGIN rpz.example.\n$TTL 60\n@ SOA ns.example. h.example. {} 3600 600 
 def data_path():
     """These tests answer no questions."""
     return ""
+
+
+def context_in(directory):
+    return FeedContext(WORLD, directory)
 
 
 def write(path, serial, *rules):
@@ -75,7 +81,7 @@ def problem_of(feed):
 def test_a_file_is_read_and_read_again_when_it_changes(tmp_path):
     path = tmp_path / "rpz.zone"
     write(path, 1, "bad.example CNAME .")
-    feed = FileFeed(tmp_path / "policy", "rpz.example.", str(path))
+    feed = FileFeed(context_in(tmp_path / "policy"), "rpz.example.", str(path))
     feed.turn()
     assert qname_kind(table_in(feed.directory), "bad.example.") is ActionKind.NXDOMAIN
     before = table_path(feed.directory, APEX).stat().st_ino
@@ -91,7 +97,7 @@ def test_a_file_is_read_and_read_again_when_it_changes(tmp_path):
 def test_rules_that_are_left_out_are_logged_up_to_a_number_and_counted(tmp_path, caplog):
     path = tmp_path / "rpz.zone"
     write(path, 1, "good.example CNAME .", *(f"w{n}.bad.example. CNAME ." for n in range(30)))
-    feed = FileFeed(tmp_path / "policy", "rpz.example.", str(path))
+    feed = FileFeed(context_in(tmp_path / "policy"), "rpz.example.", str(path))
     feed.turn()
     told = [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
     assert len(told) == 21 and "w0.bad.example.: the name is outside" in told[0]
@@ -102,7 +108,7 @@ def test_rules_that_are_left_out_are_logged_up_to_a_number_and_counted(tmp_path,
 def test_a_file_with_a_bad_line_or_no_file_leaves_the_rules_as_they_are(tmp_path):
     path = tmp_path / "rpz.zone"
     write(path, 1, "bad.example CNAME .")
-    feed = FileFeed(tmp_path / "policy", "rpz.example.", str(path))
+    feed = FileFeed(context_in(tmp_path / "policy"), "rpz.example.", str(path))
     feed.turn()
     write(path, 2, "bad.example CNAME", "x A 1.2.3")
     feed.turn()
@@ -122,7 +128,7 @@ def test_a_worker_takes_up_a_table_and_says_so_once(tmp_path):
     tables = PolicyTables(directory, (zone,), lambda: calls.append(1))
     tables.check()
     assert zone.table is None and not calls
-    feed = FileFeed(directory, "rpz.example.", str(path))
+    feed = FileFeed(context_in(directory), "rpz.example.", str(path))
     for serial, rule, kind in (
         (1, "CNAME .", ActionKind.NXDOMAIN),
         (2, "CNAME *.", ActionKind.NODATA),
@@ -160,7 +166,7 @@ def test_a_hundred_thousand_rules_are_taken_up_without_reading_them(tmp_path):
 
 
 def test_a_zone_of_our_own_is_followed_as_it_changes(tmp_path):
-    feed = StoreFeed(tmp_path / "policy", "rpz.example.", lambda: LmdbReader(tmp_path))
+    feed = StoreFeed(context_in(tmp_path / "policy"), "rpz.example.", lambda: LmdbReader(tmp_path))
     feed.turn()
     assert "there is no store" in problem_of(feed)
     head = "@ SOA ns.example. h.example. 1 2 3 4 5\n@ NS ns.example.\n"
@@ -184,7 +190,7 @@ def test_a_zone_of_our_own_is_followed_as_it_changes(tmp_path):
 def test_only_a_zone_of_our_own_may_have_a_rule_for_everything(tmp_path):
     text = "@ SOA ns.example. h.example. 1 2 3 4 5\n* CNAME .\nbad.example CNAME .\n"
     fill(tmp_path, ours := zone_from_text("rpz.example.", text, 1))
-    feed = StoreFeed(tmp_path / "policy", "rpz.example.", lambda: LmdbReader(tmp_path))
+    feed = StoreFeed(context_in(tmp_path / "policy"), "rpz.example.", lambda: LmdbReader(tmp_path))
     feed.turn()
     assert len(table_in(feed.directory)) == 2
     ours.header = structs.replace(ours.header, origin=compose_owner(Secondary()), serial=2)
@@ -192,7 +198,9 @@ def test_only_a_zone_of_our_own_may_have_a_rule_for_everything(tmp_path):
     feed.turn()
     table = table_in(feed.directory)
     assert (len(table), table.header.left_out) == (1, 1) and table.header.example
-    has_wide = StoreFeed(feed.directory, feed.name, lambda: LmdbReader(tmp_path), has_wide=True)
+    has_wide = StoreFeed(
+        context_in(feed.directory), feed.name, lambda: LmdbReader(tmp_path), has_wide=True
+    )
     has_wide.turn()
     assert len(table_in(feed.directory)) == 2
 
@@ -219,7 +227,7 @@ def test_a_zone_comes_by_axfr_and_then_by_ixfr_with_tsig(tmp_path):
     with PolicyPrimary(tmp_path) as primary:
         primary.serve("bad.example CNAME .", "32.1.2.0.192.rpz-ip CNAME .")
         feed = TransferFeed(
-            tmp_path / "policy", "rpz.example.", (Primary("127.0.0.1", primary.port),),
+            context_in(tmp_path / "policy"), "rpz.example.", (Primary("127.0.0.1", primary.port),),
             str(primary.key_path), 3600,
         )  # fmt: skip
         assert feed.turn() == 1.0, "the refresh of the SOA"
@@ -233,7 +241,11 @@ def test_a_zone_comes_by_axfr_and_then_by_ixfr_with_tsig(tmp_path):
         assert "AXFR started" in primary.log() and "IXFR started" in primary.log()
 
         again = TransferFeed(
-            tmp_path / "policy", "rpz.example.", feed.primaries, str(primary.key_path), 3600
+            context_in(tmp_path / "policy"),
+            "rpz.example.",
+            feed.primaries,
+            str(primary.key_path),
+            3600,
         )
         started = primary.log().count("XFR started")
         again.turn()
@@ -249,12 +261,14 @@ def test_without_its_key_there_is_no_zone_and_the_next_primary_is_asked(tmp_path
     with PolicyPrimary(tmp_path) as primary:
         primary.serve("bad.example CNAME .")
         place = Primary("127.0.0.1", primary.port)
-        feed = TransferFeed(tmp_path / "policy", "rpz.example.", (place,), None, 3600)
+        feed = TransferFeed(context_in(tmp_path / "policy"), "rpz.example.", (place,), None, 3600)
         feed.turn()
         assert "REFUSED" in problem_of(feed) and not table_path(feed.directory, APEX).exists()
         dead = Primary("127.0.0.1", 1)
         key = str(primary.key_path)
-        feed = TransferFeed(tmp_path / "policy", "rpz.example.", (dead, place), key, 3600)
+        feed = TransferFeed(
+            context_in(tmp_path / "policy"), "rpz.example.", (dead, place), key, 3600
+        )
         feed.turn()
         assert len(table_in(feed.directory)) == 1
 
@@ -265,7 +279,7 @@ def test_a_zone_that_is_not_there_is_no_new_version(tmp_path):
         primary.serve("bad.example CNAME .")
         place = Primary("127.0.0.1", primary.port)
         feed = TransferFeed(
-            tmp_path / "policy", "other.example.", (place,), str(primary.key_path), 3600
+            context_in(tmp_path / "policy"), "other.example.", (place,), str(primary.key_path), 3600
         )
         assert feed.turn() == 60.0
         assert "is not updated: 127.0.0.1 port" in problem_of(feed)
@@ -320,7 +334,7 @@ def web():
 
 def test_a_list_from_the_web_stays_until_there_is_a_better_one(tmp_path, web):
     url = f"http://127.0.0.1:{web.server_port}/hosts.txt"
-    feed = ListFeed(tmp_path, list_name(url), url, 3600)
+    feed = ListFeed(context_in(tmp_path), list_name(url), url, 3600)
     path = table_path(tmp_path, feed.apex)
     web.contents = "0.0.0.0 ads.example\ntracker.example\n"
     assert feed.turn() == 3600 and len(Table(path.read_bytes())) == 2
@@ -338,7 +352,7 @@ def test_a_list_from_the_web_stays_until_there_is_a_better_one(tmp_path, web):
 
 def test_a_list_that_was_cut_off_is_not_taken(tmp_path, web):
     url = f"http://127.0.0.1:{web.server_port}/hosts.txt"
-    feed = ListFeed(tmp_path, list_name(url), url, 3600)
+    feed = ListFeed(context_in(tmp_path), list_name(url), url, 3600)
     web.contents, web.missing = "0.0.0.0 ads.example\n0.0.0.0 track", 20
     assert feed.turn() == LIST_RETRY_S and problem_of(feed)
     web.contents, web.missing = "0.0.0.0 ads.example\n", 0
@@ -347,7 +361,7 @@ def test_a_list_that_was_cut_off_is_not_taken(tmp_path, web):
 
 def test_a_file_may_be_a_list(tmp_path):
     path = tmp_path / "hosts.txt"
-    feed = FileFeed(tmp_path / "policy", "rpz.example.", str(path))
+    feed = FileFeed(context_in(tmp_path / "policy"), "rpz.example.", str(path))
     path.write_bytes("0.0.0.0 ads.example\r\n".encode("utf-16"))
     feed.turn()
     assert qname_kind(table_in(feed.directory), "ads.example.") is ActionKind.NXDOMAIN
@@ -359,14 +373,16 @@ def test_a_file_may_be_a_list(tmp_path):
 def test_a_list_in_a_file_keeps_its_wide_rules_on_request(tmp_path):
     (path := tmp_path / "own.txt").write_text("ads.example\nco.uk\n")
     for has_wide in False, True:
-        feed = FileFeed(tmp_path / "policy", "rpz.example.", str(path), has_wide=has_wide)
+        feed = FileFeed(
+            context_in(tmp_path / "policy"), "rpz.example.", str(path), has_wide=has_wide
+        )
         feed.turn()
         assert len(table_in(feed.directory)) == 1 + has_wide
 
 
 def test_a_list_that_collapses_is_taken_only_if_it_is_added_again(tmp_path, web):
     url = f"http://127.0.0.1:{web.server_port}/hosts.txt"
-    feed = ListFeed(tmp_path, list_name(url), url, 3600, 50)
+    feed = ListFeed(context_in(tmp_path), list_name(url), url, 3600, 50)
     path = table_path(tmp_path, feed.apex)
 
     def offer(names):
@@ -380,7 +396,7 @@ def test_a_list_that_collapses_is_taken_only_if_it_is_added_again(tmp_path, web)
     assert offer(260) == 260 and not problem_of(feed)
     assert offer(170) == 170, "a small list may shrink as it likes"
     assert offer(1) == 170
-    feed = ListFeed(tmp_path, list_name(url), url, 3600, 50)
+    feed = ListFeed(context_in(tmp_path), list_name(url), url, 3600, 50)
     assert offer(1) == 170, "also after a restart"
     path.unlink()  # So does the process when the list is taken out.
     assert offer(1) == 1
@@ -389,13 +405,13 @@ def test_a_list_that_collapses_is_taken_only_if_it_is_added_again(tmp_path, web)
 def test_a_list_that_has_moved_is_followed(tmp_path, web):
     web.contents = "ads.example\n"
     url = f"http://127.0.0.1:{web.server_port}/moved"
-    assert ListFeed(tmp_path, list_name(url), url, 3600).turn() == 3600
+    assert ListFeed(context_in(tmp_path), list_name(url), url, 3600).turn() == 3600
 
 
 def test_a_zone_that_does_not_match_its_digest_leaves_the_rules_as_they_are(tmp_path):
     path = tmp_path / "rpz.zone"
     write(path, 1, "bad.example CNAME .")
-    feed = FileFeed(tmp_path / "policy", "rpz.example.", str(path))
+    feed = FileFeed(context_in(tmp_path / "policy"), "rpz.example.", str(path))
     feed.turn()
     write(path, 2, f"@ ZONEMD 2 1 1 {'00' * 48}")
     feed.turn()
@@ -407,7 +423,7 @@ def test_a_zone_that_does_not_match_its_digest_leaves_the_rules_as_they_are(tmp_
 def test_a_transfer_that_does_not_match_its_digest_is_not_taken(tmp_path):
     with PolicyPrimary(tmp_path) as primary:
         place, key = Primary("127.0.0.1", primary.port), str(primary.key_path)
-        feed = TransferFeed(tmp_path / "policy", "rpz.example.", (place,), key, 3600)
+        feed = TransferFeed(context_in(tmp_path / "policy"), "rpz.example.", (place,), key, 3600)
         primary.serve("bad.example CNAME .")
         feed.turn()
         primary.serve(f"@ ZONEMD 2 1 1 {'00' * 48}")

@@ -16,6 +16,7 @@ from tests.end_to_end.waiting import eventually
 from tests.resolver.pipeline.conftest import OURS
 from tests.resolver.pipeline.test_policy_feed import APEX, drop_zone, table_in, write
 from tests.transports.worker_process import fill
+from tests.worlds import WORLD
 
 
 @pytest.fixture(scope="module")
@@ -37,7 +38,7 @@ def versions():
 
 @pytest.fixture
 def process(tmp_path, clock, versions):
-    made = PolicyProcess(clock, str(tmp_path), "0", versions.get, pytest.fail)
+    made = PolicyProcess(WORLD, clock, str(tmp_path), "0", versions.get, pytest.fail)
     yield made
     made.stop()
 

@@ -25,6 +25,7 @@ from dns_node.resolver.upstreams.streams import (
 from dns_node.transports.framing import frame, take_message
 from dns_node.wire.transport import HTTPS, TCP, TLS
 from tests.resolver.pipeline.certificates import write_certificate
+from tests.worlds import WORLD
 
 SERVER = Server("192.0.2.1")
 NAME = "dns.example"
@@ -99,7 +100,7 @@ class TlsPeer(Peer):
 class Client:
     def __init__(self):
         self.clock = MemoryReactorClock()
-        self.streams = Streams(self.clock)
+        self.streams = Streams(self.clock, WORLD.clock.monotonic)
         self.peers, self.answered, self.failed = [], [], []
         self._number = 0
 

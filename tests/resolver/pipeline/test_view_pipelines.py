@@ -19,6 +19,7 @@ from dns_node.resolver.pipeline.control_requests import answer_request
 from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.transports.answering import Answering
 from dns_node.wire.names import parse_name
+from tests.worlds import WORLD
 
 LIST = "https://lists.example/hosts.txt"
 
@@ -37,7 +38,9 @@ def sections(**views):
 
 @pytest.fixture
 def resolving():
-    made = Resolving(Answering(Counters(), lambda *_: None), MemoryReactorClock())
+    made = Resolving(
+        Answering(Counters(), lambda *_: None, clock=WORLD.clock), MemoryReactorClock(), world=WORLD
+    )
     yield made
     made.begin_stop()
 

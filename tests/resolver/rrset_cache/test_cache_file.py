@@ -13,6 +13,7 @@ from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
 from dns_node.resolver.question import Security
 from tests.resolver.rrset_cache.caches import ADDRESS, WWW, filled, negative, secure
 from tests.resolver.wire import name, owned, question
+from tests.worlds import WORLD
 
 
 def test_a_cache_is_the_same_after_a_restart(cache_of):
@@ -76,6 +77,6 @@ def test_entries_of_any_octets_are_taken_or_refused(cache_of, key, packed, expir
 
 
 def test_files_have_the_tag_of_release_1_1_0_so_that_its_files_are_loaded(tmp_path):
-    ResolverFiles(tmp_path, 0, None, None).dump((), resolver_settings(read({})))
+    ResolverFiles(tmp_path, 0, None, None, world=WORLD).dump((), resolver_settings(read({})))
     tag = (tmp_path / "resolver" / "cache-0").read_bytes()[:16]
     assert tag.hex() == "e0966a72c22ada5725e7dfebaac1c08e"

@@ -1,6 +1,7 @@
 """HTTP/1.1 by itself: requests in any pieces, and what clients must not do."""
 
 import time
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import given
@@ -10,11 +11,12 @@ from dns_node.transports.doh import HttpRequest
 from dns_node.transports.http.http1 import Http1
 from dns_node.transports.http.messages import HEAD_OCTETS_MAX, HttpResponse
 from dns_node.wire.transport import MESSAGE_SIZE_OCTETS_MAX
+from tests.worlds import WORLD
 
 
 def exchange(octets, size):
     """Return the statuses of the responses to *octets*, sent in pieces of *size*."""
-    server, found = Http1(HttpRequest), []
+    server, found = Http1(HttpRequest, WORLD.clock), []
     for at in range(0, len(octets), size):
         server.receive(octets[at : at + size])
         while requests := server.take_requests():
@@ -34,7 +36,7 @@ def test_requests_that_follow_each_other_at_once_are_answered_in_order(size):
 
 
 def test_a_body_in_tiny_pieces_costs_no_more_than_its_octets():
-    server = Http1(HttpRequest)
+    server = Http1(HttpRequest, WORLD.clock)
     server.receive(POST + b"Content-Length: 60000\r\n" + b"a:\r\n" * 4000 + b"\r\n")
     assert not server.take_requests()
     begun_s = time.process_time()
@@ -87,7 +89,7 @@ class Request:
 
 def ask(octets):
     """Return a server that has read *octets*, and its requests.  Its clock stands at 0."""
-    server = Http1(Request, lambda: 0)
+    server = Http1(Request, SimpleNamespace(time=lambda: 0))
     server.receive(octets)
     return server, server.take_requests()
 

@@ -14,6 +14,7 @@ from dns_node.transports.http import http2
 from dns_node.transports.http.header_decoder import FIELDS_OCTETS_MAX, HeaderDecoder, HeaderError
 from dns_node.transports.http.http2 import PREFACE, STREAMS_MAX, Http2
 from dns_node.transports.http.messages import HttpResponse
+from tests.worlds import WORLD
 
 POST = [
     (":method", "POST"), (":scheme", "https"), (":authority", "dns.example"),
@@ -28,7 +29,7 @@ class Dialog:
         config = h2.config.H2Configuration(client_side=True, header_encoding=None)
         self.client = h2.connection.H2Connection(config)
         self.client.initiate_connection()
-        self.server = Http2(HttpRequest)
+        self.server = Http2(HttpRequest, WORLD.clock)
         self.requests, self.events = [], []
         self.turn()
 
@@ -138,7 +139,7 @@ def frame(kind, flags, stream, payload=b""):
 
 
 def begin():
-    server = Http2(HttpRequest)
+    server = Http2(HttpRequest, WORLD.clock)
     server.receive(PREFACE + frame(4, 0, 0))
     return server
 
@@ -187,7 +188,7 @@ ATTACKS = {
 def test_a_client_that_only_keeps_the_server_busy_is_sent_away(attack):
     server = begin()
     if attack == "no preface":
-        server = Http2(HttpRequest)
+        server = Http2(HttpRequest, WORLD.clock)
         server.receive(b"PRI * HTTP/1.0\r\n\r\n")
     server.receive(ATTACKS[attack])
     assert server.is_over
@@ -250,7 +251,7 @@ def test_a_client_that_expects_100_gets_it():
 
 def test_repeated_fields_are_one_list():
     found = []
-    server = Http2(lambda stream, method, target, fields, size: found.append(fields))
+    server = Http2(lambda stream, method, target, fields, size: found.append(fields), WORLD.clock)
     more = [("via", "a"), ("cookie", "b"), ("via", "c"), ("cookie", "d")]
     server.receive(PREFACE + frame(4, 0, 0) + frame(1, 5, 1, hpack.Encoder().encode(POST + more)))
     assert (found[0][b"via"], found[0][b"cookie"]) == (b"a, c", b"b; d")
