@@ -213,7 +213,7 @@ def test_a_transferred_zone_has_no_rule_for_everything_unless_it_is_trusted(tmp_
         found = []
         for has_wide in False, True:
             feed = TransferFeed(
-                tmp_path / f"policy-{has_wide}", "rpz.example.",
+                context_in(tmp_path / f"policy-{has_wide}"), "rpz.example.",
                 (Primary("127.0.0.1", primary.port),), str(primary.key_path), 3600,
                 has_wide=has_wide,
             )  # fmt: skip
