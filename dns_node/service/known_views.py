@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
+from typing import Any
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.note_keys import is_view, zone_key
@@ -91,10 +92,12 @@ def view_names_hint(names: Iterable[str]) -> Message:
     return Message.quoting("The setting views has {views}.", views=", ".join(names) or "none")
 
 
-async def list_views(snapshot: StoreSnapshot, settings: Settings) -> list[ViewSummary]:
+async def list_views(
+    snapshot: StoreSnapshot, settings: Settings, reactor: Any
+) -> list[ViewSummary]:
     """Return the configured views in order, then removed views that still have data in zones."""
     found = {each.name: ViewSummary(each.name, each) for each in find_sections(snapshot, settings)}
-    slices = Slices()
+    slices = Slices(reactor)
     for apex, header in snapshot.zones():
         await slices.rest()
         for overlay in view_overlays(header):

@@ -1,16 +1,15 @@
 """Decides which of the machine's connected networks are private, and what access lists include."""
 
-from collections.abc import Awaitable, Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from ipaddress import ip_network
-from typing import Final
-
-from twisted.internet.threads import deferToThread
+from typing import Any, Final
 
 from dns_node.config.image import image_name
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.dns.answer.access import Networks
 from dns_node.system.lan import ConnectedNetwork, read_connected_networks
+from dns_node.system.threads import run_in_pool
 
 LINK_LOCAL: Final = "fe80::/64"
 _PRIVATE: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7")
@@ -100,21 +99,19 @@ class Lan:
         return is_within(item, self.expand(items).texts)
 
 
-async def _read_in_thread() -> Sequence[ConnectedNetwork]:
-    return await deferToThread(read_connected_networks)
-
-
 class NetworkReader:
     """Reads the connected networks without blocking the reactor."""
 
     def __init__(
-        self, read_networks: Callable[[], Awaitable[Sequence[ConnectedNetwork]]] = _read_in_thread
+        self,
+        reactor: Any,
+        read_networks: Callable[[], Sequence[ConnectedNetwork]] = read_connected_networks,
     ):
-        self._read = read_networks
+        self._reactor, self._read = reactor, read_networks
 
     async def read(self) -> Lan:
         """Return the connected networks; none if a sandbox hides them."""
         try:
-            return Lan(await self._read())
+            return Lan(await run_in_pool(self._reactor, self._read))
         except OSError:
             return Lan()

@@ -92,6 +92,8 @@ class NodeApi:
             lambda: member.machine,
             lambda: self.settings,
             validation,
+            world=world,
+            reactor=reactor,
             keys=lambda: member.keys.keys,
             awaits_keys=self.awaits_keys,
             find_known=KnownDomains(self.ask_workers, self.clock.monotonic).find,

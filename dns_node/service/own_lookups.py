@@ -46,7 +46,8 @@ async def look_up(
 ) -> Lookup:
     """Look up the records of *rrtype* at *name*. *is_published* means that other servers know the
     name already, so that it may be sent to them even if a private zone covers it."""
-    query = dns.message.make_query(name_text(name), dns.rdatatype.RdataType.make(rrtype))
+    kind = dns.rdatatype.RdataType.make(rrtype)
+    query = dns.message.make_query(name_text(name), kind, id=api.rng.getrandbits(16))
     request = AnswerQuery(query.to_wire().hex(), is_published)
     result = (await api.ask_workers(request, TIMEOUT_S, 0)).get(0, {})
     if result.get("is_private"):

@@ -103,7 +103,7 @@ class Cluster:
         for method in ("connect", "connect_ex", "sendto"):
             monkeypatch.setattr(socket.socket, method, refuse)
 
-    def _ask_parent(self, zone, *_):
+    def _ask_parent(self, world, zone, *_):
         """Answer as a public parent zone in the cluster, or else as the registry."""
         self.sent_outside.add(zone.removesuffix("."))
         apex, zones = parse_name(zone), self.zones_for(PUBLIC)

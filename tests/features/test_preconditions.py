@@ -50,6 +50,7 @@ from tests.interfaces.fake_node import ME, FakeNode
 from tests.interfaces.programs import rrset
 from tests.service.background import run_tasks
 from tests.service.signed_node import DAY_S, SignedNode
+from tests.worlds import WORLD
 
 APEX = parse_name("a.test")
 ZONE = f"{POWERDNS}/zones/a.test."
@@ -289,16 +290,18 @@ def test_a_stated_serial_must_still_be_current(node):
 
 
 def new_waits(snapshot, keys, now):
-    return plan_new_waits(snapshot, APEX, keys, SigningTime.at(now.ms - 9000 * DAY_S), None)
+    return plan_new_waits(
+        snapshot, APEX, keys, SigningTime.at(now.ms - 9000 * DAY_S), None, WORLD.rng
+    )
 
 
 def found_ds(snapshot, keys, now):
     records = frozenset({bytes(36)})
-    return plan_delegation(snapshot, APEX, keys, now, ParentDs(records, records, 60))
+    return plan_delegation(snapshot, APEX, keys, now, ParentDs(records, records, 60), WORLD.rng)
 
 
 def signals(snapshot, keys, now):
-    return plan_signals(snapshot, APEX, {}, keys, now)
+    return plan_signals(snapshot, APEX, {}, keys, now, WORLD.rng)
 
 
 def imported_notes(snapshot, keys, now):

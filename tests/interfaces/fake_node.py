@@ -14,7 +14,7 @@ from unittest.mock import patch
 
 import lmdb
 from msgspec import to_builtins
-from twisted.internet.defer import ensureDeferred, succeed
+from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.event import Event
 from dns_node.cluster.members.clones import Clones
@@ -318,9 +318,12 @@ def _open_store(folder: Path) -> StoreMachine:
 
 
 class FakeNode(NodeApi):
-    """A node whose cluster, members and workers are faked; the tests may change its *settings*."""
+    """A node whose cluster, members and workers are faked; the tests may change its *settings*.
+    Without a *reactor*, it has an `InlineReactor`."""
 
-    def __init__(self, folder: Path, schema: int = STORE_SCHEMA, **settings: Any):
+    def __init__(
+        self, folder: Path, schema: int = STORE_SCHEMA, *, reactor: Any = None, **settings: Any
+    ):
         node = {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}
         found = parse_settings({"nodes": {"0": node}, **settings}, base_dir=str(folder))
         self.machine = _open_store(Path(folder))
@@ -334,7 +337,7 @@ class FakeNode(NodeApi):
             self.workers,
             VALIDATION,
             world=WORLD,
-            reactor=InlineReactor(),
+            reactor=reactor or InlineReactor(),
             host=Host(),
             waiting=str,
             reported=lambda: self._fields.read(),
@@ -353,7 +356,7 @@ class FakeNode(NodeApi):
             api=self,
             alarms=self.alarms,
             workers=self.workers,
-            read_networks=lambda: succeed(self.networks),
+            read_networks=lambda: self.networks,
             files=CurrentFiles(self),
             pool_monitor=self.pool_monitor,
             protection=SimpleNamespace(roll_cookies=self.roll_cookies),

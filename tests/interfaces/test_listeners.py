@@ -42,7 +42,7 @@ class InterfaceTest(TestCase):
         self.root = Path(tempfile.mkdtemp())
         self.folder = self.root / self.name
         self.folder.mkdir(parents=True)
-        self.node = FakeNode(self.folder, **self.settings)
+        self.node = FakeNode(self.folder, reactor=reactor, **self.settings)
         self.begin()
 
     def begin(self) -> None:

@@ -31,7 +31,12 @@ def other_node(node, replica=None):
     """Return the write path of another node, which has the same store as *node*, and the same
     *replica* unless one is given.  It takes over the lead, so all earlier locks are lost."""
     store = ReplicatedStore(
-        replica or node.replica, lambda: node.machine, lambda: node.settings, VALIDATION
+        replica or node.replica,
+        lambda: node.machine,
+        lambda: node.settings,
+        VALIDATION,
+        world=node.world,
+        reactor=node.reactor,
     )
     store.keys = node.store.keys
     return store

@@ -30,12 +30,13 @@ from dns_node.system.typed_messages import parse_message
 from dns_node.wire.rdata import spell_rdata
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import SOA
+from tests.worlds import WORLD
 
 KEY = "views"
 
 
 def test_the_text_keeps_its_command_and_the_summary_keeps_the_facts():
-    alarms = Alarms()
+    alarms = Alarms(WORLD.clock)
     partition = ClusterState(
         "0", 3, 2, "0", dict.fromkeys("012", "voter"), {"2": ("192.0.2.3:4321",)}
     )
@@ -81,7 +82,7 @@ REFUSAL = Refused.because(Code.CONFLICT, Message.error("gone", "it is gone.", HI
     "error", [InputError([PROBLEM, PROBLEM]), StoreError(HINT), StoreError(refusal_text(REFUSAL))]
 )
 def test_the_alarm_of_a_task_has_the_hint_for_each_interface(error):
-    alarms = Alarms()
+    alarms = Alarms(WORLD.clock)
     alarms.note_failure(failure_of("work").about(), error)
     (alarm,) = alarms.listed()
     assert str(error) in alarm.text and HINT.console in alarm.text

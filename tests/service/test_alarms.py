@@ -13,11 +13,12 @@ from dns_node.service.alarms import (
     Alarms,
     failure_of,
 )
+from tests.worlds import WORLD
 
 
 def test_an_alarm_is_logged_when_it_begins_and_when_it_ends(caplog):
     caplog.set_level(logging.INFO)
-    alarms = Alarms()
+    alarms = Alarms(WORLD.clock)
     for text in ("", "disk: 9 MiB left", "disk: 8 MiB left", "", ""):
         alarms.note(AlarmKind("disk").about(), text)
     assert caplog.messages == ["ALARM: disk: 9 MiB left", "disk: recovered"]
@@ -25,7 +26,7 @@ def test_an_alarm_is_logged_when_it_begins_and_when_it_ends(caplog):
 
 
 def test_status_gets_the_newest_text_of_each_subject():
-    alarms = Alarms()
+    alarms = Alarms(WORLD.clock)
     alarms.note(AlarmKind("b").about(), "second")
     alarms.note(AlarmKind("a").about(), "first")
     alarms.note(AlarmKind("b").about(), "third")
@@ -33,7 +34,7 @@ def test_status_gets_the_newest_text_of_each_subject():
 
 
 def test_the_most_important_alarm_comes_first_and_a_removal_stands_alone():
-    alarms = Alarms()
+    alarms = Alarms(WORLD.clock)
     for subject in (INEFFECTIVE, MEMBER.about("2"), NOT_RESOLVED.about("root"), DISK, MAJORITY):
         alarms.note(subject, subject)
     assert alarms.texts() == [
@@ -49,7 +50,7 @@ def test_the_most_important_alarm_comes_first_and_a_removal_stands_alone():
 
 def test_the_end_is_logged_in_the_words_of_the_caller(caplog):
     caplog.set_level(logging.INFO)
-    alarms = Alarms()
+    alarms = Alarms(WORLD.clock)
     alarms.note(AlarmKind("member 2").about(), "node 2 is not reachable")
     alarms.note(AlarmKind("member 2").about(), "", "node 2 is connected again")
     assert caplog.messages[-1] == "node 2 is connected again"
@@ -57,7 +58,7 @@ def test_the_end_is_logged_in_the_words_of_the_caller(caplog):
 
 def test_a_duty_that_fails_is_told_once_and_a_fault_has_its_traceback(caplog):
     caplog.set_level(logging.INFO)
-    alarms = Alarms()
+    alarms = Alarms(WORLD.clock)
     for error in (None, StoreError("it is closed."), StoreError("it is closed."), None):
         alarms.note_failure(failure_of("trimming the history").about(), error)
     assert caplog.messages == [
@@ -69,7 +70,7 @@ def test_a_duty_that_fails_is_told_once_and_a_fault_has_its_traceback(caplog):
 
 
 def test_a_quiet_alarm_is_listed_and_is_announced_only_when_it_stops_being_quiet():
-    alarms = Alarms()
+    alarms = Alarms(WORLD.clock)
     subject = AlarmKind("member 2").about()
     events = []
     alarms.raised.add_listener(lambda _: events.append("raised"))

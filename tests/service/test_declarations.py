@@ -12,6 +12,7 @@ from dns_node.service.features import Feature, Features
 from dns_node.service.lifecycle import Hooks, NodeEvent, on
 from dns_node.service.scheduler import AWAKE_S, BackgroundTasks, Scheduler, task
 from dns_node.service.status import NodeStatus, ReportedFields, reports
+from tests.worlds import WORLD
 
 
 class Sweeper:
@@ -38,7 +39,11 @@ class Sweeper:
 
 @pytest.fixture
 def node():
-    features, clock, alarms = Features([Feature("sweeping", (Sweeper,))]), Clock(), Alarms()
+    features, clock, alarms = (
+        Features([Feature("sweeping", (Sweeper,))]),
+        Clock(),
+        Alarms(WORLD.clock),
+    )
     scheduler, replica = Scheduler(clock), SimpleNamespace(followers=[], failure="")
     api = SimpleNamespace(alarms=alarms, settings=None, waiting=str)
     return SimpleNamespace(
@@ -98,7 +103,12 @@ class Mover:
 
     def __init__(self):
         self.runs, self.is_leading, self.steps_down = [], True, 0
-        self.clock, self.alarms, self.settings, self.waiting = Clock(), Alarms(), None, str
+        self.clock, self.alarms, self.settings, self.waiting = (
+            Clock(),
+            Alarms(WORLD.clock),
+            None,
+            str,
+        )
 
     def _step_down(self):
         self.steps_down += 1

@@ -32,6 +32,7 @@ from dns_node.wire.rrtypes import NS, SOA, TXT, A
 from tests.cluster.operations.keyrings import first_keyring, fresh
 from tests.interfaces.fake_node import ME, FakeNode, ask, session_at
 from tests.service.signed_node import are_done, compete
+from tests.worlds import WORLD
 
 pytestmark = pytest.mark.usefixtures("forked_signers")
 
@@ -367,7 +368,13 @@ def test_staged_rows_can_be_published_only_while_zone_and_keys_are_unchanged(lar
         zone_id = snapshot.stage(b"file").zone_id
         zone = LargeZone(APEX, zone_id, 1, None, snapshot.secret(secret), "", is_followed=False)
         remainder = large_zones.find_remainder(
-            snapshot, zone, b"file", snapshot.revision(), store.keys(), store.signing_time()
+            snapshot,
+            zone,
+            b"file",
+            snapshot.revision(),
+            store.keys(),
+            store.signing_time(),
+            WORLD.rng,
         )
         assert not find_unmet(snapshot, remainder.conditions)
     if rival == "keys":

@@ -36,7 +36,7 @@ class LargeWorkTest(TestCase):
     def test_short_work_of_one_actor_does_not_wait_for_long_work_of_another(self):
         async def story() -> None:
             await deferLater(reactor, 0)
-            large_work, gate = LargeWork(), threading.Event()
+            large_work, gate = LargeWork(reactor), threading.Event()
             long = Deferred.fromCoroutine(large_work.run("busy", lambda: gate.wait(10)))
             await large_work.run("anna", lambda: None)
             assert not long.called
@@ -48,7 +48,7 @@ class LargeWorkTest(TestCase):
     def test_no_actor_has_more_waiting_than_the_limit(self):
         async def story() -> None:
             await deferLater(reactor, 0)
-            large_work, gate = LargeWork(), threading.Event()
+            large_work, gate = LargeWork(reactor), threading.Event()
             asked = [
                 Deferred.fromCoroutine(large_work.run("busy", lambda: gate.wait(10)))
                 for _ in range(WAITING_MAX + 2)

@@ -7,6 +7,7 @@ from twisted.internet.task import Clock
 
 from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.lock_table import LockTable
+from tests.worlds import WORLD
 
 
 def test_a_read_stops_waiting_for_a_slow_link_while_a_change_goes_on_waiting():
@@ -17,7 +18,7 @@ def test_a_read_stops_waiting_for_a_slow_link_while_a_change_goes_on_waiting():
         return waits[-1]
 
     access = SimpleNamespace(reads=SimpleNamespace(catch_up=catch_up))
-    client = LeaderClient(access, LockTable(clock), lambda: 5.0, clock)
+    client = LeaderClient(access, LockTable(clock), lambda: 5.0, clock, WORLD.rng)
     ensureDeferred(client.is_current()).addBoth(read.append)
     ensureDeferred(client.catch_up()).addBoth(change.append)
     clock.advance(10)

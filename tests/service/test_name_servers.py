@@ -8,6 +8,7 @@ import tempfile
 from pathlib import Path
 
 import pytest
+from twisted.internet import reactor
 from twisted.trial.unittest import TestCase
 
 from dns_node.cluster.operations.members import PutMember
@@ -200,7 +201,9 @@ class TestInterfaces(TestCase):
         self.folder = Path(tempfile.mkdtemp(prefix="dns-node-servers-"))
         self.addCleanup(shutil.rmtree, self.folder, True)
         templates = {"own": ["{zone} NS ns.example.net."]}
-        self.node = node = FakeNode(self.folder / "data", nodes=PUBLIC, zone_templates=templates)
+        self.node = node = FakeNode(
+            self.folder / "data", nodes=PUBLIC, zone_templates=templates, reactor=reactor
+        )
         self.addCleanup(node.close)
         self.program = Program(node, "allow all")
 

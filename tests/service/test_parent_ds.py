@@ -13,6 +13,7 @@ import pytest
 
 from dns_node.service.keys.parent_ds import ParentDs, ask_parent, join_replies
 from tests.end_to_end.hierarchy.namespace import Namespace
+from tests.worlds import WORLD
 
 DS_TEXT, DS = "1 13 99 abcd", bytes.fromhex("00010d63abcd")
 HAS = ParentDs(frozenset({DS}), frozenset({DS}), 60)
@@ -64,7 +65,9 @@ class Network:
             listener.sendto(reply.to_wire(), packet[1])
 
     def ask(self, *addresses):
-        return self._space.inside(lambda: ask_parent("z.example.", {"ns.example.": addresses}))
+        return self._space.inside(
+            lambda: ask_parent(WORLD, "z.example.", {"ns.example.": addresses})
+        )
 
 
 @pytest.fixture

@@ -5,6 +5,7 @@ from twisted.internet.task import Clock
 from dns_node.service.alarms import Alarms
 from dns_node.service.features import Feature, declarations
 from dns_node.service.scheduler import AWAKE_S, SPARE_S, Scheduler, Task, TaskRunner, task
+from tests.worlds import WORLD
 
 
 def rested():
@@ -63,7 +64,7 @@ def test_a_task_that_is_busy_for_many_intervals_has_only_one_run_waiting():
             return True
 
     ((declared, _, _),) = declarations([Feature("", (Busy,))], Task)
-    runner = TaskRunner(declared, Busy().work, clock := Clock(), Alarms(), lambda: True)
+    runner = TaskRunner(declared, Busy().work, clock := Clock(), Alarms(WORLD.clock), lambda: True)
     for _ in range(3):
         runner.start()
     assert len(clock.getDelayedCalls()) == 1

@@ -28,7 +28,7 @@ class SlicesTest(TestCase):
     def new_node(self) -> FakeNode:
         folder = Path(tempfile.mkdtemp(prefix="dns-node-slices-"))
         self.addCleanup(shutil.rmtree, folder, True)
-        node = FakeNode(folder)
+        node = FakeNode(folder, reactor=reactor)
         self.addCleanup(node.close)
         return node
 

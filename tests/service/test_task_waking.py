@@ -9,6 +9,7 @@ from dns_node.cluster.replication.activity import STALLED_S, Activity
 from dns_node.service.alarms import Alarms
 from dns_node.service.features import Feature, Features
 from dns_node.service.scheduler import AWAKE_S, BackgroundTasks, Scheduler, never, task
+from tests.worlds import WORLD
 
 
 class Tasks:
@@ -30,7 +31,7 @@ def run():
     features, clock, followers = Features([Feature("tasks", (Tasks,))]), Clock(), []
     scheduler, activity = Scheduler(clock), Activity(clock.seconds, followers)
     replica = SimpleNamespace(followers=followers, activity=activity)
-    api = SimpleNamespace(alarms=Alarms(), settings=None, waiting=str)
+    api = SimpleNamespace(alarms=Alarms(WORLD.clock), settings=None, waiting=str)
     BackgroundTasks(scheduler, api, replica, features, lambda: True)
     scheduler.start()
 

@@ -37,7 +37,14 @@ def refuse_frozen_keys(change):
 def put(tmp_path):
     node = FakeNode(tmp_path)
     validation = Validation([Feature("test", (sys.modules[__name__],))])
-    store = ReplicatedStore(node.replica, lambda: node.machine, lambda: node.settings, validation)
+    store = ReplicatedStore(
+        node.replica,
+        lambda: node.machine,
+        lambda: node.settings,
+        validation,
+        world=node.world,
+        reactor=node.reactor,
+    )
     yield lambda key, actor=ME: asyncio.run(store.change(actor, Edits((PutKey(key, "1"),))))
     node.close()
 

@@ -84,7 +84,7 @@ def test_a_signer_with_the_wrong_key_publishes_nothing_and_raises_an_alarm(node,
     with node.store.snapshot() as snapshot:
         before = open_keys(snapshot, APEX, node.store.keys())
         plain = compose_keys(replace(before, keys=active_keys([wrong]).keys))
-        sealed = seal_for_voters(snapshot, "", name, plain, node.store.keys())
+        sealed = seal_for_voters(snapshot, "", name, plain, node.store.keys(), node.rng)
     assert isinstance(asyncio.run(node.store.change(ME, Edits((PutSecret(name, sealed),)))), Done)
     before = records(node)
     answer = add(node, parse_name("new.de.example"))

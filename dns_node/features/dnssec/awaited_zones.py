@@ -6,6 +6,7 @@ appears, from whatever source.
 """
 
 from collections.abc import Mapping
+from random import Random
 
 from dns_node.cluster.operations.conditions import SecretIs, ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
@@ -38,11 +39,15 @@ def delete_signing_request(snapshot: LmdbReader, apex: WireName) -> tuple[Delete
 
 
 def plan_awaiting(
-    snapshot: LmdbReader, apex: WireName, zone_keys: ZoneKeys, keys: Mapping[str, bytes]
+    snapshot: LmdbReader,
+    apex: WireName,
+    zone_keys: ZoneKeys,
+    keys: Mapping[str, bytes],
+    rng: Random,
 ) -> Edits:
     """Return the edits that store *zone_keys* for a zone that does not exist yet, and request that
     it be signed once it is created."""
     name, secret = name_text(apex), secret_name(apex)
     conditions = ZoneIs(apex, None), SecretIs(secret, snapshot.secret(secret))
-    operations = PutKey(signing_key(apex), AWAITED), put_keys(snapshot, apex, zone_keys, keys)
+    operations = PutKey(signing_key(apex), AWAITED), put_keys(snapshot, apex, zone_keys, keys, rng)
     return Edits(operations, conditions, f"{name} is signed as soon as it is there")

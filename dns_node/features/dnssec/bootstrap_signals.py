@@ -10,6 +10,7 @@ A signal reveals its zone's name, so private zones neither get nor host signals.
 
 from collections.abc import Iterator, Mapping
 from itertools import takewhile
+from random import Random
 from typing import Final
 
 from msgspec.structs import replace
@@ -129,6 +130,7 @@ def plan_signals(
     signals: Signals,
     keys: Mapping[str, bytes],
     now: SigningTime,
+    rng: Random,
 ) -> Edits | None:
     """Return the edits that write *signals* to the zone at *apex*, or None if this cluster no
     longer signs it."""
@@ -140,7 +142,7 @@ def plan_signals(
     domains = tuple(sorted({*zone_keys.signal_domains, *(_domain_of(o, apex) for o in signals)}))
     if domains != zone_keys.signal_domains:
         zone_keys = replace(zone_keys, signal_domains=domains)
-        operations.append(put_keys(snapshot, apex, zone_keys, keys))
+        operations.append(put_keys(snapshot, apex, zone_keys, keys, rng))
     nodes = {owner: dict(snapshot.node(header.zone_id, owner) or {}) for owner in (apex, *signals)}
     nodes[apex][SOA] = next_soa(nodes[apex][SOA])
     operations.append(

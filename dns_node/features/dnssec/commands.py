@@ -8,8 +8,6 @@ from functools import partial
 from itertools import islice, takewhile
 from typing import Final
 
-from twisted.internet.threads import deferToThread
-
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
@@ -51,6 +49,7 @@ from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.requests.resources import Resource
 from dns_node.service.signing.zone_signing import find_keys, is_ours
 from dns_node.store.reader import LmdbReader
+from dns_node.system.threads import run_in_pool
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS
@@ -81,7 +80,7 @@ async def change_signing(
     await store.begin()
     if refusal := await store.refuse_if_behind():
         return refusal
-    now, keys = store.signing_time(), store.keys()
+    now, keys, rng = store.signing_time(), store.keys(), api.rng
     plan: Plan
     is_abrupt = False
     if order == "off" and (options.is_forced or _is_without_our_signatures(api, apex)):
@@ -91,28 +90,30 @@ async def change_signing(
         plan = partial(_plan_off, api=api, apex=apex, now=now, found=found)
         is_abrupt = _ends_at_once(api, apex, found)
     elif order in ("nsec", "nsec3", "opt-out"):
-        plan = partial(plan_denial, apex=apex, how=order, keys=keys, now=now)
+        plan = partial(plan_denial, apex=apex, how=order, keys=keys, now=now, rng=rng)
     elif order in ("zonemd", "no-zonemd"):
-        plan = partial(plan_digest, apex=apex, has_digest=order == "zonemd", keys=keys, now=now)
+        plan = partial(
+            plan_digest, apex=apex, has_digest=order == "zonemd", keys=keys, now=now, rng=rng
+        )
     elif order in ("manual", "automatic"):
         is_manual = order == "manual"
-        plan = partial(plan_mode, apex=apex, is_manual=is_manual, keys=keys, now=now)
+        plan = partial(plan_mode, apex=apex, is_manual=is_manual, keys=keys, now=now, rng=rng)
     elif order in KEY_ORDERS:
         plan_key = plan_adding_key if order == "add-key" else plan_removing_key
-        plan = partial(plan_key, apex=apex, dnskey=wish.other_key, keys=keys, now=now)
+        plan = partial(plan_key, apex=apex, dnskey=wish.other_key, keys=keys, now=now, rng=rng)
     elif order == "resign" or (order == "on" and _is_repair(api, apex, wish, options)):
         is_forced = options.is_forced
-        plan = partial(plan_resigning, apex=apex, keys=keys, now=now, is_forced=is_forced)
+        plan = partial(plan_resigning, apex=apex, keys=keys, now=now, rng=rng, is_forced=is_forced)
     elif order == "step":
         above = await _find_parent_set(api, apex, is_forced=options.is_forced)
-        plan = partial(plan_ordered_step, apex=apex, keys=keys, now=now, parent=above)
+        plan = partial(plan_ordered_step, apex=apex, keys=keys, now=now, rng=rng, parent=above)
     else:
         make_plan: Callable[..., Edits | None] = (
             plan_lifetime if order == "lifetime" else plan_rollover
         )
         if order == "on":
             make_plan = partial(plan_signing, is_forced=options.is_forced)
-        plan = partial(make_plan, apex=apex, wish=wish, keys=keys, now=now)
+        plan = partial(make_plan, apex=apex, wish=wish, keys=keys, now=now, rng=rng)
     foreign = []
     if order in ("on", "resign", "off"):
         foreign = await store.plan(actor.name, partial(find_foreign_keys, apex=apex, keys=keys))
@@ -176,7 +177,7 @@ def _plan_off(
     snapshot: LmdbReader, api: NodeApi, apex: WireName, now: SigningTime, found: ParentDs
 ) -> Edits | None:
     found = with_due_ds(snapshot, api, apex, found)
-    return plan_off_if_alone(snapshot, apex, api.store.keys(), now, found)
+    return plan_off_if_alone(snapshot, apex, api.store.keys(), now, found, api.rng)
 
 
 def with_due_ds(snapshot: LmdbReader, api: NodeApi, apex: WireName, found: ParentDs) -> ParentDs:
@@ -272,7 +273,9 @@ async def ask_about_ds(api: NodeApi, apex: WireName) -> ParentDs:
         servers = await find_parent_servers(api, apex)
     except LookupError as error:
         return ParentDs(problem=f"the servers of the parent zone can't be found ({error})")
-    return await deferToThread(ask_parent, name_text(apex), servers, api.sources)
+    return await run_in_pool(
+        api.reactor, ask_parent, api.world, name_text(apex), servers, api.sources
+    )
 
 
 def _is_without_our_signatures(api: NodeApi, apex: WireName) -> bool:

@@ -2,6 +2,7 @@
 it. The state machine is in `service.keys.delegation`."""
 
 from collections.abc import Mapping
+from random import Random
 
 from dns_node.cluster.operations.conditions import SecretIs
 from dns_node.cluster.operations.needs import secret_name
@@ -24,6 +25,7 @@ def plan_off(
     keys: Mapping[str, bytes],
     now: SigningTime,
     parent: ParentDs,
+    rng: Random,
 ) -> Edits:
     """Return the edits that unsign the zone at *apex* if its *parent* has no DS record, or
     otherwise ask the parent to remove that record. Raises InputError if neither is possible."""
@@ -31,7 +33,7 @@ def plan_off(
     if zone_keys is not None and zone_keys.delegation == ENDING:
         # Caches may still have a DS record that the parent has just removed.
         reason = f"{name} still waits for its parent zone"
-        return plan_keys(snapshot, apex, zone_keys, keys, now, reason, is_whole=False)
+        return plan_keys(snapshot, apex, zone_keys, keys, now, reason, rng, is_whole=False)
     if parent.problem and (zone_keys is not None or snapshot.zone(apex) is not None):
         hint = "add force if you are sure that the parent zone has no DS record for it"
         raise InputError([Problem("", f"{parent.problem}; {hint}")])
@@ -45,7 +47,7 @@ def plan_off(
         raise InputError([Problem("", what)])
     ending = begin_ending(require_zone_keys(snapshot, apex, keys), parent.ttl_s, now.ms)
     reason = f"{name} asks the parent zone to remove its DS record"
-    return plan_keys(snapshot, apex, ending, keys, now, reason, is_whole=False)
+    return plan_keys(snapshot, apex, ending, keys, now, reason, rng, is_whole=False)
 
 
 def plan_delegation(
@@ -54,6 +56,7 @@ def plan_delegation(
     keys: Mapping[str, bytes],
     now: SigningTime,
     parent: ParentDs | None,
+    rng: Random,
 ) -> Edits | None:
     """Return the edits for the next step in getting the zone's DS record added to or removed from
     its parent, or None if no step is due. *parent* is None if the DS records are unknown."""
@@ -69,6 +72,6 @@ def plan_delegation(
         how, secret = "a" if parent and parent.records else "no", secret_name(apex)
         reason = f"the parent zone has {how} DS record for {name}"
         is_same = SecretIs(secret, snapshot.secret(secret))
-        return Edits((put_keys(snapshot, apex, after, keys),), (is_same,), reason)
+        return Edits((put_keys(snapshot, apex, after, keys, rng),), (is_same,), reason)
     reason = f"{name} asks the parent zone for a DS record"
-    return plan_keys(snapshot, apex, after, keys, now, reason, is_whole=False)
+    return plan_keys(snapshot, apex, after, keys, now, reason, rng, is_whole=False)

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from functools import partial
+from random import Random
 from typing import Final
 
 from msgspec import structs
@@ -101,7 +102,7 @@ async def edit_key(
     def plan(parent: ParentDs | None, snapshot: LmdbReader) -> Edits | None:
         if parent is not None and not options.is_forced:
             parent = with_due_ds(snapshot, api, apex, parent)
-        return _plan_edit(snapshot, apex, edit, store.keys(), store.signing_time(), parent)
+        return _plan_edit(snapshot, apex, edit, store.keys(), store.signing_time(), parent, api.rng)
 
     try:
         try:
@@ -122,7 +123,7 @@ def _refusal(apex: WireName, what: str, hint: str | Hint = "") -> InputError:
 
 def _plan_edit(
     snapshot: LmdbReader, apex: WireName, edit: KeyEdit, keys: Mapping[str, bytes],
-    now: SigningTime, parent: ParentDs | None,
+    now: SigningTime, parent: ParentDs | None, rng: Random,
 ) -> Edits | None:  # fmt: skip
     header = find_zone(snapshot, apex)
     wish = KeyOptions(given=(edit.added,) if edit.added else ())
@@ -131,7 +132,7 @@ def _plan_edit(
         before = open_keys(snapshot, apex, keys)
     elif is_signed(snapshot.node(header.zone_id, apex)):
         if edit.added and edit.added.is_sep and edit.state == ACTIVE:
-            return plan_signing(snapshot, apex, wish, keys, now)
+            return plan_signing(snapshot, apex, wish, keys, now, rng)
         raise _refusal(apex, "was signed elsewhere.", "First add its KSK, active and published.")
     elif is_awaited(snapshot, apex):
         raise _refusal(apex, "is about to be signed.", "Try again when it has its keys.")
@@ -146,11 +147,11 @@ def _plan_edit(
     reason = f"{name_text(apex)}: {edit}"
     if not after.signing:
         edits = plan_unsigning(snapshot, apex, keys) if before.signing else Edits((), reason=reason)
-        return _with_inactive_keys(snapshot, apex, edits, after, keys)
+        return _with_inactive_keys(snapshot, apex, edits, after, keys, rng)
     if not before.signing:
-        return plan_first_keys(snapshot, apex, after, keys, now)
+        return plan_first_keys(snapshot, apex, after, keys, now, rng)
     is_whole = _data_signers(before) != _data_signers(after)
-    return plan_keys(snapshot, apex, after, keys, now, reason, is_whole=is_whole)
+    return plan_keys(snapshot, apex, after, keys, now, reason, rng, is_whole=is_whole)
 
 
 def _data_signers(zone_keys: ZoneKeys) -> set[bytes]:
@@ -158,7 +159,12 @@ def _data_signers(zone_keys: ZoneKeys) -> set[bytes]:
 
 
 def _with_inactive_keys(
-    snapshot: LmdbReader, apex: WireName, edits: Edits, left: ZoneKeys, keys: Mapping[str, bytes]
+    snapshot: LmdbReader,
+    apex: WireName,
+    edits: Edits,
+    left: ZoneKeys,
+    keys: Mapping[str, bytes],
+    rng: Random,
 ) -> Edits:
     """Return *edits*, extended to store the keys that are *left* of an unsigned zone."""
     if snapshot.meta().schema < CUSTOM_KEYS_SINCE:
@@ -169,7 +175,7 @@ def _with_inactive_keys(
     )
     return replace(
         edits,
-        operations=(*edits.operations, put_keys(snapshot, apex, kept, keys)),
+        operations=(*edits.operations, put_keys(snapshot, apex, kept, keys, rng)),
         preconditions=(*edits.preconditions, SecretIs(name, snapshot.secret(name))),
     )
 

@@ -5,6 +5,7 @@ leader begins the same rollover as the order ``roll``. The old key stays in use 
 """
 
 from collections.abc import Mapping
+from random import Random
 from typing import Final
 
 from msgspec import Struct, structs
@@ -69,6 +70,7 @@ def plan_lifetime(
     wish: KeyOptions,
     keys: Mapping[str, bytes],
     now: SigningTime,
+    rng: Random,
 ) -> Edits | None:
     """Return the edits that give the zone's keys the lifetime in *wish*, or None if they have it.
     The first lifetime of a key counts from *now*. Raises InputError if it could have no effect.
@@ -89,7 +91,7 @@ def plan_lifetime(
     )
     after = structs.replace(before, keys=tuple(changed))
     reason = f"new key lifetimes for {name}"
-    return plan_keys(snapshot, apex, after, keys, now, reason, is_whole=False)
+    return plan_keys(snapshot, apex, after, keys, now, reason, rng, is_whole=False)
 
 
 def _check_schedulable(snapshot: LmdbReader, name: str, zone_keys: ZoneKeys) -> None:
@@ -110,7 +112,7 @@ def _check_schedulable(snapshot: LmdbReader, name: str, zone_keys: ZoneKeys) -> 
 
 
 def plan_scheduled(
-    snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now: SigningTime
+    snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now: SigningTime, rng: Random
 ) -> Edits | None:
     """Return the edits that begin the rollover of the keys whose lifetime has ended, if any."""
     zone_keys = find_keys(snapshot, apex, keys)
@@ -120,4 +122,4 @@ def plan_scheduled(
     if not due:
         return None
     wish = KeyOptions(only="" if len(due) == len(zone_keys.keys) else due[0])
-    return plan_rollover(snapshot, apex, wish, keys, now)
+    return plan_rollover(snapshot, apex, wish, keys, now, rng)

@@ -2,6 +2,7 @@
 when the operator is told to act."""
 
 from collections.abc import Iterator, Mapping
+from random import Random
 from typing import Final
 
 from msgspec.structs import replace
@@ -51,14 +52,15 @@ def plan_next_step(
     keys: Mapping[str, bytes],
     now: SigningTime,
     found: ParentDs | None,
+    rng: Random,
 ) -> Edits | None:
     """Return the edits for the step that is due, if any. *found* is the result of asking the parent
     zone, or None if it was not asked."""
     parent = None if found is None or found.problem else found
     return (
-        plan_delegation(snapshot, apex, keys, now, parent)
-        or plan_step(snapshot, apex, keys, now, parent.agreed if parent else None)
-        or plan_scheduled(snapshot, apex, keys, now)
+        plan_delegation(snapshot, apex, keys, now, parent, rng)
+        or plan_step(snapshot, apex, keys, now, parent.agreed if parent else None, rng)
+        or plan_scheduled(snapshot, apex, keys, now, rng)
     )
 
 
@@ -68,6 +70,7 @@ def plan_new_waits(
     keys: Mapping[str, bytes],
     now: SigningTime,
     lag: Lag | None,
+    rng: Random,
 ) -> Edits | None:
     """Return the edits that suspend the zone's waits or start them again, or None if they hold.
     *lag* is the result of the last check of the zone's servers, if there was one."""
@@ -87,7 +90,7 @@ def plan_new_waits(
         return None
     name, reason = secret_name(apex), f"the waits for the keys of {name_text(apex)} {how}"
     is_same = SecretIs(name, snapshot.secret(name))
-    return Edits((put_keys(snapshot, apex, after, keys),), (is_same,), reason)
+    return Edits((put_keys(snapshot, apex, after, keys, rng),), (is_same,), reason)
 
 
 def depends_on_parent(

@@ -1,6 +1,7 @@
 """Publishes the DNSKEY records of other signers of a zone (RFC 8901 model 2)."""
 
 from collections.abc import Iterable, Mapping
+from random import Random
 from typing import Final
 
 from msgspec.structs import replace
@@ -55,7 +56,7 @@ def edit_other_key(change: PendingChange) -> Edits:
         what = f"its DNSKEY records always have the TTL {KEY_TTL_S}."
         raise InputError([Problem(name_text(apex), what, "Leave out the TTL.")])
     plan = plan_adding_key if isinstance(edit, Add) else plan_removing_key
-    return plan(snapshot, apex, dnskeys[0], change.keys, change.now) or Edits(())
+    return plan(snapshot, apex, dnskeys[0], change.keys, change.now, change.rng) or Edits(())
 
 
 def _may_sign(change: PendingChange, edit: Add | Remove) -> bool:
@@ -71,6 +72,7 @@ def plan_adding_key(
     dnskey: bytes,
     keys: Mapping[str, bytes],
     now: SigningTime,
+    rng: Random,
 ) -> Edits | None:
     """Return the edits that publish another signer's *dnskey*, or None if it is published already.
     Raises InputError if the key does not fit the zone."""
@@ -86,7 +88,7 @@ def plan_adding_key(
         raise InputError([problem])
     changed = replace(zone_keys, other_keys=(*zone_keys.other_keys, dnskey))
     reason = f"{name} publishes a key of another signer"
-    return plan_keys(snapshot, apex, changed, keys, now, reason, is_whole=False)
+    return plan_keys(snapshot, apex, changed, keys, now, reason, rng, is_whole=False)
 
 
 def _find_problem(name: str, zone_keys: ZoneKeys, dnskey: bytes) -> Problem | None:
@@ -116,6 +118,7 @@ def plan_removing_key(
     dnskey: bytes,
     keys: Mapping[str, bytes],
     now: SigningTime,
+    rng: Random,
 ) -> Edits:
     """Return the edits that withdraw another signer's *dnskey*; InputError if it is unknown."""
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
@@ -124,7 +127,7 @@ def plan_removing_key(
         raise InputError([Problem(name, what, Hint(f"DNSSEC {name} lists them."))])
     changed = replace(zone_keys, other_keys=tuple(k for k in zone_keys.other_keys if k != dnskey))
     reason = f"{name} withdraws a key of another signer"
-    return plan_keys(snapshot, apex, changed, keys, now, reason, is_whole=False)
+    return plan_keys(snapshot, apex, changed, keys, now, reason, rng, is_whole=False)
 
 
 def plan_off_if_alone(
@@ -133,6 +136,7 @@ def plan_off_if_alone(
     keys: Mapping[str, bytes],
     now: SigningTime,
     parent: ParentDs,
+    rng: Random,
 ) -> Edits | None:
     """Plan turning off DNSSEC for the zone at *apex* (see `plan_off`). Raises InputError if the
     zone has another signer."""
@@ -144,7 +148,7 @@ def plan_off_if_alone(
             page="Remove its keys first.",
         )
         raise InputError([Problem(name_text(apex), what, hint)])
-    return plan_off(snapshot, apex=apex, keys=keys, now=now, parent=parent)
+    return plan_off(snapshot, apex=apex, keys=keys, now=now, parent=parent, rng=rng)
 
 
 def find_foreign_keys(

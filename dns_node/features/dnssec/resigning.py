@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import replace
+from random import Random
 
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.errors import InputError, Problem
@@ -23,6 +24,7 @@ def plan_resigning(
     apex: WireName,
     keys: Mapping[str, bytes],
     now: SigningTime,
+    rng: Random,
     *,
     is_forced: bool,
 ) -> Edits | None:
@@ -38,12 +40,12 @@ def plan_resigning(
     if is_signed(node) and snapshot.secret(secret_name(apex)) is not None:
         stored = open_keys(snapshot, apex, keys)
     if stored is None or not stored.signing:
-        return plan_signing(snapshot, apex, ANY_KEYS, keys, now, is_forced=is_forced)
+        return plan_signing(snapshot, apex, ANY_KEYS, keys, now, rng, is_forced=is_forced)
     if not is_forced and not is_signed_with(node, stored):
         what = "is signed with other keys than those that this cluster has stored for it."
         hint = "Add force if the DS record in the parent zone is for the stored keys."
         raise InputError([Problem(name, what, hint)])
     stored, reason = restart_waits(stored, now.ms, 0), f"{name} is signed afresh"
-    edits = plan_keys(snapshot, apex, stored, keys, now, reason, is_afresh=True)
+    edits = plan_keys(snapshot, apex, stored, keys, now, reason, rng, is_afresh=True)
     request = delete_signing_request(snapshot, apex) if is_awaited(snapshot, apex) else ()
     return replace(edits, operations=(*edits.operations, *request))

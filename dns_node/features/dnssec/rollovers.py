@@ -120,11 +120,11 @@ class RolloverSteps:
             if snapshot.secret(secret_name(apex)) != zones[apex].version[0]:
                 return None  # The parent's reply may be older than the keys; the zone is due again.
             now, lag = store.signing_time(), self._lags.get(apex)
-            if (edits := plan_arrived(snapshot, apex, keys, now)) or now.is_disputed:
+            if (edits := plan_arrived(snapshot, apex, keys, now, api.rng)) or now.is_disputed:
                 return edits
-            edits = plan_new_waits(snapshot, apex, keys, now, lag)
+            edits = plan_new_waits(snapshot, apex, keys, now, lag, api.rng)
             if edits is None and may_step and apex not in held:
-                return plan_next_step(snapshot, apex, keys, now, parents.get(apex))
+                return plan_next_step(snapshot, apex, keys, now, parents.get(apex), api.rng)
             return edits
 
         began_ms = store.now_ms()

@@ -69,5 +69,7 @@ class SignalPublisher:
         left = iter(signals.items())
         while some := dict(islice(left, SIGNALS_MAX)):
             now = store.signing_time()
-            plan = partial(plan_signals, apex=apex, signals=some, keys=store.keys(), now=now)
+            plan = partial(
+                plan_signals, apex=apex, signals=some, keys=store.keys(), now=now, rng=self._api.rng
+            )
             require_done(await change_zone(store, actor, apex, plan))

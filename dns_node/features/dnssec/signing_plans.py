@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import replace
+from random import Random
 from typing import Final
 
 import msgspec
@@ -100,6 +101,7 @@ def plan_signing(
     wish: KeyOptions,
     keys: Mapping[str, bytes],
     now: SigningTime,
+    rng: Random,
     *,
     is_forced: bool = False,
 ) -> Edits | None:
@@ -116,12 +118,13 @@ def plan_signing(
     wish = replace(wish, given=tuple(as_published(key, published) for key in wish.given))
     check_algorithms(snapshot, apex, wish)
     if header is None:
-        return plan_awaiting(snapshot, apex, _choose_keys(snapshot, apex, wish, keys), keys)
+        chosen = _choose_keys(snapshot, apex, wish, keys, rng)
+        return plan_awaiting(snapshot, apex, chosen, keys, rng)
     had = find_keys(snapshot, apex, keys)
     if had is not None and had.delegation == ENDING and not wish.given and wish.fits(had):
         reason = f"{name_text(apex)} stays signed"
         kept = with_delegation(had, OFFERED)
-        return plan_keys(snapshot, apex, kept, keys, now, reason, is_whole=False)
+        return plan_keys(snapshot, apex, kept, keys, now, reason, rng, is_whole=False)
     given = {key.dnskey[2:] for key in wish.given}
     if had and had.delegation != ENDING and given and given <= {k.dnskey[2:] for k in had.signing}:
         return None
@@ -135,7 +138,7 @@ def plan_signing(
         is_hashed = NSEC3PARAM in (snapshot.node(header.zone_id, apex) or {})
         zone_keys = msgspec.structs.replace(zone_keys, is_hashed=is_hashed)
     else:
-        zone_keys = _choose_keys(snapshot, apex, wish, keys, published)
+        zone_keys = _choose_keys(snapshot, apex, wish, keys, rng, published)
         if wish.denial:
             zone_keys = _with_denial(zone_keys, wish.denial)
         if knows_delegations(snapshot):
@@ -143,7 +146,7 @@ def plan_signing(
         if is_signed(snapshot.node(header.zone_id, apex)):
             note = (PutKey(signing_key(apex), REPLACING),)
     reason = f"{name_text(apex)} is signed from now on"
-    edits = plan_keys(snapshot, apex, zone_keys, keys, now, reason)
+    edits = plan_keys(snapshot, apex, zone_keys, keys, now, reason, rng)
     return replace(edits, operations=(*edits.operations, *note))
 
 
@@ -178,6 +181,7 @@ def _choose_keys(
     apex: WireName,
     wish: KeyOptions,
     keys: Mapping[str, bytes],
+    rng: Random,
     published: tuple[bytes, ...] = (),
 ) -> ZoneKeys:
     """Return the keys given in *wish*, or else the zone's previous keys, or else new ones."""
@@ -196,7 +200,8 @@ def _choose_keys(
             )
     inactive = find_inactive_keys(snapshot, apex, keys)
     others = (*published, *(key.pair.dnskey for key in inactive.keys))
-    fresh = wish.given or make_keys(wish.algorithm or P256, wish.roles(is_separate=False), others)
+    roles = wish.roles(is_separate=False)
+    fresh = wish.given or make_keys(wish.algorithm or P256, roles, others, rng=rng)
     return begin_beside(inactive, fresh) if inactive.keys else active_keys(fresh)
 
 
@@ -213,6 +218,7 @@ def plan_first_keys(
     zone_keys: ZoneKeys,
     keys: Mapping[str, bytes],
     now: SigningTime,
+    rng: Random,
 ) -> Edits:
     """Return the edits that sign the unsigned zone at *apex* with exactly *zone_keys*. Raises
     InputError if the zone can't be signed."""
@@ -221,11 +227,11 @@ def plan_first_keys(
     if knows_delegations(snapshot):
         zone_keys = begin_early(zone_keys, _longest_ttl_s(snapshot, header), now.ms)
     reason = f"{name_text(apex)} is signed from now on"
-    return plan_keys(snapshot, apex, zone_keys, keys, now, reason)
+    return plan_keys(snapshot, apex, zone_keys, keys, now, reason, rng)
 
 
 def plan_arrived(
-    snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now: SigningTime
+    snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes], now: SigningTime, rng: Random
 ) -> Edits | None:
     """Return the edits that sign a new zone whose signing was requested before it existed, or None
     for any other zone."""
@@ -235,7 +241,7 @@ def plan_arrived(
     if is_ours(snapshot, apex, header, keys):
         return Edits(delete_signing_request(snapshot, apex))
     signing = open_keys(snapshot, apex, keys).signing if _published(snapshot, apex, header) else ()
-    return plan_signing(snapshot, apex, KeyOptions(given=tuple(signing)), keys, now)
+    return plan_signing(snapshot, apex, KeyOptions(given=tuple(signing)), keys, now, rng)
 
 
 def _published(snapshot: LmdbReader, apex: WireName, header: ZoneHeader) -> tuple[bytes, ...]:
@@ -250,6 +256,7 @@ def plan_keys(
     keys: Mapping[str, bytes],
     now: SigningTime,
     reason: str,
+    rng: Random,
     *,
     is_whole: bool = True,
     has_digest: bool | None = None,
@@ -261,7 +268,7 @@ def plan_keys(
     name = secret_name(apex)
     if header.names > SIGNED_AT_ONCE and is_whole:
         return replace(_plan_large(snapshot, apex, zone_keys, now, reason), is_afresh=is_afresh)
-    kept = put_keys(snapshot, apex, zone_keys, keys)
+    kept = put_keys(snapshot, apex, zone_keys, keys, rng)
     if is_whole:
         nodes = {owner: dict(node) for owner, node in snapshot.walk(header.zone_id)}
         if concerns_many(snapshot, apex, header.zone_id, zone_keys, nodes):
@@ -328,6 +335,7 @@ def plan_rollover(
     wish: KeyOptions,
     keys: Mapping[str, bytes],
     now: SigningTime,
+    rng: Random,
 ) -> Edits:
     """Return the edits that start a key rollover of the zone at *apex*, as specified by *wish*.
     Raises InputError if a rollover is in progress or this cluster does not sign the zone."""
@@ -353,11 +361,11 @@ def plan_rollover(
         raise InputError([Problem(name, what, Hint(f"DNSSEC {name} roll replaces both."))])
     header = find_zone(snapshot, apex)
     others = (*_published(snapshot, apex, header), *(key.dnskey for key in zone_keys.signing))
-    fresh = make_keys(algorithm, wish.roles(is_separate=zone_keys.is_separate), others)
+    fresh = make_keys(algorithm, wish.roles(is_separate=zone_keys.is_separate), others, rng=rng)
     # The rollover replaces the start time, which is the only sign of a wait with a false date.
     zone_keys = restart_waits(zone_keys, now.ms, now.jumped_ms if now.jumped_ms <= now.ms else 0)
     rolling = begin_rollover(zone_keys, fresh, _longest_ttl_s(snapshot, header), now.ms)
-    return plan_keys(snapshot, apex, rolling, keys, now, f"a new key for {name}")
+    return plan_keys(snapshot, apex, rolling, keys, now, f"a new key for {name}", rng)
 
 
 def check_not_ending(apex: WireName, zone_keys: ZoneKeys, now: SigningTime) -> None:
@@ -383,7 +391,12 @@ def _with_denial(zone_keys: ZoneKeys, how: str) -> ZoneKeys:
 
 
 def plan_denial(
-    snapshot: LmdbReader, apex: WireName, how: str, keys: Mapping[str, bytes], now: SigningTime
+    snapshot: LmdbReader,
+    apex: WireName,
+    how: str,
+    keys: Mapping[str, bytes],
+    now: SigningTime,
+    rng: Random,
 ) -> Edits:
     """Return the edits that switch the zone at *apex* to the denial of existence *how*: ``nsec``,
     ``nsec3`` or ``opt-out`` (NSEC3 with opt-out). Raises InputError unless this cluster signs the
@@ -394,7 +407,7 @@ def plan_denial(
         raise InputError([Problem(name_text(apex), what, "Replace its keys first.")])
     text = {"nsec": "NSEC", "nsec3": "NSEC3", "opt-out": "NSEC3 and opt-out"}[how]
     reason = f"{name_text(apex)} denies names with {text} from now on"
-    return plan_keys(snapshot, apex, changed, keys, now, reason)
+    return plan_keys(snapshot, apex, changed, keys, now, reason, rng)
 
 
 def plan_digest(
@@ -403,6 +416,7 @@ def plan_digest(
     has_digest: bool,
     keys: Mapping[str, bytes],
     now: SigningTime,
+    rng: Random,
 ) -> Edits:
     """Return the edits that add or remove the ZONEMD record of the zone at *apex*. Raises
     InputError if this cluster does not sign the zone, or it is too large for a digest."""
@@ -417,7 +431,7 @@ def plan_digest(
         raise InputError([Problem(name, what)])
     reason = f"{name} has {'a' if has_digest else 'no'} ZONEMD record from now on"
     return plan_keys(
-        snapshot, apex, zone_keys, keys, now, reason, is_whole=False, has_digest=has_digest
+        snapshot, apex, zone_keys, keys, now, reason, rng, is_whole=False, has_digest=has_digest
     )
 
 
@@ -427,13 +441,14 @@ def plan_mode(
     is_manual: bool,
     keys: Mapping[str, bytes],
     now: SigningTime,
+    rng: Random,
 ) -> Edits:
     """Return the edits that make the zone's key rollovers manual or automatic. If *is_manual* is
     true, each step waits for a command from the operator."""
     changed = msgspec.structs.replace(require_zone_keys(snapshot, apex, keys), is_manual=is_manual)
     how = "when they are told to" if is_manual else "by themselves"
     reason = f"rollovers of {name_text(apex)} go on {how}"
-    return plan_keys(snapshot, apex, changed, keys, now, reason, is_whole=False)
+    return plan_keys(snapshot, apex, changed, keys, now, reason, rng, is_whole=False)
 
 
 def plan_step(
@@ -442,6 +457,7 @@ def plan_step(
     keys: Mapping[str, bytes],
     now: SigningTime,
     parent: ParentSet | None,
+    rng: Random,
     *,
     is_ordered: bool = False,
 ) -> Edits | None:
@@ -460,7 +476,7 @@ def plan_step(
     why = describe_step(stepped, now.ms) or "the rollover of its key is over"
     is_whole = stepped.signing != before.signing
     reason = f"{name_text(apex)}: {why}"
-    return plan_keys(snapshot, apex, stepped, keys, now, reason, is_whole=is_whole)
+    return plan_keys(snapshot, apex, stepped, keys, now, reason, rng, is_whole=is_whole)
 
 
 def plan_ordered_step(
@@ -469,12 +485,13 @@ def plan_ordered_step(
     keys: Mapping[str, bytes],
     now: SigningTime,
     parent: ParentSet | None,
+    rng: Random,
 ) -> Edits:
     """Return the edits for a rollover step that the operator requested. Raises InputError if no
     step is due yet."""
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
     check_not_ending(apex, zone_keys, now)
-    edits = plan_step(snapshot, apex, keys, now, parent, is_ordered=True)
+    edits = plan_step(snapshot, apex, keys, now, parent, rng, is_ordered=True)
     if edits is None:
         why = describe_step(zone_keys, now.ms)
         what = f"the next step is not safe yet: {why}" if why else "no key is being replaced"

@@ -9,7 +9,6 @@ from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass, field
 from functools import reduce
 from itertools import islice
-from time import thread_time
 from typing import Final
 
 from dns_node.cluster.event import Event
@@ -92,7 +91,7 @@ class ValidityWatch:
     """Finds the zones that don't validate or whose signatures expire soon, and raises alarms.
     *processor_s* returns the processor time used so far."""
 
-    def __init__(self, alarms: Alarms, processor_s: Callable[[], float] = thread_time):
+    def __init__(self, alarms: Alarms, processor_s: Callable[[], float]):
         self._alarms, self._processor_s = alarms, processor_s
         self._budget = WorkBudget()
         self._verifying: dict[WireName, _Checked] = {}
@@ -360,7 +359,7 @@ class ValidityCheck:
 
     def __init__(self, api: NodeApi, member: LocalMember):
         self._api, self._member = api, member
-        self.watch = ValidityWatch(api.alarms)
+        self.watch = ValidityWatch(api.alarms, api.clock.thread_time)
 
     def first_expiry_ms(self) -> int | None:
         """Return when the first signature in this node's store expires, if any is known."""

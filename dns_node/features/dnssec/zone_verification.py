@@ -6,7 +6,6 @@ exception is an NSEC3 record whose name is gone; `_UnpairedHashes` deals with th
 
 from collections.abc import Callable, Iterator
 from itertools import islice
-from time import thread_time
 from typing import Final
 
 from dns_node.cluster.operations.needs import secret_name
@@ -186,8 +185,8 @@ def find_bad_records(change: RecordChange) -> Iterator[NewMistake]:
                 continue
         if not has_signatures(rows.node(zone_id, apex) or {}):
             continue
-        end_s = end_s or thread_time() + REVIEW_S
-        has_time = deadline(thread_time, end_s)
+        end_s = end_s or change.clock.thread_time() + REVIEW_S
+        has_time = deadline(change.clock.thread_time, end_s)
         verification = ZoneVerification(apex)
         verification.advance(rows, zone_id, change.history.at_ms // 1000, has_time)
         if fault := verification.fault:

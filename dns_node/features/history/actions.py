@@ -91,7 +91,7 @@ class HistoryQuery(msgspec.Struct, forbid_unknown_fields=True):
 async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -> Revisions:
     """List the changes that the account may see, newest first."""
     query = call.query
-    found, slices = Revisions([]), Slices()
+    found, slices = Revisions([]), Slices(call.api.reactor)
     try:
         apex = parse_name(query.zone) if query.zone else None
     except ParseError:
@@ -113,7 +113,9 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
                     found.next = found.revisions[-1].revision
                     break
                 describe = partial(_describe, step.row, step.part, shown, query.lines, settings)
-                entry = await run_step(describe, is_slow=is_slow_to_describe(step.row))
+                entry = await run_step(
+                    describe, call.api.reactor, is_slow=is_slow_to_describe(step.row)
+                )
                 entry.undoable = entry.undoable and can_undo(snapshot, step.row)
                 found.revisions.append(entry)
             scanned += 1

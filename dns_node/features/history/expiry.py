@@ -4,7 +4,7 @@
 from collections.abc import Callable
 from itertools import islice
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from dns_node.cluster.operations.expiry import ITEMS_MAX, Expire
 from dns_node.cluster.replication.replica import Replica
@@ -104,9 +104,9 @@ def _outcomes_index(snapshot: LmdbSnapshot, last_index: int) -> int:
     return index if count >= OUTCOMES_MIN else 0
 
 
-async def _find_unused_files(snapshot: LmdbReader) -> tuple[SourceKey, ...]:
+async def _find_unused_files(snapshot: LmdbReader, reactor: Any) -> tuple[SourceKey, ...]:
     """Return some zone files that have a stored copy, although their zones are gone for good."""
-    slices, restorable, found = Slices(), set(), list[SourceKey]()
+    slices, restorable, found = Slices(reactor), set(), list[SourceKey]()
     for deleted in search_deleted_zones(snapshot):
         await slices.rest()
         if deleted is not None:
@@ -153,7 +153,7 @@ class HistoryExpirer:
             details, measured = _search(snapshot, self._examined[1], last, _is_large)
             index = _outcomes_index(snapshot, older_than(max(age_s, OUTCOMES_S_MIN)).index)
             seeks_files = not details and self._seconds() >= self._files_due_s
-            files = await _find_unused_files(snapshot) if seeks_files else ()
+            files = await _find_unused_files(snapshot, self._api.reactor) if seeks_files else ()
         if signatures or details or index or files:
             edits = Edits((Expire(signatures, details, index, files),))
             answer = await self._api.store.change(Actor.of_node("upkeep", self._api.node_id), edits)

@@ -170,13 +170,15 @@ async def history(call: Call[ShowHistory]) -> VerbReply:
     """List revisions, newest first."""
     value = call.query
     lines: list[str] = []
-    slices = Slices()
+    slices = Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         for row in _find_rows(snapshot, value, call.read_filter()):
             await slices.rest()
             if row is not None:
                 more = islice(history_lines(row), HISTORY_LINES_MAX + 1 - len(lines))
-                await run_step(partial(lines.extend, more), is_slow=is_slow_to_describe(row))
+                await run_step(
+                    partial(lines.extend, more), call.api.reactor, is_slow=is_slow_to_describe(row)
+                )
             if len(lines) > HISTORY_LINES_MAX:
                 what = f"the rest is left out after {HISTORY_LINES_MAX} lines"
                 lines.append(f"… {what}; HISTORY zone lists the changes of one zone")

@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncGenerator, Iterator
 from tempfile import SpooledTemporaryFile
-from typing import IO, Annotated
+from typing import IO, Annotated, Any
 
 from msgspec import UNSET, Meta, Struct, UnsetType, field
 
@@ -145,10 +145,10 @@ async def export_zone(call: Call[FileQuery]) -> Text | Stream:
     apex = call.name("zone")
     # Spool to a file, so that a slow client does not keep the snapshot open.
     file = SpooledTemporaryFile(SMALL_OCTETS)  # noqa: SIM115 (it is closed when it was sent)
-    slices = Slices()
+    slices = Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
-        revision = await _find_revision(snapshot, "at", call.query.at)
-        zone = await _find_past(snapshot, apex, revision)
+        revision = await _find_revision(snapshot, "at", call.query.at, call.api.reactor)
+        zone = await _find_past(snapshot, apex, revision, call.api.reactor)
         if not zone.zone_id:
             raise _missing(apex, snapshot, revision)
         is_plain = call.query.view is None and call.query.at is None
@@ -230,9 +230,10 @@ async def list_differences(call: Call[DifferenceQuery]) -> Differences:
     apex, after = call.name("zone"), read_name(query.after)
     begin = b"" if after is None else owner_key(after)
     with call.api.store.snapshot() as snapshot:
-        start = await _find_revision(snapshot, "from", query.start)
-        end = await _find_revision(snapshot, "to", query.to)
-        old, new = await _find_past(snapshot, apex, start), await _find_past(snapshot, apex, end)
+        start = await _find_revision(snapshot, "from", query.start, call.api.reactor)
+        end = await _find_revision(snapshot, "to", query.to, call.api.reactor)
+        old = await _find_past(snapshot, apex, start, call.api.reactor)
+        new = await _find_past(snapshot, apex, end, call.api.reactor)
         if not old.zone_id and not new.zone_id:
             raise _missing(apex, snapshot, end)
         page, last = Differences(start, end, []), apex
@@ -251,7 +252,7 @@ async def list_differences(call: Call[DifferenceQuery]) -> Differences:
                 is_next = owner is not None and (after is None or key > begin)
                 yield (key, owner) if owner is not None and is_next else None
 
-        for _, owner in await find_smallest(places(), query.limit + 1):
+        for _, owner in await find_smallest(places(), query.limit + 1, call.api.reactor):
             found = list(_compare(owner, before(owner), now(owner)))
             if page.rrsets and len(page.rrsets) + len(found) > query.limit:
                 page.next = name_text(last)
@@ -278,7 +279,9 @@ def _without(rrset: RRset | None, other: RRset | None) -> list[str]:
     return records_of(rrset and differing_records(rrset, other))
 
 
-async def _find_revision(snapshot: LmdbReader, parameter: str, text: str | None) -> int:
+async def _find_revision(
+    snapshot: LmdbReader, parameter: str, text: str | None, reactor: Any
+) -> int:
     """Resolve *text*, a revision or a time, to a revision; None means the latest. Raises
     ActionError if it is malformed, in the future, or no longer kept."""
     last = snapshot.revision()
@@ -292,7 +295,7 @@ async def _find_revision(snapshot: LmdbReader, parameter: str, text: str | None)
         if isinstance(moment, int):
             revision = moment
         else:
-            revision, slices = last, Slices()
+            revision, slices = last, Slices(reactor)
             for found in search_revision_at(snapshot, unix_ms(moment)):
                 await slices.rest()
                 revision = revision if found is None else found
@@ -304,10 +307,10 @@ async def _find_revision(snapshot: LmdbReader, parameter: str, text: str | None)
         raise ActionError(code, *error.problems) from None
 
 
-async def _find_past(snapshot: LmdbReader, apex: WireName, revision: int) -> PastZone:
+async def _find_past(snapshot: LmdbReader, apex: WireName, revision: int, reactor: Any) -> PastZone:
     """Return the zone as it was at *revision*. Raises ActionError if its contents are no longer
     kept."""
-    zone, slices = PastZone(snapshot, apex), Slices()
+    zone, slices = PastZone(snapshot, apex), Slices(reactor)
     for row in search_rows(snapshot, apex, revision):
         await slices.rest()
         if row is not None:
@@ -338,7 +341,7 @@ async def list_deleted_zones(call: Call[DeletedZoneQuery]) -> DeletedZones:
     shown = call.read_filter()
     wanted, after = query.search.lower(), read_place(query.after)
     with call.api.store.snapshot() as snapshot:
-        deleted = await _find_deleted(snapshot)
+        deleted = await _find_deleted(snapshot, call.api.reactor)
 
         def places() -> Iterator[tuple[tuple[int, bytes], WireName] | None]:
             for apex, (_, dead) in deleted.items():
@@ -347,7 +350,7 @@ async def list_deleted_zones(call: Call[DeletedZoneQuery]) -> DeletedZones:
                 is_next = is_wanted and (after is None or place > after)
                 yield (place, apex) if is_next else None
 
-        found = await find_smallest(places(), query.limit + 1)
+        found = await find_smallest(places(), query.limit + 1, call.api.reactor)
         times: dict[int, int | None] = {}
         page = DeletedZones([])
         for _, apex in found[: query.limit]:
@@ -368,10 +371,10 @@ def _describe(dead: DeadZone, at_ms: int | None) -> DeletedZone:
     return DeletedZone(name_text(dead.apex), header.serial, header.records, dead.revision, at_ms)
 
 
-async def _find_deleted(snapshot: LmdbReader) -> dict[WireName, tuple[int, DeadZone]]:
+async def _find_deleted(snapshot: LmdbReader, reactor: Any) -> dict[WireName, tuple[int, DeadZone]]:
     """Return the last contents of each deleted zone, with their zone id."""
     found: dict[WireName, tuple[int, DeadZone]] = {}
-    slices = Slices()
+    slices = Slices(reactor)
     for entry in search_deleted_zones(snapshot):
         await slices.rest()
         if entry is not None:
@@ -393,12 +396,12 @@ async def restore_zone(call: Call[RestoreQuery]) -> Changed:
     apex = call.name("zone")
     if call.query.at is not None:
         with call.api.store.snapshot() as snapshot:
-            revision = await _find_revision(snapshot, "at", call.query.at)
+            revision = await _find_revision(snapshot, "at", call.query.at, call.api.reactor)
         return await make(call, BringBack(apex, revision), call.query)
     with call.api.store.snapshot() as snapshot:
         if snapshot.zone(apex) is not None:
             raise ActionError.of(Code.ALREADY_EXISTS, f"The zone {name_text(apex)} exists.")
-        deleted = (await _find_deleted(snapshot)).get(apex)
+        deleted = (await _find_deleted(snapshot, call.api.reactor)).get(apex)
     if deleted is None:
         what = f"The history has no deleted zone {name_text(apex)}"
         raise ActionError.of(

@@ -96,7 +96,7 @@ class LocalNameRemoval(ChangeOptions, kw_only=True):
 async def list_local_names(call: Call[LocalNameFilter]) -> LocalNameList:
     """List the local names."""
     name = name_text(read_name(call.query.name)) if call.query.name else None
-    found, slices, view = [], Slices(), call.query.view
+    found, slices, view = [], Slices(call.api.reactor), call.query.view
     with call.api.store.snapshot() as snapshot:
         settings = in_force(call.api.settings, dict(snapshot.settings()))
         if view and all(each.view != view for each in settings.local_names):
@@ -134,7 +134,7 @@ async def add_local_names(call: Call[object, NewLocalNames]) -> Answer:
     names = call.body.names
     # Parsing is slow, so first refuse what can't fit even in its shortest form.
     check_size(LOCAL_NAMES, sum(_ENTRY_OCTETS_MIN + len(each.name) for each in names))
-    added, slices = list[LocalNameSection](), Slices()
+    added, slices = list[LocalNameSection](), Slices(call.api.reactor)
     reading = ParseContext("/")
     for each in names:
         added.append(read_local_name(structs.asdict(each), "", reading))

@@ -175,7 +175,7 @@ async def _search(
     rrtype = read_parameter("type", parse_type, query.type)
     wanted = RowFilter(query.search, query.name, query.content, rrtype)
     found: list[RecordSet] = []
-    slices, looked_at, last = Slices(), 0, (ROOT, b"")
+    slices, looked_at, last = Slices(call.api.reactor), 0, (ROOT, b"")
     for start in zones:
         await slices.rest()
         if start is None:

@@ -35,7 +35,7 @@ ChangeOptions = messages.ChangeOptions
 async def change(call: Call[object, messages.Change]) -> Changed:
     """Apply several edits, in any number of zones, as one atomic change."""
     body = call.body
-    reader = EditReader(call.default_ttl_s())
+    reader = EditReader(call.default_ttl_s(), call.api.reactor)
     operations = await reader.operations(body.changes)
     if not reader.disabled:
         edits = Edits(operations, await _read_conditions(call, reader))
@@ -122,7 +122,7 @@ async def put_records(call: Call[messages.ViewOptions, messages.Records]) -> Cha
     records = call.body
     name, rrtype = call.path["name"], call.path["type"]
     edit = messages.Replace(name, rrtype, records.records, records.ttl, view=call.query.view)
-    reader = EditReader(call.default_ttl_s())
+    reader = EditReader(call.default_ttl_s(), call.api.reactor)
     operations = (await reader.operation(edit),)
     if not call.is_new_only:
         return _with_notes(await make(call, Edits(operations), call.query), reader)
@@ -152,4 +152,4 @@ async def delete_zone(call: Call[ChangeOptions]) -> Changed:
 
 
 async def _read(call: Call, edit: messages.Edit) -> tuple[Operation, ...]:
-    return (await EditReader(call.api.settings.default_ttl_s).operation(edit),)
+    return (await EditReader(call.api.settings.default_ttl_s, call.api.reactor).operation(edit),)

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TypeVar
+from typing import Any, TypeVar
 
 import msgspec
 from msgspec.structs import replace
@@ -61,8 +61,8 @@ T = TypeVar("T")
 class EditReader:
     """Parses edits, and collects every problem together with its location in the request."""
 
-    def __init__(self, default_ttl_s: int):
-        self._default_ttl_s = default_ttl_s
+    def __init__(self, default_ttl_s: int, reactor: Any = None):  # PENDING
+        self._default_ttl_s, self._reactor = default_ttl_s, reactor
         self.problems: list[ProblemItem] = []
         self.notes: list[Message] = []
         """Warnings about suspicious records, for the reply."""
@@ -73,11 +73,13 @@ class EditReader:
     async def operations(self, edits: Sequence[messages.Edit]) -> tuple[Operation, ...]:
         """Return the operations for *edits*. Raises ActionError listing all problems found so
         far."""
-        found, slices = [], Slices()
+        found, slices = [], Slices(self._reactor)
         for n, edit in enumerate(edits):
             if n:
                 await slices.rest()
-            made = await run_step(partial(self._numbered, edit, n), is_slow=is_long(edit))
+            made = await run_step(
+                partial(self._numbered, edit, n), self._reactor, is_slow=is_long(edit)
+            )
             if made is not None:
                 found.append(made)
             if len(self.problems) >= PROBLEMS_MAX:
@@ -96,7 +98,9 @@ class EditReader:
 
     async def operation(self, edit: messages.Edit) -> Operation:
         """Return the operation for a single *edit*. Raises ActionError listing all problems."""
-        made = await run_step(partial(self._placed, edit, "/0"), is_slow=is_long(edit))
+        made = await run_step(
+            partial(self._placed, edit, "/0"), self._reactor, is_slow=is_long(edit)
+        )
         if made is None or self.problems:
             raise ActionError(Code.INVALID, *self.problems)
         return made
@@ -226,7 +230,7 @@ class EditReader:
         """
         found: list[Precondition] = []
         unmet: list[ProblemItem] = []
-        slices = Slices()
+        slices = Slices(self._reactor)
         for n, condition in enumerate(wanted):
             await slices.rest()
             if len(self.problems) >= PROBLEMS_MAX:
@@ -264,7 +268,7 @@ class EditReader:
         found: list[Precondition] = []
         is_slow = is_long(condition)
         read = partial(self._rrset, condition.name, condition.type, condition.records, at)
-        asked = await run_step(read, is_slow=is_slow)
+        asked = await run_step(read, self._reactor, is_slow=is_slow)
         named = None if condition.zone is None else self.name(condition.zone, f"{at}/zone")
         if asked is None:
             return []
@@ -287,7 +291,7 @@ class EditReader:
             how = "is hidden" if is_hidden else "is not hidden"
             unmet.append(ProblemItem(f"{condition.name} {condition.type} {how}.", at))
         compare = partial(self._compare, condition, *asked[1:], rrset, key or "", stored_note, at)
-        if difference := await run_step(compare, is_slow=is_slow):
+        if difference := await run_step(compare, self._reactor, is_slow=is_slow):
             unmet.append(ProblemItem(f"{condition.name} {condition.type} {difference}.", at))
         elif apex is not None and condition.view is not None:
             found.append(OverlayHas(apex, condition.view, asked[0], asked[1], rrset))

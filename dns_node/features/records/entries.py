@@ -3,13 +3,11 @@
 Errors in the input are reported in a successful reply, together with the parts that were valid.
 """
 
-import time
 from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Annotated, Any, Final, Literal, TypeVar
 
 from msgspec import UNSET, Meta, Struct, UnsetType
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.diagnostics.refusal_codes import Code
@@ -34,6 +32,8 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import RECORDS_MAX, RecordSet, ViewName
 from dns_node.service.actions.rights import in_some_zone, to_edit_in_zone
 from dns_node.service.slices import Slices
+from dns_node.system.threads import run_in_pool
+from dns_node.system.world import Clock
 from dns_node.wire.display import display_name
 from dns_node.wire.names import ROOT, ParseError, name_text, parse_name, spell_name
 from dns_node.wire.rdata import (
@@ -262,13 +262,15 @@ async def read_entered_set(call: Call[object, EnteredSet]) -> ReadSet:
     apex, notes = call.name("zone"), _Notes()
     body = call.body
     _check_size(map(_text_of, body.values))
-    owner, rrtype, rdatas, values = await deferToThread(_read_set, body, apex, notes)
+    owner, rrtype, rdatas, values = await run_in_pool(
+        call.api.reactor, _read_set, body, apex, notes
+    )
     with call.api.store.snapshot() as snapshot:
         places = EntryLookup(call, snapshot, apex, body.view or "")
         existing, default_ttl_s = None, call.api.settings.default_ttl_s
         if owner is not None and rrtype is not None:
             existing, default_ttl_s = places.find(owner.lower(), rrtype, notes.warner(field="name"))
-        reverse, slices = [], Slices()
+        reverse, slices = [], Slices(call.api.reactor)
         for rdata in filter(None, rdatas) if rrtype in (A, AAAA) else ():
             await slices.rest()
             reverse.append(places.find_reverse(rdata))
@@ -356,14 +358,16 @@ async def read_pasted_lines(call: Call[object, PastedLines]) -> ReadLines:
     if len(body.text) > CHARACTERS_MAX or body.text.count("\n") > 2 * LIMITS.records:
         raise ActionError.of(Code.TOO_LARGE, *_TOO_MUCH)
     try:
-        pasted = await deferToThread(lambda: read_pasted(body.text, apex, _allowance()))
+        pasted = await run_in_pool(
+            call.api.reactor, lambda: read_pasted(body.text, apex, _allowance(call.api.clock))
+        )
     except TooLongError:
         raise ActionError.of(Code.TOO_LARGE, *_TOO_MUCH) from None
     for line, reason in pasted.problems:
         _add_note(notes.problems, _sentence(reason), line=line)
     for line, text in pasted.warnings:
         _add_note(notes.warnings, text, line=line)
-    rrsets, slices = [], Slices()
+    rrsets, slices = [], Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         places = EntryLookup(call, snapshot, apex, body.view or "")
         for (owner, rrtype), each in pasted.rrsets.items():
@@ -381,10 +385,10 @@ async def read_pasted_lines(call: Call[object, PastedLines]) -> ReadLines:
     return ReadLines(rrsets, notes.problems, notes.warnings)
 
 
-def _allowance() -> ReadBudget:
+def _allowance(clock: Clock) -> ReadBudget:
     """Return a new budget that limits the parsing work of one request. It measures the CPU time of
     the current thread, so call this in the thread that parses."""
-    return ReadBudget(LIMITS, time.thread_time)
+    return ReadBudget(LIMITS, clock.thread_time)
 
 
 @action(
@@ -403,9 +407,9 @@ async def read_entered_zone(call: Call[object, EnteredZone]) -> ReadZone:
     def read() -> WireName:
         if trim(body.name or "") or not text:
             return read_zone_name(body.name or "", notes.warner(field="name"))
-        return find_file_zone(body.file_name or "", text, _allowance())
+        return find_file_zone(body.file_name or "", text, _allowance(call.api.clock))
 
-    apex = await deferToThread(notes.attempt, read, field="name")
+    apex = await run_in_pool(call.api.reactor, notes.attempt, read, field="name")
     exists = False
     if apex is not None and any(call.may(Need(verb, plain(apex))) for verb in ("read", "create")):
         with call.api.store.snapshot() as snapshot:
@@ -432,13 +436,13 @@ async def read_replacement(call: Call[object, Replacement]) -> Replaced:
     body = call.body
     _check_size(data for rrset in body.rrsets for data in rrset.records)
     try:
-        return await deferToThread(_replace_all, body)
+        return await run_in_pool(call.api.reactor, _replace_all, body, call.api.clock)
     except TooLongError:
         raise ActionError.of(Code.TOO_LARGE, *_TOO_MUCH) from None
 
 
-def _replace_all(body: Replacement) -> Replaced:
-    notes, allowance, records = _Notes(), _allowance(), []
+def _replace_all(body: Replacement, clock: Clock) -> Replaced:
+    notes, allowance, records = _Notes(), _allowance(clock), []
     old, new = trim(body.old), trim(body.new)
 
     def replace(rrset: StoredData, warn: Warn) -> list[str]:
@@ -467,7 +471,7 @@ async def read_display(call: Call[object, PlainTexts]) -> DisplayTexts:
     """Return the Unicode forms of names and record data, and the fields of the data."""
     body = call.body
     _check_size([*body.names, *(value.data for value in body.values)])
-    return await deferToThread(_display_all, body)
+    return await run_in_pool(call.api.reactor, _display_all, body)
 
 
 def _display_all(body: PlainTexts) -> DisplayTexts:

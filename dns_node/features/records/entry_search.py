@@ -60,7 +60,7 @@ async def search_entries(call: Call[EntryQuery]) -> FoundEntries:
         settings = in_force(call.api.settings, dict(snapshot.settings()))
     words = [_search_term(word) for word in query.search.split()]
     found: list[FoundEntry] = []
-    slices = Slices()
+    slices = Slices(call.api.reactor)
     for entry in _entries(settings, call.api.store.now_ms() / 1000):
         await slices.rest()
         if query.view and entry.view not in (None, query.view):

@@ -155,7 +155,7 @@ async def show(call: Call[Show]) -> VerbReply:
             which = "" if value.zone is None else f" {name_text(value.zone)}"
             missing = f"no zone{which} here holds {name}; ZONE list shows the zones"
             return VerbReply((missing, *note_local_name(call, snapshot, value.owner)), REFUSED)
-        lines, octets, slices = [], 0, Slices()
+        lines, octets, slices = [], 0, Slices(call.api.reactor)
         for line in _record_lines(zone, value):
             await slices.rest()
             lines.append(line)
@@ -182,7 +182,7 @@ async def show(call: Call[Show]) -> VerbReply:
 async def list_shown(call: Call[Show]) -> messages.RecordSets:
     """Return the records that SHOW selects, for JSON output."""
     wanted = call.query
-    rrsets, slices = [], Slices()
+    rrsets, slices = [], Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         zone = find_shown(snapshot, call.api.settings, wanted)
         for owner, marked in () if zone is None else zone.select(wanted.owner, wanted.rrtype):
@@ -272,7 +272,7 @@ async def export(call: Call[ExportZone]) -> VerbReply:
             for owner, node in seen.walk(seen_header.zone_id)
             for rrset in rrsets_of(without_signing(node) if is_signed_here else node)
         )
-        lines, slices = [], Slices()
+        lines, slices = [], Slices(call.api.reactor)
         zone = ZoneRecords(snapshot, value.apex, header, value.view_name)
         records = zone_file_lines(value.apex, rrsets, zone.comment_on)
         for line in chain(records, remark_on_disabled(zone)):

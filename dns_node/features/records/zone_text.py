@@ -1,9 +1,6 @@
 """A read-only request that parses zone file lines for a client."""
 
-import time
-
 from msgspec import Struct
-from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
@@ -15,6 +12,8 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.actions.rights import to_edit_in_zone
+from dns_node.system.threads import run_in_pool
+from dns_node.system.world import Clock
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrset import WireName
@@ -69,14 +68,14 @@ async def read_text(call: Call[object, ZoneText]) -> WrittenSets:
     nothing."""
     apex = call.name("zone")
     try:
-        return await deferToThread(_read, call.body.text, apex)
+        return await run_in_pool(call.api.reactor, _read, call.body.text, apex, call.api.clock)
     except InputError as error:
         items = (ProblemItem(_placed(f"{p.where}: {p.what}"), "/text") for p in error.problems[:20])
         raise ActionError(Code.INVALID, *items) from None
 
 
-def _read(text: str, apex: WireName) -> WrittenSets:
-    found = read_records("line", text, apex, ReadBudget(LIMITS, time.thread_time))
+def _read(text: str, apex: WireName, clock: Clock) -> WrittenSets:
+    found = read_records("line", text, apex, ReadBudget(LIMITS, clock.thread_time))
     comments = read_comments(text, apex)
     rrsets = [
         WrittenSet(

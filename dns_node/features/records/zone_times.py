@@ -39,7 +39,7 @@ class ZoneTimes:
 
     async def follow(self, snapshot: LmdbReader) -> None:
         """Add all new revisions in *snapshot* to the index."""
-        slices = Slices()
+        slices = Slices(self._api.reactor)
         while self._revision < snapshot.revision():
             # A concurrent call may advance the index while this call is paused.
             before = self._revision

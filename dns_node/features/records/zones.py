@@ -108,7 +108,7 @@ class ZoneListing:
 
     async def _list_by_name(self, call: Call[ZoneQuery], snapshot: LmdbReader) -> Zones:
         query = call.query
-        slices, found, private = Slices(), Zones([]), _find_private(call, snapshot)
+        slices, found, private = Slices(call.api.reactor), Zones([]), _find_private(call, snapshot)
         for zone in _search(call, snapshot, read_name(query.after)):
             await slices.rest()
             if zone is None:
@@ -132,7 +132,7 @@ class ZoneListing:
                 place = place_of(sign * self._number(call, *zone), zone[0])
                 yield (place, zone) if after is None or place > after else None
 
-        found = await find_smallest(places(), query.limit + 1)
+        found = await find_smallest(places(), query.limit + 1, call.api.reactor)
         private = _find_private(call, snapshot)
         page = Zones(
             [self.describe_zone(call, snapshot, *zone, private) for _, zone in found[: query.limit]]

@@ -127,7 +127,7 @@ def describe_setting(state: SettingState, may_see_all: bool) -> Setting:
 async def put_setting(call: Call[ChangeOptions, NewValue]) -> Answer:
     """Change a setting of the whole cluster."""
     edit = SetSetting(call.path["name"], call.body.value)
-    operation = await EditReader(call.api.settings.default_ttl_s).operation(edit)
+    operation = await EditReader(call.api.settings.default_ttl_s, call.api.reactor).operation(edit)
     return await submit(call, Edits((operation,)))
 
 

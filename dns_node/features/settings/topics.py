@@ -112,7 +112,7 @@ def _in_force(call: Call, state: SettingState, may_see_all: bool) -> SettingInFo
 @action("GET /v1/setting-authors", SettingAuthors, right=Need("read"), is_search=True)
 async def list_authors(call: Call) -> SettingAuthors:
     """List who last changed each setting, according to the recent history."""
-    found, slices = SettingAuthors([]), Slices()
+    found, slices = SettingAuthors([]), Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         wanted = {name for name, _ in snapshot.settings() if name in ALL}
         for value in islice(snapshot.stored_histories(), REVISIONS_MAX):

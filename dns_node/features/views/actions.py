@@ -84,7 +84,7 @@ async def show_views(call: Call) -> ViewList:
     """List the views, with the zones that the account may read. An account that may not read
     everything gets only the views that have records or a private zone among its zones."""
     with call.api.store.snapshot() as snapshot:
-        summaries = await list_views(snapshot, call.api.settings)
+        summaries = await list_views(snapshot, call.api.settings, call.api.reactor)
     shown = call.read_filter()
     summaries = [each for each in summaries if _may_name(shown, each)]
     found = (_describe(call, each) for each in summaries)

@@ -1,13 +1,9 @@
 """Keeps the node's copy of the geo database (`store.geo_copy`) equal to the operator's file."""
 
 import logging
-from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Final
-
-from twisted.internet.defer import Deferred
-from twisted.internet.threads import deferToThread
+from typing import Final
 
 from dns_node.config.schema import Settings
 from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check
@@ -16,6 +12,7 @@ from dns_node.service.scheduler import task
 from dns_node.store.generation import GEO_COPY
 from dns_node.store.geo_copy import GeoContents, Stamp, is_copy_intact, stamp_of, take_copy
 from dns_node.system.systemd_service import describe_file_error
+from dns_node.system.threads import run_in_pool
 
 GEO_DATABASE: Final = AlarmKind("geo database", place=Place("setting", "geo_database")).about()
 RETRY_POLLS: Final = 60
@@ -27,12 +24,10 @@ _log = logging.getLogger("dns_node")
 
 
 class GeoWatch:
-    """Copies the geo database into *data_dir*.  *run* calls a function in another thread."""
+    """Copies the geo database into *data_dir*."""
 
-    def __init__(
-        self, api: NodeApi, data_dir: str, run: Callable[..., Deferred[Any]] = deferToThread
-    ):
-        self._api, self._directory, self._run = api, Path(data_dir), run
+    def __init__(self, api: NodeApi, data_dir: str):
+        self._api, self._directory = api, Path(data_dir)
         self._seen: Stamp | None = None
         self._tried: Stamp | None = None
         self._failure = ""
@@ -92,11 +87,11 @@ class GeoWatch:
         self._polls += 1
         if self._polls % COMPARE_POLLS:
             return False
-        return not await self._run(is_copy_intact, path, self._directory)
+        return not await run_in_pool(self._api.reactor, is_copy_intact, path, self._directory)
 
     async def _copy(self, path: Path) -> None:
         try:
-            contents = await self._run(take_copy, path, self._directory)
+            contents = await run_in_pool(self._api.reactor, take_copy, path, self._directory)
         except Exception as error:  # A damaged file can make the reader raise anything.
             self._failure = getattr(error, "strerror", None) or str(error) or type(error).__name__
         else:

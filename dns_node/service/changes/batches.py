@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from itertools import islice
-from typing import Final
+from typing import Any, Final
 
 from twisted.internet.defer import Deferred, ensureDeferred
 
@@ -36,8 +36,8 @@ Results = dict[Pending, Decision | Exception]
 class Batches:
     """Calls the leader through *access*. *timeout_s()* returns how long to wait for a leader."""
 
-    def __init__(self, access: LeaderAccess, timeout_s: Callable[[], float]):
-        self._access, self._timeout_s = access, timeout_s
+    def __init__(self, access: LeaderAccess, timeout_s: Callable[[], float], reactor: Any):
+        self._access, self._timeout_s, self._reactor = access, timeout_s, reactor
         self._ready: dict[str, list[Pending]] = {}
         """The submissions of each actor. Actors share no call, so that each gets a fair share."""
 
@@ -70,7 +70,7 @@ class Batches:
         for pending in batch:
             if pending not in results:  # Alone, it can wait for a lock without delaying the others.
                 ensureDeferred(self._send_unordered([pending]))
-        await deliver(results)
+        await self.deliver(results)
 
     async def call(
         self,
@@ -112,6 +112,20 @@ class Batches:
             return dict.fromkeys(decided, error)
         return decided
 
+    async def deliver(self, results: Results) -> None:
+        """Let the requests continue with their *results*, in order."""
+        slices = Slices(self._reactor)
+        for pending, result in results.items():
+            await slices.rest()
+            if isinstance(result, NotServedError):
+                is_unknown = result.may_have_effect or pending.may_have_effect
+                error = type(result)(result.why, result.hint, may_have_effect=is_unknown)
+                pending.decided.errback(error)
+            elif isinstance(result, Exception):
+                pending.decided.errback(result)
+            else:
+                pending.decided.callback(result)
+
 
 def first_batch(waiting: Iterable[Pending]) -> list[Pending]:
     """Return as many of the first *waiting* submissions as fit into one call."""
@@ -123,18 +137,3 @@ def first_batch(waiting: Iterable[Pending]) -> list[Pending]:
             break
         batch.append(pending)
     return batch
-
-
-async def deliver(results: Results) -> None:
-    """Let the requests continue with their *results*, in order."""
-    slices = Slices()
-    for pending, result in results.items():
-        await slices.rest()
-        if isinstance(result, NotServedError):
-            is_unknown = result.may_have_effect or pending.may_have_effect
-            error = type(result)(result.why, result.hint, may_have_effect=is_unknown)
-            pending.decided.errback(error)
-        elif isinstance(result, Exception):
-            pending.decided.errback(result)
-        else:
-            pending.decided.callback(result)

@@ -6,7 +6,6 @@ are merged in at the end, the last of them under a lock on the zone. If the node
 zone is unchanged, and the cluster deletes the staged rows after an hour.
 """
 
-import secrets
 from collections import deque
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import AbstractContextManager, suppress
@@ -15,10 +14,8 @@ from functools import partial
 from typing import Any, Final, Protocol, TypeVar
 
 import msgspec
-from twisted.internet import reactor as _reactor
 from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.internet.task import deferLater
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
 from dns_node.cluster.operations.members import Trim
@@ -51,6 +48,8 @@ from dns_node.service.signing.signing_messages import (
     encode_slices,
 )
 from dns_node.store.reader import LmdbReader
+from dns_node.system.threads import run_in_pool
+from dns_node.system.world import World
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -63,7 +62,6 @@ STARTS_MAX: Final = 3
 """Maximum number of signing runs. A run restarts if the whole zone is replaced meanwhile."""
 SIGNER: Final = Actor("signer")
 
-reactor: Any = _reactor
 T = TypeVar("T")
 
 
@@ -113,8 +111,8 @@ class LargeSigning:
     """Signs the large zones of changes, one change at a time. *under_way* maps each zone being
     signed to its progress: (names done, total names)."""
 
-    def __init__(self, store: SignedStore):
-        self._store = store
+    def __init__(self, store: SignedStore, world: World, reactor: Any):
+        self._store, self._world, self._reactor = store, world, reactor
         self._semaphore = FairSemaphore(1)
         self.under_way: dict[WireName, tuple[int, int]] = {}
         self._process: SigningProcess | None = None
@@ -187,7 +185,7 @@ class LargeSigning:
     ) -> Answer:
         """Sign each large zone of *edits* into a staging area, then publish them all at once."""
         started = [
-            StagedZone(zone, secrets.token_bytes(OPERATION_ID_OCTETS)) for zone in edits.large
+            StagedZone(zone, self._world.rng.randbytes(OPERATION_ID_OCTETS)) for zone in edits.large
         ]
         ahead += started
         if any(each.edited is not None for each in edits.large):
@@ -201,7 +199,9 @@ class LargeSigning:
 
         await plan()  # This leaves little to do while the zones are locked.
         zones = [Resource.zone(each.apex) for each in edits.large]
-        return await _retry(partial(self._store.change_as_planned, actor, zones, plan, options))
+        return await self._retry(
+            partial(self._store.change_as_planned, actor, zones, plan, options)
+        )
 
     async def _write_rows(self, ahead: StagedZone, note: ProgressCallback, is_afresh: bool) -> None:
         """Sign a zone and stage its rows, which are not served yet."""
@@ -213,14 +213,14 @@ class LargeSigning:
         )
         for owner, node in zone.changed.items():
             order.changed[owner] = compose_node(owner, node) if node else b""
-        process = SigningProcess(order, self._store.environment())
+        process = SigningProcess(self._world, order, self._store.environment())
         under_way: deque[Deferred[Answer]] = deque()
         self._process = process
         try:
-            begun = await _in_thread(partial(process.take, Begun))
+            begun = await run_in_pool(self._reactor, process.take, Begun)
             assert begun is not None, "the first message is Begun"
             ahead.since = begun.revision
-            while (signed := await _in_thread(partial(process.take, Signed))) is not None:
+            while (signed := await run_in_pool(self._reactor, process.take, Signed)) is not None:
                 for octets in signed.slices:
                     if len(under_way) == SLICES_AHEAD:
                         _check(await under_way.popleft())
@@ -242,7 +242,7 @@ class LargeSigning:
             now, keys = self._store.signing_time(), self._store.keys()
             work = partial(
                 find_remainder, zone=ahead.zone, stage=ahead.stage, since=ahead.since, keys=keys,
-                now=now,
+                now=now, rng=self._world.rng,
             )  # fmt: skip
             left = await self._store.plan(SIGNER.interface, work)
             if len(left.nodes.nodes) <= CAUGHT_UP:
@@ -255,9 +255,9 @@ class LargeSigning:
     async def _write(self, stage: bytes, octets: bytes) -> Answer:
         """Write one batch of signed rows to *stage*. Retried if the outcome is unknown."""
         edits = Edits((StageRows(stage, msgspec.Raw(octets), is_single=True),))
-        answer = await _retry(partial(self._store.change, SIGNER, edits))
+        answer = await self._retry(partial(self._store.change, SIGNER, edits))
         if isinstance(answer, Unknown):
-            return await _retry(partial(self._store.change, SIGNER, edits))
+            return await self._retry(partial(self._store.change, SIGNER, edits))
         return answer
 
     async def _delete(self, stages: list[bytes]) -> None:
@@ -268,16 +268,15 @@ class LargeSigning:
             if found:
                 await self._store.change(SIGNER, Edits((Trim(0, (), found),)))
 
-
-async def _retry(change: Callable[[], Awaitable[Answer]]) -> Answer:
-    """Call *change* and return its answer, retrying temporary refusals so that minutes of signing
-    are not lost to a leader election."""
-    for _ in range(TRIES_MAX - 1):
-        answer = await change()
-        if not (isinstance(answer, Refused) and answer.is_temporary):
-            return answer
-        await _pause()
-    return await change()
+    async def _retry(self, change: Callable[[], Awaitable[Answer]]) -> Answer:
+        """Call *change* and return its answer, retrying temporary refusals so that minutes of
+        signing are not lost to a leader election."""
+        for _ in range(TRIES_MAX - 1):
+            answer = await change()
+            if not (isinstance(answer, Refused) and answer.is_temporary):
+                return answer
+            await deferLater(self._reactor, 1.0)
+        return await change()
 
 
 def _check(answer: Answer) -> None:
@@ -287,11 +286,3 @@ def _check(answer: Answer) -> None:
     if not isinstance(answer, Done):
         why = " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
         raise StoreError(f"the signed records could not be written: {why}")
-
-
-async def _in_thread(work: Callable[[], T]) -> T:
-    return await deferToThread(work) if reactor.running else work()
-
-
-def _pause() -> Awaitable[None]:
-    return deferLater(reactor, 1.0)

@@ -4,18 +4,16 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Any, Final, TypeVar
 
-from twisted.internet import reactor as _reactor
 from twisted.internet.defer import DeferredLock, DeferredSemaphore
-from twisted.internet.threads import deferToThread
 
 from dns_node.diagnostics.errors import StoreError
+from dns_node.system.threads import run_in_pool
 
 WAITING_MAX: Final = 20
 """Maximum number of queued jobs per actor."""
 THREADS_MAX: Final = 4
 """Number of actors served concurrently, so that one actor's long job does not block the others."""
 
-reactor: Any = _reactor
 T = TypeVar("T")
 
 
@@ -53,13 +51,12 @@ class FairSemaphore:
 class LargeWork:
     """Runs long jobs in threads, sharing them fairly among actors."""
 
-    def __init__(self) -> None:
+    def __init__(self, reactor: Any):
+        self._reactor = reactor
         self._locks = FairSemaphore(THREADS_MAX)
 
     async def run(self, actor: str, work: Callable[[], T]) -> T:
         """Run *work* in a thread and return its result or raise its exception. Raises StoreError if
         *actor* has too many jobs queued."""
-        if not reactor.running:
-            return work()
         async with self._locks.take(actor):
-            return await deferToThread(work)
+            return await run_in_pool(self._reactor, work)

@@ -1,8 +1,8 @@
 """Client for the leader's change service: submits small changes, and takes locks for the rest."""
 
-import os
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from random import Random
 from typing import Any, Final
 
 from twisted.internet.defer import TimeoutError as DeferredTimeoutError
@@ -30,12 +30,18 @@ class LeaderClient:
     """
 
     def __init__(
-        self, access: LeaderAccess, locks: LockTable, timeout_s: Callable[[], float], clock: Any
+        self,
+        access: LeaderAccess,
+        locks: LockTable,
+        timeout_s: Callable[[], float],
+        reactor: Any,
+        rng: Random,
     ):
-        self._access, self._locks, self._timeout_s, self._clock = access, locks, timeout_s, clock
+        self._access, self._locks, self._timeout_s = access, locks, timeout_s
+        self._reactor, self._rng = reactor, rng
         self._keys: set[bytes] = set()
         self._timer: Any = None
-        self.batches = Batches(access, timeout_s)
+        self.batches = Batches(access, timeout_s, reactor)
 
     async def catch_up(self) -> None:
         """Wait until this node's store has every change that was acknowledged before this call.
@@ -46,7 +52,7 @@ class LeaderClient:
         """Catch up before a read, and return whether that has succeeded. A read can be answered
         from a store that is behind, so its timeouts don't stretch while data is arriving."""
         try:
-            await ensureDeferred(self.catch_up()).addTimeout(2 * self._timeout_s(), self._clock)
+            await ensureDeferred(self.catch_up()).addTimeout(2 * self._timeout_s(), self._reactor)
         except (StoreError, DeferredTimeoutError):
             return False
         return True
@@ -60,9 +66,9 @@ class LeaderClient:
             await self.catch_up()
             yield
             return
-        key = os.urandom(KEY_OCTETS)
+        key = self._rng.randbytes(KEY_OCTETS)
         if not self._keys:
-            self._timer = self._clock.callLater(RENEW_S, self._renew)
+            self._timer = self._reactor.callLater(RENEW_S, self._renew)
         self._keys.add(key)
         try:
             await self._acquire(LockRequest(key, actor, resources))
@@ -75,9 +81,9 @@ class LeaderClient:
             self._access.calls.notify(messages.UNLOCK, messages.encode([key]))
 
     async def _acquire(self, request: LockRequest) -> None:
-        end_s = self._clock.seconds() + WAIT_S_MAX
+        end_s = self._reactor.seconds() + WAIT_S_MAX
         while not await self._ask(request):  # A lease can expire if either node is slow.
-            if self._clock.seconds() >= end_s:
+            if self._reactor.seconds() >= end_s:
                 raise StoreError(*messages.LOCKED.reasons)
 
     async def _ask(self, request: LockRequest) -> bool:
@@ -93,6 +99,6 @@ class LeaderClient:
         return messages.parse_flag(result)
 
     def _renew(self) -> None:
-        self._timer = self._clock.callLater(RENEW_S, self._renew)
+        self._timer = self._reactor.callLater(RENEW_S, self._renew)
         self._locks.renew(self._keys)
         self._access.calls.notify(messages.RENEW, messages.encode(list(self._keys)))

@@ -11,7 +11,7 @@ from typing import Final
 from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.cluster.replication.leader_calls import NotServedError, OlderLeaderError
-from dns_node.service.changes.batches import Batches, Pending, Results, deliver, first_batch
+from dns_node.service.changes.batches import Batches, Pending, Results, first_batch
 from dns_node.service.changes.leader_messages import Decision, Delegated, Submission, encode
 
 _INTERRUPTED: Final = "INTERRUPTED."
@@ -88,7 +88,7 @@ class Pipeline:
         results = await self._decide(batch)
         if next(self._ready(), None) is batch[0]:  # No leader has decided it.
             self._go_on_after(results)
-        await deliver(results)
+        await self._batches.deliver(results)
 
     def _go_on_after(self, results: Results) -> None:
         for turn, result in list(zip(self._undecided, results.values(), strict=False)):

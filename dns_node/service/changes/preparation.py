@@ -6,6 +6,7 @@ No I/O and no shared state, so this may run in any thread.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
+from random import Random
 from typing import Final
 
 import msgspec
@@ -72,6 +73,7 @@ from dns_node.service.signing.zone_signing import evaluate_unsigned, sign_comman
 from dns_node.store.history import UNDO_REASON
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rewind import revision_at
+from dns_node.system.world import Clock
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -96,6 +98,8 @@ class ChangeContext(msgspec.Struct, frozen=True):
     keys: Mapping[str, bytes]
     host: Host
     validation: Validation
+    clock: Clock
+    rng: Random
     must_be_quick: bool = False
     """Whether other work waits while the change is prepared."""
     is_in_order: bool = False
@@ -145,8 +149,8 @@ def prepare(
         actor, asked = extend_self(snapshot, actor, asked, given.now.ms)
     edits = _for_schema(snapshot, asked, meta.schema)
     change = PendingChange(
-        snapshot, actor, edits, options, given.settings, given.now, given.host, given.keys,
-        given.must_be_quick,
+        snapshot, actor, edits, options, given.settings, given.now, given.host, given.rng,
+        given.keys, given.must_be_quick,
     )  # fmt: skip
     change = validation.rewrite(change)
     edits = change.edits
@@ -189,7 +193,7 @@ def prepare(
         return command
     for guard in validation.command_guards:
         guard(change, command)
-    if answer := _simulate(change, command, validation) or _answer_repetition(change, command):
+    if answer := _simulate(change, command, given) or _answer_repetition(change, command):
         return answer
     if snapshot.damage.first:
         # Fail here if the command needs a damaged row. In the log, it would block all later ones.
@@ -224,7 +228,7 @@ def _seal_and_find_large(change: PendingChange) -> PendingChange:
     """Return *change* with the passwords in its settings encrypted, and with `Edits.large` listing
     the zones that must be signed in advance."""
     snapshot, keys = change.snapshot, change.keys
-    edits = seal_settings(snapshot, change.edits, keys)
+    edits = seal_settings(snapshot, change.edits, keys, change.rng)
     edits = find_large(snapshot, edits, keys, change.now, is_forced=change.options.is_forced)
     return structs.replace(change, edits=edits)
 
@@ -316,7 +320,7 @@ def _derive_before_signing(
     return replace(change.edits, operations=operations, loss=deferred.loss)
 
 
-def _simulate(change: PendingChange, command: Command, validation: Validation) -> Answer | None:
+def _simulate(change: PendingChange, command: Command, given: ChangeContext) -> Answer | None:
     """Simulate *command* if needed to answer a dry run or detect a mass deletion. Return the dry
     run's result or the refusal, or None if the command should be proposed."""
     snapshot, edits, options = change.snapshot, change.edits, change.options
@@ -335,14 +339,16 @@ def _simulate(change: PendingChange, command: Command, validation: Validation) -
     accepted = AcceptedChange(
         snapshot, command, snapshot.with_whole_settings(history), change.settings, change.host
     )
-    reviewed = RecordChange(snapshot, history, change.settings, is_thorough=True, effects=effects)
+    reviewed = RecordChange(
+        snapshot, history, change.settings, given.clock, is_thorough=True, effects=effects
+    )
     return structs.replace(
         answer,
         extent=compute_extent(snapshot, history.zones, shown, effects),
         consequences=(
-            *validation.warnings(Occasion.DRY_RUN, accepted),
+            *given.validation.warnings(Occasion.DRY_RUN, accepted),
             *find_hiding_ahead(snapshot, history, change.settings, options),
-            *validation.mistakes(reviewed),
+            *given.validation.mistakes(reviewed),
         ),
         replaced=find_replaced(snapshot, history, shown, options, change.settings),
     )

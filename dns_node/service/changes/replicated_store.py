@@ -5,14 +5,12 @@ it grants this node a lock (`locked_changes`). No answer is based on a possibly 
 Arguments and results are structured values; only the interfaces format them as text.
 """
 
-import os
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from typing import Any, Final, Protocol, TypeVar
 
 from msgspec import structs
-from twisted.internet import reactor as _reactor
 from twisted.internet.task import deferLater
 
 from dns_node.cluster.operations import command as log
@@ -57,9 +55,8 @@ from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options,
 from dns_node.service.requests.resources import Resource
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
+from dns_node.system.world import World
 from dns_node.wire.rrset import WireName
-
-reactor: Any = _reactor
 
 STARTUP_WAIT_S: Final = 5.0
 """Maximum wait for the cluster to form and for voters to receive its keys. This is enough if all
@@ -100,6 +97,8 @@ class ReplicatedStore:
         settings: Callable[[], Settings],
         validation: Validation,
         *,
+        world: World,
+        reactor: Any,
         keys: Callable[[], Mapping[str, bytes]] = dict,
         awaits_keys: Callable[[], bool] = lambda: False,
         find_known: FindKnown = _no_known_domains,
@@ -107,24 +106,31 @@ class ReplicatedStore:
         host: Host = Host(),  # noqa: B008 - It is immutable.
     ):
         self.keys, self.host = keys, host
+        self._world, self._reactor = world, reactor
         self._awaits_keys, self._find_known = awaits_keys, find_known
         self._replica, self._machine, self._settings = replica, machine, settings
         self._validation = validation
         self._reports = Reports(
-            self.open_machine, settings, self.now_ms, validation, lambda: self.host
+            self.open_machine,
+            settings,
+            self.now_ms,
+            validation,
+            lambda: self.host,
+            world.clock,
+            reactor,
         )
         self._visibility = VisibilityWaits(
             replica, is_mute, lambda: settings().cluster.command_timeout_s, reactor.seconds
         )
-        self._large_work = LargeWork()
+        self._large_work = LargeWork(reactor)
         locks = LockTable(reactor)
         self._service = LeaderService(replica, locks, self.change_context, self.shared_snapshot)
         self._leader = LeaderClient(
-            replica.access, locks, lambda: settings().cluster.command_timeout_s, reactor
+            replica.access, locks, lambda: settings().cluster.command_timeout_s, reactor, world.rng
         )
         self._decider = Decider(self, self._leader, replica, reactor.seconds)
-        self.large_signing = LargeSigning(self)
-        self._rng = b""
+        self.large_signing = LargeSigning(self, world, reactor)
+        self._random_octets = b""
         self._has_begun = False
 
     def open_machine(self) -> StoreMachine:
@@ -173,9 +179,9 @@ class ReplicatedStore:
         Returns after at most `STARTUP_WAIT_S`; the request is then refused with the reason.
         Raises StoreError while the store is closed.
         """
-        until_s = reactor.seconds() + STARTUP_WAIT_S
-        while self._is_starting(with_keys) and reactor.seconds() < until_s:
-            await deferLater(reactor, POLL_S)
+        until_s = self._reactor.seconds() + STARTUP_WAIT_S
+        while self._is_starting(with_keys) and self._reactor.seconds() < until_s:
+            await deferLater(self._reactor, POLL_S)
 
     def _is_starting(self, with_keys: bool) -> bool:
         self._has_begun = self._has_begun or self.is_formed()
@@ -401,10 +407,10 @@ class ReplicatedStore:
     def new_id(self) -> bytes:
         """Return a new operation id. Random octets are fetched in batches, because each system call
         releases the GIL and this thread then has to wait to get it back."""
-        if not self._rng:
-            self._rng = os.urandom(OPERATION_ID_OCTETS * IDS_AT_ONCE)
-        found = new_operation_id(self._replica.progress.own_applied, self._rng)
-        self._rng = self._rng[OPERATION_ID_OCTETS:]
+        if not self._random_octets:
+            self._random_octets = self._world.rng.randbytes(OPERATION_ID_OCTETS * IDS_AT_ONCE)
+        found = new_operation_id(self._replica.progress.own_applied, self._random_octets)
+        self._random_octets = self._random_octets[OPERATION_ID_OCTETS:]
         return found
 
     async def plan(self, name: str, work: Callable[[LmdbReader], Planned]) -> Planned:
@@ -420,7 +426,13 @@ class ReplicatedStore:
     def change_context(self) -> ChangeContext:
         """Return the settings, time and keys with which this node prepares changes."""
         return ChangeContext(
-            self._settings(), self.signing_time(), self.keys(), self.host, self._validation
+            self._settings(),
+            self.signing_time(),
+            self.keys(),
+            self.host,
+            self._validation,
+            self._world.clock,
+            self._world.rng,
         )
 
     def find_consequences(

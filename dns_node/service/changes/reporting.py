@@ -11,8 +11,6 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple, TypeVar
 
 from msgspec import structs
-from twisted.internet import reactor as _reactor
-from twisted.internet.threads import deferToThread
 
 from dns_node.cluster.operations import command as log
 from dns_node.cluster.operations.command import Command
@@ -50,9 +48,9 @@ from dns_node.service.requests.routed_names import ROUTES, read_routes
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.store.recent_history import RecentHistory
+from dns_node.system.threads import run_in_pool
+from dns_node.system.world import Clock
 from dns_node.wire.rrset import WireName
-
-reactor: Any = _reactor
 
 _UNEXAMINED_INTERFACES: Final = frozenset({SIGNER.interface, POOL_INTERFACE, "alias", "kv"})
 """Interfaces whose changes are not checked for hidden records, because they only maintain existing
@@ -90,7 +88,10 @@ class Reports:
         now_ms: Callable[[], int],
         validation: Validation,
         host: Callable[[], Host],
+        clock: Clock,
+        reactor: Any,
     ):
+        self._clock, self._reactor = clock, reactor
         self._machine, self._settings, self._now_ms = machine, settings, now_ms
         self._validation, self._host = validation, host
         self.recent = RecentHistory()
@@ -151,7 +152,9 @@ class Reports:
             if (row := latest.history(answer.revision)) is None:
                 return answer
             snapshot = RecentHistory().snapshot_at(latest, answer.revision)
-            return examine(RecordChange(snapshot, row, settings, is_thorough), may_hide=True)
+            return examine(
+                RecordChange(snapshot, row, settings, self._clock, is_thorough), may_hide=True
+            )
 
         latest = self._machine().shared_snapshot()
         snapshot = self.recent.snapshot_at(latest, answer.revision)
@@ -159,7 +162,9 @@ class Reports:
         if row is not None:
             may_hide = not is_harmless(snapshot, row, self._routed_domains(latest, settings))
             if not may_hide or is_quick(snapshot, row):
-                change = RecordChange(snapshot, row, settings, is_thorough, recent=self.recent)
+                change = RecordChange(
+                    snapshot, row, settings, self._clock, is_thorough, recent=self.recent
+                )
                 return examine(change, may_hide=may_hide)
         return await self._in_thread(examine_slowly)
 
@@ -192,7 +197,7 @@ class Reports:
             with self._machine().writer.lend() as snapshot:
                 return work(snapshot)
 
-        return await deferToThread(run) if reactor.running else run()
+        return await run_in_pool(self._reactor, run)
 
     def find_consequences(
         self, command: Command, done: log.Applied, options: Options

@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from itertools import islice
+from random import Random
 from typing import Any, Final
 
 import msgspec
@@ -32,6 +33,7 @@ from dns_node.service.requests.resources import Resource
 from dns_node.store.history import HistoryRow
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.recent_history import RecentHistory
+from dns_node.system.world import Clock
 from dns_node.wire.names import name_text
 
 MISTAKES_MAX: Final = 10
@@ -52,6 +54,7 @@ class PendingChange(msgspec.Struct, frozen=True):
     settings: Settings
     now: SigningTime
     host: Host
+    rng: Random
     keys: Mapping[str, bytes] = {}
     """The cluster keys by id."""
     must_be_quick: bool = False
@@ -82,6 +85,7 @@ class RecordChange(msgspec.Struct, frozen=True):
     snapshot: LmdbSnapshot
     history: HistoryRow
     settings: Settings
+    clock: Clock
     is_thorough: bool
     effects: Effects | None = None
     recent: RecentHistory | None = None

@@ -2,7 +2,6 @@
 
 import errno
 from collections.abc import Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
 from typing import Final
@@ -14,6 +13,8 @@ import dns.name
 import dns.rcode
 import dns.rdatatype
 
+from dns_node.system.world import World
+from dns_node.transports.dns_client import Endpoint, Stream, ask_udp, is_truncated
 from dns_node.transports.source_addresses import Sources, bind_address
 from dns_node.wire.rrtypes import DS
 
@@ -46,12 +47,12 @@ class ParentDs:
 
 
 def ask_parent(
-    zone: str, servers: Mapping[str, Sequence[str]], sources: Sources | None = None
+    world: World, zone: str, servers: Mapping[str, Sequence[str]], sources: Sources | None = None
 ) -> ParentDs:
     """Return the DS records for *zone* at its parent's name *servers*, which are given with their
     addresses. The queries are sent from one of the source addresses in *sources*."""
-    ask = partial(_ask_server, dns.name.from_text(zone), sources or Sources())
-    with ThreadPoolExecutor(SERVERS_MAX) as threads:
+    ask = partial(_ask_server, world, dns.name.from_text(zone), sources or Sources())
+    with world.new_pool("parent-ds", SERVERS_MAX) as threads:
         return join_replies(dict(zip(servers, threads.map(ask, servers.values()), strict=True)))
 
 
@@ -75,14 +76,16 @@ def join_replies(replies: Mapping[str, Sequence[ParentDs]]) -> ParentDs:
     return ParentDs(frozenset().union(*sets), frozenset.intersection(*sets), ttl_s)
 
 
-def _ask_server(name: dns.name.Name, sources: Sources, addresses: Sequence[str]) -> list[ParentDs]:
+def _ask_server(
+    world: World, name: dns.name.Name, sources: Sources, addresses: Sequence[str]
+) -> list[ParentDs]:
     """Return the replies from those *addresses* of a server to which this machine has a route."""
     ipv4 = [each for each in addresses if ":" not in each]
     ipv6 = [each for each in addresses if ":" in each]
     replies = []
     for address in ipv4[:ADDRESSES_MAX] + ipv6[:ADDRESSES_MAX]:
         try:
-            ask = partial(_ask_address, name, address)
+            ask = partial(_ask_address, world, name, address)
             replies.append(sources.attempt(address, ask, (dns.exception.DNSException, OSError)))
         except (dns.exception.DNSException, OSError) as error:
             if getattr(error, "errno", None) not in _NO_ROUTE:
@@ -90,12 +93,9 @@ def _ask_server(name: dns.name.Name, sources: Sources, addresses: Sequence[str])
     return replies
 
 
-def _ask_address(name: dns.name.Name, address: str, source: str) -> ParentDs:
-    from dns.query import udp_with_fallback  # Late, because it loads libraries for HTTP and QUIC.
-
-    local, _ = bind_address(source, address)
-    query = dns.message.make_query(name, dns.rdatatype.DS, flags=0)
-    reply, _ = udp_with_fallback(query, address, TIMEOUT_S, 53, local)
+def _ask_address(world: World, name: dns.name.Name, address: str, source: str) -> ParentDs:
+    query = dns.message.make_query(name, dns.rdatatype.DS, id=world.rng.getrandbits(16), flags=0)
+    reply = _exchange(world, query, (address, 53), bind_address(source, address))
     if reply.rcode() not in (dns.rcode.NOERROR, dns.rcode.NXDOMAIN):
         raise dns.exception.DNSException(dns.rcode.to_text(reply.rcode()))
     if not reply.flags & dns.flags.AA:
@@ -104,3 +104,21 @@ def _ask_address(name: dns.name.Name, address: str, source: str) -> ParentDs:
     found = [each for each in reply.answer if each.rdtype == DS and each.name == name]
     records = frozenset(bytes(record.to_wire()) for each in found for record in each)
     return ParentDs(records, records, max((each.ttl for each in found), default=0))
+
+
+def _exchange(
+    world: World, query: dns.message.Message, server: Endpoint, local: Endpoint
+) -> dns.message.Message:
+    """Return the reply to *query*, over UDP or, if that reply is truncated, over TCP."""
+    asked = query.to_wire()
+    octets = ask_udp(server, [asked], TIMEOUT_S, source=local, world=world).get(0)
+    if octets is None:
+        raise dns.exception.Timeout
+    if is_truncated(octets):
+        deadline_s = world.clock.monotonic() + TIMEOUT_S
+        with Stream(server, TIMEOUT_S, source=local, world=world) as stream:
+            octets = stream.ask(asked, deadline_s)
+    reply = dns.message.from_wire(octets)
+    if not query.is_response(reply):
+        raise dns.exception.DNSException("the reply does not answer the question")
+    return reply

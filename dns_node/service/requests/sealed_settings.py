@@ -162,7 +162,7 @@ def find_list_password(snapshot: StoreSnapshot, url: str, keys: Mapping[str, byt
 
 
 def seal_settings(
-    snapshot: StoreSnapshot, edits: Edits, keys: Mapping[str, bytes], rng: Random = PENDING.rng
+    snapshot: StoreSnapshot, edits: Edits, keys: Mapping[str, bytes], rng: Random
 ) -> Edits:
     """Return *edits* with the passwords in settings moved into encrypted secrets.
 

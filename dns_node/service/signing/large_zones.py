@@ -6,6 +6,7 @@ signed rows are staged. No I/O; `large_signing` carries out the decisions.
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from random import Random
 from typing import Final
 
 import msgspec
@@ -300,6 +301,7 @@ def find_remainder(
     since: int,
     keys: Mapping[str, bytes],
     now: SigningTime,
+    rng: Random,
 ) -> Remainder:
     """Sign the names of *zone* that changed after revision *since*, and build the operations that
     publish them together with the already signed rows in *stage*.
@@ -343,7 +345,7 @@ def find_remainder(
     name = secret_name(apex)
     if zone.keys is not None and zone.planned_at_ms is not None:
         postponed = _postpone(zone.keys, max(0, now.ms - zone.planned_at_ms))
-        operations = (put_keys(snapshot, apex, postponed, keys), *operations)
+        operations = (put_keys(snapshot, apex, postponed, keys, rng), *operations)
     is_now = ZoneIs(apex, None) if header is None else ZoneIs(apex, header.zone_id, header.serial)
     conditions = is_now, _has_same_keys(snapshot, name, zone.secret, keys)
     return Remainder(snapshot.revision(), nodes, conditions, operations)

@@ -12,7 +12,8 @@ import msgspec
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.nsec_chain import Nodes
-from dns_node.system.process import exit_reason, start_helper
+from dns_node.system.process import exit_reason
+from dns_node.system.world import World
 from dns_node.wire.rrset import WireName
 
 _MODULE: Final = "dns_node.service.signing.signing_process"
@@ -100,9 +101,9 @@ class SigningProcess:
     """A child process that signs the zone described by *order*. Given *store*, the path of an LMDB
     environment, it reads the zone itself. Otherwise it signs the batches sent with `give`."""
 
-    def __init__(self, order: SigningRequest, store: str = ""):
+    def __init__(self, world: World, order: SigningRequest, store: str = ""):
         try:
-            self._process = start_helper(
+            self._process = world.start_helper(
                 _MODULE, {"store": store}, stdin=subprocess.PIPE, stdout=subprocess.PIPE
             )
         except OSError as error:

@@ -44,6 +44,7 @@ from dns_node.store.changed_zone import changed_rows
 from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
 from dns_node.store.reader import LmdbReader
 from dns_node.system.process import init_helper
+from dns_node.system.world import World
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import SOA
 
@@ -161,7 +162,7 @@ def _take(process: SigningProcess) -> Signed:
     return signed
 
 
-def read_zone(store: str, order: SigningRequest, output: IO[bytes]) -> None:
+def read_zone(world: World, store: str, order: SigningRequest, output: IO[bytes]) -> None:
     """Read the zone from *store*, sign it in child processes, and write the results to *output*."""
     tables = Tables(Path(store), may_write=False)
     view = LmdbReader.over(lambda: tables)
@@ -174,7 +175,7 @@ def read_zone(store: str, order: SigningRequest, output: IO[bytes]) -> None:
     number = min(affordable, PROCESSES_MAX, order.names // PART_NAMES + 1)
     reader, hashes = ZoneReader(view, order), list[bytes]()
     order.changed = {}  # The signers receive the changes within their parts.
-    processes = [SigningProcess(order) for _ in range(number)]
+    processes = [SigningProcess(world, order) for _ in range(number)]
     for signed in sign_in_parallel(processes, reader.parts()):
         hashes += signed.hashes
         signed.hashes = []
@@ -185,7 +186,7 @@ def read_zone(store: str, order: SigningRequest, output: IO[bytes]) -> None:
         process.stop()
 
 
-def main() -> int:
+def main(world: World) -> int:
     """Serve one signing request from standard input; return the exit status."""
     start = init_helper("dns-sign")
     order = read_message(sys.stdin.buffer, SigningRequest)
@@ -194,7 +195,7 @@ def main() -> int:
     if start["store"]:
         if order.names > PART_NAMES:
             os.nice(NICENESS)
-        read_zone(start["store"], order, sys.stdout.buffer)
+        read_zone(world, start["store"], order, sys.stdout.buffer)
         return 0
     signer = PartSigner(order)
     with suppress(BrokenPipeError):
@@ -204,4 +205,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(World()))

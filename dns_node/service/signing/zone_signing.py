@@ -8,6 +8,7 @@ unchanged since signing serializes concurrent changes.
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import islice
+from random import Random
 from typing import Any, Final, cast
 
 import msgspec
@@ -40,6 +41,7 @@ from dns_node.service.signing.signature_life import lifetime_for
 from dns_node.service.signing.zone_digests import NO_DIGEST, add_digest
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
+from dns_node.system.world import PENDING
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import Node, RRset, WireName
@@ -124,11 +126,15 @@ def knows_delegations(snapshot: StoreSnapshot) -> bool:
 
 
 def put_keys(
-    snapshot: LmdbSnapshot, apex: WireName, zone_keys: ZoneKeys, keys: Mapping[str, bytes]
+    snapshot: LmdbSnapshot,
+    apex: WireName,
+    zone_keys: ZoneKeys,
+    keys: Mapping[str, bytes],
+    rng: Random = PENDING.rng,
 ) -> PutSecret:
     """Return the operation that stores *zone_keys*, encrypted, for the zone at *apex*."""
     name, plain = secret_name(apex), compose_keys(zone_keys)
-    return PutSecret(name, seal_for_voters(snapshot, name_text(apex), name, plain, keys))
+    return PutSecret(name, seal_for_voters(snapshot, name_text(apex), name, plain, keys, rng))
 
 
 def is_signed_with(apex_node: Node, keys: ZoneKeys) -> bool:

@@ -10,6 +10,7 @@ from dns_node.wire.rrtypes import A
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
 from tests.resolver.signing import DAY_S, NOW_S
 from tests.work import count_calls
+from tests.worlds import WORLD
 
 NOW = int(NOW_S)
 
@@ -19,8 +20,8 @@ class Place:
 
     def __init__(self, directory):
         self.writer = StoreWriter(directory)
-        self.alarms = Alarms()
-        self.watch = ValidityWatch(self.alarms)
+        self.alarms = Alarms(WORLD.clock)
+        self.watch = ValidityWatch(self.alarms, WORLD.clock.thread_time)
         self.looks = 0
 
     def put(self, zone, number=1):

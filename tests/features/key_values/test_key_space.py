@@ -148,6 +148,7 @@ def test_checking_the_room_does_not_read_the_notes_of_other_zones(node):
                 node.settings,
                 SigningTime.at(NOW_MS),
                 Host(),
+                node.rng,
             )
             return count_calls(lambda: check_quota(change))
 

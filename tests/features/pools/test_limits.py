@@ -65,6 +65,7 @@ def is_allowed(node, operation, actor=ME):
                     node.settings,
                     SigningTime.at(NOW_MS),
                     Host(),
+                    node.rng,
                 )
             )
         except InputError:

@@ -4,13 +4,13 @@ import asyncio
 from types import SimpleNamespace
 
 import pytest
-from twisted.internet.defer import execute
 
 from dns_node.config.views_section import ViewSection
 from dns_node.features.views.geo_database import COMPARE_POLLS, GeoWatch
 from dns_node.store.generation import GEO_COPY
 from dns_node.store.geo_copy import GeoCopy
 from tests.dns.answer.geo_files import write_database
+from tests.worlds import InlineReactor
 
 MOVED = {"203.0.113.0/24": ("FR", "EU", 48.86, 2.35)}
 
@@ -19,7 +19,8 @@ class Node:
     def __init__(self, folder):
         self.file = write_database(folder / "city.mmdb")
         self.settings = SimpleNamespace(geo_database=str(self.file), views=())
-        self._watch = GeoWatch(self, str(folder), execute)
+        self.reactor = InlineReactor()
+        self._watch = GeoWatch(self, str(folder))
         self._worker = GeoCopy(folder)
 
     def look(self):
