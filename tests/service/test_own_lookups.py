@@ -21,6 +21,7 @@ from dns_node.transports.answering import Answering
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import A
 from tests.service.signed_node import SignedNode
+from tests.worlds import WORLD
 
 
 @pytest.fixture
@@ -102,7 +103,7 @@ def parent_servers(records, *, ipv6=True):
         return {0: {"reply": reply.to_wire().hex()}}
 
     settings = SimpleNamespace(recursion=SimpleNamespace(ipv4=True, ipv6=ipv6))
-    api = SimpleNamespace(ask_workers=ask_workers, settings=settings)
+    api = SimpleNamespace(rng=WORLD.rng, ask_workers=ask_workers, settings=settings)
     return asyncio.run(find_parent_servers(api, parse_name("z.a.example")))
 
 
