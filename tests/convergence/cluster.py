@@ -15,8 +15,7 @@ from itertools import permutations
 from pathlib import Path
 
 import msgspec
-from twisted.internet import threads
-from twisted.internet.defer import ensureDeferred, maybeDeferred, succeed
+from twisted.internet.defer import ensureDeferred, succeed
 from twisted.python.failure import Failure
 
 from dns_node.cluster.event import Event
@@ -40,7 +39,7 @@ from tests.convergence.node import MEMBERS, Node
 from tests.convergence.oracle import PUBLIC, Outside
 from tests.convergence.other_servers import Registry, Secondary
 from tests.interfaces.fake_node import NOW_MS
-from tests.worlds import InlineReactor
+from tests.worlds import WORLD, InlineReactor
 
 REST_S = 10
 """The cluster is at rest when it has changed nothing for this long."""
@@ -89,16 +88,12 @@ class Cluster:
         def check(reactor, address, *_):
             return succeed(Result("down" if address in self.outside.down else "up"))
 
-        def run_at_once(reactor, pool, work, *arguments, **named):
-            return maybeDeferred(work, *arguments, **named)
-
         def refuse(*_):
             raise AssertionError("The model test must not use the network.")
 
         monkeypatch.setattr(commands, "ask_parent", self._ask_parent)
         monkeypatch.setattr(time, "time", lambda: self.clock_ms("0") / 1000)
         monkeypatch.setattr(time, "time_ns", lambda: self.clock_ms("0") * 1_000_000)
-        monkeypatch.setattr(threads, "deferToThreadPool", run_at_once)
         monkeypatch.setattr(probe, "run_check", check)
         for method in ("connect", "connect_ex", "sendto"):
             monkeypatch.setattr(socket.socket, method, refuse)
@@ -198,7 +193,7 @@ class Cluster:
         """Write a backup; return its file and the cluster's keys."""
         file = str(self.folder / name)
         self.stop()  # LMDB lets a process open a store only once.
-        back_up(str(self.data_dir), "0", file)
+        back_up(str(self.data_dir), "0", file, world=WORLD)
         self.start()
         return file, read_keys(self.data_dir)
 
@@ -206,7 +201,7 @@ class Cluster:
         """Replace the cluster with one that is restored from a backup."""
         self.stop(60)
         self.data_dir = Path(f"{file}.data")
-        restore(file, first_node(self.data_dir), as_of, keys)
+        restore(file, first_node(self.data_dir), as_of, keys, world=WORLD)
         self.start(PutMember(MEMBERS[1]))
 
     def recover(self, idle_s):
@@ -215,11 +210,13 @@ class Cluster:
         index, term = self.machine.applied()
         self.stop(60)
         shutil.rmtree(self.data_dir / JOURNAL, ignore_errors=True)
-        begin_journal(self.data_dir, "0", index, term)  # The simulated replica keeps none.
+        begin_journal(
+            self.data_dir, "0", index, term, rng=WORLD.rng
+        )  # The simulated replica keeps none.
         written_s = time.time() - idle_s
         for path in self.data_dir.rglob("*"):
             os.utime(path, (written_s, written_s))
-        recover(first_node(self.data_dir), is_agreed=True)
+        recover(first_node(self.data_dir), is_agreed=True, world=WORLD)
         self.start(PutMember(MEMBERS[1]))
 
     def revision(self):

@@ -159,7 +159,9 @@ class Node(NodeApi):
             waiting=str,
             reported=dict,
         )
-        self.files = ManagedFiles(name, self.store, lambda: self.settings, self.alarms)
+        self.files = ManagedFiles(
+            name, self.store, lambda: self.settings, self.alarms, world=WORLD, reactor=self.reactor
+        )
         self.alarms.raised.add_listener(lambda alarm: cluster.raised.add(alarm.subject))
         self.scheduler = Scheduler(cluster.clock)
         self.features = Features(

@@ -25,7 +25,7 @@ pytestmark = pytest.mark.parametrize(
 
 
 @pytest.fixture
-def node(tmp_path, no_threads):
+def node(tmp_path):
     made = FakeNode(tmp_path, data_dir=str(tmp_path), logging={"keep_queries": True})
     members = tuple(MemberProgress(role, role, 9, 0.0, True) for role in ("voter", "edge"))
     made.replica.status = lambda: ReplicaStatus("0", "leader", leader="0", members=members)

@@ -100,8 +100,6 @@ HIDDEN = [
     ("read on copy.test", f"GET {COPY}", "192.0.2.9"),
 ]
 
-pytestmark = pytest.mark.usefixtures("no_threads")
-
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

@@ -211,7 +211,7 @@ CASES = [
 
 
 @pytest.fixture
-def node(tmp_path, monkeypatch, no_threads):
+def node(tmp_path, monkeypatch):
     with closing(LineNode(tmp_path, monkeypatch)) as made:
         made.replica.access.is_older = True  # Such a leader grants no locks.
         yield made
@@ -258,7 +258,7 @@ def test_renewed_signatures_do_not_bring_back_old_records(node):
     assert is_rejected(node, command)
 
 
-def test_the_addresses_of_an_old_alias_target_are_not_published(tmp_path, monkeypatch, no_threads):
+def test_the_addresses_of_an_old_alias_target_are_not_published(tmp_path, monkeypatch):
     with closing(Leader(tmp_path, monkeypatch)) as leader:
         leader.do("ADD: shop.example ALIAS lb.test.")
         command = delay(leader, run_tasks, leader, leader.aliases)
@@ -366,7 +366,9 @@ def test_a_principal_loses_its_rights_with_the_account_that_grants_them(node):
 def test_the_state_of_the_certificate_does_not_replace_a_newer_one(node):
     snapshot = node.store.shared_snapshot()
     key = node.store.keys()[snapshot.keyring().members]
-    older, newer = (write_secret(snapshot, "state", text, key) for text in (b"older", b"newer"))
+    older, newer = (
+        write_secret(snapshot, "state", text, key, rng=WORLD.rng) for text in (b"older", b"newer")
+    )
     command = delay(node, asyncio.run, node.store.change(ME, older))
     asyncio.run(node.store.change(ME, newer))
     assert is_rejected(node, command)
@@ -374,7 +376,9 @@ def test_the_state_of_the_certificate_does_not_replace_a_newer_one(node):
 
 def test_a_late_rollover_does_not_bring_back_a_revoked_cookie_secret(node):
     keys = SimpleNamespace(keys=node.store.keys())
-    cookies = CookieSecretManager("0", node.store, keys, lambda _: None, lambda: True, lambda: 30)
+    cookies = CookieSecretManager(
+        "0", node.store, keys, lambda _: None, lambda: True, lambda: 30, rng=WORLD.rng
+    )
     assert asyncio.run(cookies.step())
     node.now_s += DAY_S
     command = delay(node, asyncio.run, cookies.roll(is_at_once=False))
@@ -461,7 +465,7 @@ def test_a_pushed_zone_file_does_not_replace_a_later_version(node, tmp_path, zon
     path.write_text(f"$ORIGIN {zone}.\n{FILE}")
     header = node.store.shared_snapshot().zone(parse_name(zone))
     push = ZonePush(Panel("panel", "da.test"), header and (header.zone_id, header.serial))
-    loader = Loader("0", node.machine.writer.reader)
+    loader = Loader("0", node.machine.writer.reader, world=WORLD, reactor=node.reactor)
     work = loader.load([ZoneFile(str(path), None)], None, "replace", propose, sending=push)
     command = delay(node, asyncio.run, work)
     node.run(EDIT)

@@ -24,7 +24,7 @@ TENANT = "allow read, update on shop.example"
 
 
 @pytest.fixture
-def node(tmp_path, no_threads):
+def node(tmp_path):
     made = FakeNode(tmp_path, data_dir=str(tmp_path))
     made.boss = Client(made, "allow all", name="boss")
     for zone in ("shop.example", "corp.example", REVERSE):

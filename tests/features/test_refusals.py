@@ -43,8 +43,6 @@ from tests.features.test_rights import ACTIONS, anywhere
 from tests.interfaces.fake_node import session_at
 from tests.interfaces.programs import Program
 
-pytestmark = pytest.mark.usefixtures("no_threads")
-
 MARK = re.compile(r"unseen|198\.51\.100\.", re.IGNORECASE)
 ACCOUNTS = {
     "reader": anywhere("accounts"),

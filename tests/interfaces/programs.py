@@ -9,6 +9,7 @@ from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.http.router import HttpReply, HttpRequest
 from dns_node.processes.node.interfaces import Interfaces
 from tests.interfaces.fake_node import ME, FakeNode, features_of
+from tests.worlds import WORLD
 
 ZONES = "/api/v1/servers/localhost/zones"
 
@@ -18,9 +19,13 @@ class Program:
 
     def __init__(self, node: FakeNode, *rules: str, name: str = "program"):
         self.node = node
-        self.files = ManagedFiles("0", node.store, lambda: node.settings, node.alarms)
+        self.files = ManagedFiles(
+            "0", node.store, lambda: node.settings, node.alarms, world=WORLD, reactor=node.reactor
+        )
         self.interfaces = Interfaces(node, self.files, features_of(node, self.files))
-        made = asyncio.run(make_account(node.store, ME, name, rules, bytes(SECRET_OCTETS)))
+        made = asyncio.run(
+            make_account(node.store, ME, name, rules, bytes(SECRET_OCTETS), rng=WORLD.rng)
+        )
         assert isinstance(made, NewAccount)
         self.token = made.token
 

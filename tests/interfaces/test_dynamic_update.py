@@ -37,6 +37,7 @@ from tests.interfaces.held_log import HeldLog
 from tests.interfaces.http.conftest import Client
 from tests.interfaces.programs import Program, rrset
 from tests.resolver.signed_zone import UnsignedZone
+from tests.worlds import WORLD
 
 
 @pytest.fixture
@@ -106,7 +107,9 @@ def shown(node, name, zone="example.com"):
 
 
 def account(node, *rules):
-    made = asyncio.run(make_account(node.store, ME, "client", rules, bytes(SECRET_OCTETS)))
+    made = asyncio.run(
+        make_account(node.store, ME, "client", rules, bytes(SECRET_OCTETS), rng=WORLD.rng)
+    )
     assert isinstance(made, NewAccount)
     with node.store.snapshot() as snapshot:
         return actor_of("client", snapshot.account("client"), "dns", "127.0.0.1")

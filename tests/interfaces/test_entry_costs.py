@@ -18,6 +18,7 @@ from dns_node.resolver.policy.local_names import build_local_names
 from tests.features.local_names.test_actions import do
 from tests.interfaces.fake_node import FakeNode
 from tests.work import count_calls
+from tests.worlds import WORLD
 
 SMALL, LARGE = 300, 3000
 LINES = {
@@ -45,7 +46,7 @@ class Node(FakeNode):
 
     def __init__(self, folder):
         super().__init__(folder)
-        self._cache = CacheWriter(str(folder))
+        self._cache = CacheWriter(str(folder), world=WORLD)
         self._received = settings_for_workers(self.launch)
         self.message = b""
 

@@ -12,6 +12,7 @@ from dns_node.cli import health_check
 from dns_node.system import data_directory
 from dns_node.wire.codes import NOERROR, REFUSED, SERVFAIL
 from tests.end_to_end.ports import free_ports
+from tests.worlds import WORLD
 
 
 class Nameserver:
@@ -45,7 +46,7 @@ class Nameserver:
 @pytest.fixture
 def directory(tmp_path: Path) -> Iterator[Path]:
     """A data directory that a node has locked."""
-    lock = data_directory.lock(str(tmp_path))
+    lock = data_directory.lock(str(tmp_path), clock=WORLD.clock)
     yield tmp_path
     os.close(lock)
 

@@ -28,6 +28,7 @@ from dns_node.interfaces.kv import KvListener
 from dns_node.interfaces.listening import Ports
 from dns_node.system.unix_socket import NAME, path_to_bind
 from tests.interfaces.fake_node import FakeFiles, FakeNode, features_of, session_at
+from tests.worlds import WORLD
 
 
 class InterfaceTest(TestCase):
@@ -65,13 +66,13 @@ class InterfaceTest(TestCase):
 
 def in_thread(function: Callable[..., Any], *arguments: Any) -> "Deferred[Any]":
     """Run a blocking client."""
-    return deferToThread(function, *arguments)
+    return deferToThread(function, *arguments, **named)
 
 
 def ctl(folder: Path, *words: str, lines: list[str] | None = None) -> tuple[int, str, str]:
     """Return status, output and errors of ``dns-node ctl``."""
     out, err = io.StringIO(), io.StringIO()
-    status = run_ctl(str(folder), words, out, err, iter(lines) if lines else None)
+    status = run_ctl(str(folder), words, out, err, iter(lines) if lines else None, world=WORLD)
     return status, out.getvalue(), err.getvalue()
 
 
@@ -116,7 +117,7 @@ class ControlInterfaceTest(InterfaceTest):
     async def test_the_status_is_that_of_the_verb_when_nobody_reads_its_output(self) -> None:
         err = io.StringIO()
         for verb, status in (("STATUS", 0), ("SHOW nowhere.example", 1)):
-            done = await in_thread(run_ctl, str(self.folder), [verb], Unread(), err)
+            done = await in_thread(run_ctl, str(self.folder), [verb], Unread(), err, world=WORLD)
             assert (done, err.getvalue()) == (status, "")
 
     async def test_exit_status_says_done_or_refused_or_unknown(self) -> None:
@@ -172,8 +173,10 @@ class ControlInterfaceTest(InterfaceTest):
 
     async def test_shells_are_told_how_a_line_may_go_on(self) -> None:
         await in_thread(ctl, self.folder, "ADD:", "www.a.example", "A", "192.0.2.1")
-        assert await in_thread(completions, str(self.folder), "SHOW w") == ["www.a.example "]
-        assert await in_thread(completions, str(self.folder / "none"), "SHOW w") == []
+        assert await in_thread(completions, str(self.folder), "SHOW w", world=WORLD) == [
+            "www.a.example "
+        ]
+        assert await in_thread(completions, str(self.folder / "none"), "SHOW w", world=WORLD) == []
 
     async def test_begin_alone_is_refused_since_the_next_call_would_not_be_in_it(self) -> None:
         status, out, err = await in_thread(ctl, self.folder, "BEGIN")
@@ -391,9 +394,9 @@ def test_ctl_follows_no_link_to_another_socket(
     with socket.socket(socket.AF_UNIX) as other:
         other.bind(str(tmp_path / "other"))
         other.listen()
-        assert run_ctl(str(tmp_path), ["STATUS"], err=io.StringIO()) == NO_NODE
+        assert run_ctl(str(tmp_path), ["STATUS"], err=io.StringIO(), world=WORLD) == NO_NODE
         (tmp_path / NAME).symlink_to(tmp_path / "other")
-        assert run_ctl(str(tmp_path), ["STATUS"], err=io.StringIO()) == NO_NODE
+        assert run_ctl(str(tmp_path), ["STATUS"], err=io.StringIO(), world=WORLD) == NO_NODE
         other.setblocking(False)
         with pytest.raises(BlockingIOError):
             other.accept()
@@ -405,7 +408,7 @@ def test_ctl_tells_a_node_that_is_stopped_from_a_directory_that_is_not_there(
     said = {}
     for name in ("", "nowhere"):
         err = io.StringIO()
-        assert run_ctl(str(tmp_path / name), ["STATUS"], err=err) == NO_NODE
+        assert run_ctl(str(tmp_path / name), ["STATUS"], err=err, world=WORLD) == NO_NODE
         said[name] = err.getvalue()
     assert "stopped, or still starting" in said[""] and "no such" not in said[""]
     assert "there is no data directory" in said["nowhere"]

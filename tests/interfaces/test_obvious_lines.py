@@ -13,6 +13,7 @@ from dns_node.interfaces.console.layout import Terminal
 from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.interfaces.console.transaction_lines import fails_transaction, is_meant_as_begin
 from tests.interfaces.fake_node import VERBS, ask, made, session_at
+from tests.worlds import WORLD
 
 SYNONYMS = {
     "delete a.example A": "REMOVE: a.example A",
@@ -181,7 +182,7 @@ def read_script(text):
     os.write(sink, text.encode())
     os.close(sink)
     with open(source):
-        return list(ScriptReader(source, 1000))
+        return list(ScriptReader(source, 1000, world=WORLD))
 
 
 @pytest.mark.parametrize("data", ['( "a;)"\n\t"b" ) ; key', '( ; x)\n; y\n"a;)"\n"b"\n)'])

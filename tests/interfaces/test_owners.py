@@ -48,6 +48,7 @@ from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import NS, SOA, A
 from tests.features.zone_files.file_case import FileCase
 from tests.interfaces.fake_node import ME, features_of
+from tests.worlds import WORLD
 
 NAME = "example.net"
 APEX = parse_name(NAME)
@@ -206,7 +207,9 @@ class OwnersTest(FileCase):
         """Open all doors."""
         super().setUp()
         node = self.node
-        files = ManagedFiles("0", node.store, lambda: node.settings, node.alarms)
+        files = ManagedFiles(
+            "0", node.store, lambda: node.settings, node.alarms, world=WORLD, reactor=node.reactor
+        )
         self.interfaces, self.panels = (
             Interfaces(node, files, features_of(node, files)),
             PanelRouter(node, files, node.logins),
@@ -241,7 +244,9 @@ class OwnersTest(FileCase):
 
         async def story() -> None:
             await deferLater(reactor, 0)
-            made = await make_account(self.node.store, ME, "tester", ["allow all"], bytes(24))
+            made = await make_account(
+                self.node.store, ME, "tester", ["allow all"], bytes(24), rng=WORLD.rng
+            )
             self.token = made.token
             wrong = []
             for name, (use, left_alone) in INTERFACES.items():

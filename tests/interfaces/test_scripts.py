@@ -22,6 +22,7 @@ from dns_node.interfaces.console.script_reader import ScriptDecoder, ScriptReade
 from dns_node.interfaces.console.session import Session
 from tests.interfaces.fake_node import FakeNode, ask, features_of, session_at
 from tests.interfaces.test_listeners import InterfaceTest, ctl, in_thread
+from tests.worlds import WORLD
 
 ROOT = Path(__file__).parents[2]
 ONE, TWO, BAD = "KV SET one 1", "KV SET two 2", "ADD: www.example.com A 999.0.2.1"
@@ -159,7 +160,7 @@ def test_a_line_that_is_too_long_is_cut_and_does_not_become_two():
 def test_only_complete_lines_are_waiting(unfinished):
     source, sink = os.pipe()
     with open(source, "rb"), open(sink, "wb", buffering=0) as pipe:
-        reader = ScriptReader(source, 100)
+        reader = ScriptReader(source, 100, world=WORLD)
         pipe.write(b"first\na\n")
         assert next(reader) == "first"
         pipe.write(b"b\n" + unfinished)

@@ -14,6 +14,7 @@ from dns_node.service.reports.answer import Done, answer_to
 from dns_node.service.requests.request import NO_OPTIONS
 from dns_node.store.rows import Member
 from tests.cluster.operations.commands import Store
+from tests.worlds import WORLD
 
 NOW_S = 1_795_219_200
 
@@ -66,10 +67,21 @@ class Node:
             self.directory, self._others, self._open, self._role_of, self._keyring
         )
         self.keys = ClusterKeyManager(
-            self.node_id, self, self.exchange, self._is_leading, rewrites(self.now_ms)
+            self.node_id,
+            self,
+            self.exchange,
+            self._is_leading,
+            rewrites(self.now_ms, rng=WORLD.rng),
+            rng=WORLD.rng,
         )
         self.cookies = CookieSecretManager(
-            self.node_id, self, self.exchange, self.put.append, self._is_leading, lambda: 30
+            self.node_id,
+            self,
+            self.exchange,
+            self.put.append,
+            self._is_leading,
+            lambda: 30,
+            rng=WORLD.rng,
         )
 
     def _is_leading(self):

@@ -24,6 +24,7 @@ from dns_node.wire.names import end_of_name, name_text, parse_name
 from dns_node.wire.rrtypes import NS, SOA
 from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.programs import ZONES, Program
+from tests.worlds import WORLD
 
 PUBLIC = {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "0.0.0.0:53"}}
 LOOPBACK = {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:53"}}
@@ -244,7 +245,15 @@ class TestInterfaces(TestCase):
         path.write_text("example.com A 192.0.2.1\n")
         node = self.node
         listed = [ZoneFile(str(path), None)]
-        files = ManagedFiles("0", node.store, lambda: node.settings, node.alarms, listed)
+        files = ManagedFiles(
+            "0",
+            node.store,
+            lambda: node.settings,
+            node.alarms,
+            listed,
+            world=WORLD,
+            reactor=node.reactor,
+        )
         await files.load_listed()
         assert servers(node) == ["invalid."] * 2
         node.settings = in_force(node.settings, {"auto_zones.name_servers": '["ns.example.net"]'})

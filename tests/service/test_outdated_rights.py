@@ -16,6 +16,7 @@ from dns_node.wire.names import parse_name
 from tests.interfaces.fake_node import ME, FakeNode
 from tests.service.signed_node import other_node
 from tests.service.test_rights import add, drop, load
+from tests.worlds import WORLD
 
 FORCED = Options(is_forced=True)
 
@@ -45,7 +46,7 @@ class LateNode(FakeNode):
 
     def account(self, *rules):
         """Return the actor that uses the token of a new account."""
-        made = asyncio.run(make_account(self.store, ME, "tom", rules, bytes(24)))
+        made = asyncio.run(make_account(self.store, ME, "tom", rules, bytes(24), rng=WORLD.rng))
         assert isinstance(made, NewAccount)
         with self.store.snapshot() as snapshot:
             actor = find_actor(snapshot, made.token, "http", "192.0.2.9")

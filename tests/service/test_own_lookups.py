@@ -35,7 +35,9 @@ def node(tmp_path, monkeypatch):
     views = [{"name": "office", "networks": ["127.0.0.0/8"], "zones": ["corp.test"]}]
     node.do(f"SETTINGS views {json.dumps(views)}")
     config = WorkerSettings(access=Access(query=(), recursion=()))
-    resolving = Resolving(Answering(Counters(), lambda *_: None), MemoryReactorClock())
+    resolving = Resolving(
+        Answering(Counters(), lambda *_: None, clock=WORLD.clock), MemoryReactorClock(), world=WORLD
+    )
     resolving.answering.configure(answer_settings(config))
     resolving.apply(resolving.answering.settings.recursion, config.recursion)
 
@@ -77,7 +79,7 @@ def test_a_malformed_answer_is_a_failed_lookup():
     async def ask_workers(request, *_):
         return {0: {"reply": request.query[:-2]}}
 
-    assert find(SimpleNamespace(ask_workers=ask_workers), "lb.test").problem
+    assert find(SimpleNamespace(rng=WORLD.rng, ask_workers=ask_workers), "lb.test").problem
 
 
 def test_a_private_name_is_neither_answered_nor_resolved(node):

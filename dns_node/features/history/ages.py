@@ -12,6 +12,7 @@ from typing import Final
 import msgspec
 
 from dns_node.store import write_behind
+from dns_node.system.world import World
 
 FILE_NAME: Final = "history-ages"
 DOWNTIME_S_MAX: Final = 86_400.0
@@ -39,8 +40,8 @@ class Ages:
     """Continues the measurement that is saved in *directory*; without a sound file, all changes
     count as new. *seconds* is a monotonic clock, and *now_ms* the Unix time."""
 
-    def __init__(self, directory: Path, seconds: Callable[[], float], now_ms: int):
-        self._path, self._seconds = directory / FILE_NAME, seconds
+    def __init__(self, world: World, directory: Path, seconds: Callable[[], float], now_ms: int):
+        self._world, self._path, self._seconds = world, directory / FILE_NAME, seconds
         saved = _Saved(0.0, now_ms, [])
         with suppress(OSError, msgspec.DecodeError):
             octets = self._path.read_bytes()
@@ -79,4 +80,4 @@ class Ages:
         self._marks, self._latest_ms = marks, max(now_ms, self._latest_ms)
         octets = msgspec.msgpack.encode(_Saved(now_s, self._latest_ms, marks))
         with suppress(OSError):  # An outdated file only delays the expiry.
-            write_behind.replace(self._path, zlib.crc32(octets).to_bytes(4) + octets)
+            write_behind.replace(self._path, zlib.crc32(octets).to_bytes(4) + octets, self._world)

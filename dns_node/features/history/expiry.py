@@ -125,7 +125,7 @@ class HistoryExpirer:
     def __init__(self, seconds: Callable[[], float], api: NodeApi, replica: Replica, data_dir: str):
         self._api, self._read_ms = api, replica.progress.clocks.read_ms
         self._seconds, self._files_due_s = seconds, seconds()
-        self._ages = Ages(Path(data_dir), seconds, self._read_ms())
+        self._ages = Ages(api.world, Path(data_dir), seconds, self._read_ms())
         self._examined = 0, 0
         """The last revisions that were examined for signatures and for their size."""
         replica.applied.add_listener(self._ages.note)

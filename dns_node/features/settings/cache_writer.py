@@ -13,6 +13,7 @@ from dns_node.config.cached_settings import (
     parse_cached_settings,
 )
 from dns_node.store import write_behind
+from dns_node.system.world import PENDING, World
 
 SMALL_OCTETS_MAX: Final = 4096
 """A copy of this size is as cheap to rewrite as to extend."""
@@ -21,8 +22,8 @@ SMALL_OCTETS_MAX: Final = 4096
 class CacheWriter:
     """Writes the files of `config.cached_settings` in *data_dir*."""
 
-    def __init__(self, data_dir: str):
-        self._directory = Path(data_dir)
+    def __init__(self, data_dir: str, world: World = PENDING):
+        self._directory, self._world = Path(data_dir), world
         self._saved: Mapping[str, str] = {}
         self._checksum = 0
         self._room_octets = 0
@@ -33,12 +34,12 @@ class CacheWriter:
         room_octets = self._room_octets - len(line)
         self._room_octets = 0  # After a failure, the next call writes a new copy.
         if room_octets > 0:
-            write_behind.append(self._directory / CHANGES_NAME, line)
+            write_behind.append(self._directory / CHANGES_NAME, line, self._world)
             self._saved = shared
             self._room_octets = room_octets
             return
         copy = compose_cached_settings(shared)
-        write_behind.replace(self._directory / FILE_NAME, copy)
+        write_behind.replace(self._directory / FILE_NAME, copy, self._world)
         (self._directory / CHANGES_NAME).unlink(missing_ok=True)
         self._saved = parse_cached_settings(copy)
         self._checksum = zlib.crc32(copy)

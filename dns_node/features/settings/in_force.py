@@ -51,7 +51,7 @@ class SettingsManager:
         self._orders = orders
         self._api, self._policy, self._workers = api, policy, keeper
         self._shared = read_cached_settings(api.launch.node.data_dir)
-        self._cache = CacheWriter(api.launch.node.data_dir)
+        self._cache = CacheWriter(api.launch.node.data_dir, api.world)
         self._members: set[str] = set()
         self._warnings: list[Problem] = []
 

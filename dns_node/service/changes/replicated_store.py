@@ -418,7 +418,7 @@ class ReplicatedStore:
         *name* identifies the actor, for fair queuing."""
 
         def look() -> Planned:
-            with self.open_machine().writer.lend() as snapshot:
+            with self.open_machine().writer.lend(self._world) as snapshot:
                 return work(snapshot)
 
         return await self._large_work.run(name, look)

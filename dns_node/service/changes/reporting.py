@@ -49,7 +49,7 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.store.recent_history import RecentHistory
 from dns_node.system.threads import run_in_pool
-from dns_node.system.world import Clock
+from dns_node.system.world import World
 from dns_node.wire.rrset import WireName
 
 _UNEXAMINED_INTERFACES: Final = frozenset({SIGNER.interface, POOL_INTERFACE, "alias", "kv"})
@@ -88,10 +88,10 @@ class Reports:
         now_ms: Callable[[], int],
         validation: Validation,
         host: Callable[[], Host],
-        clock: Clock,
+        world: World,
         reactor: Any,
     ):
-        self._clock, self._reactor = clock, reactor
+        self._world, self._reactor = world, reactor
         self._machine, self._settings, self._now_ms = machine, settings, now_ms
         self._validation, self._host = validation, host
         self.recent = RecentHistory()
@@ -153,7 +153,7 @@ class Reports:
                 return answer
             snapshot = RecentHistory().snapshot_at(latest, answer.revision)
             return examine(
-                RecordChange(snapshot, row, settings, self._clock, is_thorough), may_hide=True
+                RecordChange(snapshot, row, settings, self._world.clock, is_thorough), may_hide=True
             )
 
         latest = self._machine().shared_snapshot()
@@ -163,7 +163,7 @@ class Reports:
             may_hide = not is_harmless(snapshot, row, self._routed_domains(latest, settings))
             if not may_hide or is_quick(snapshot, row):
                 change = RecordChange(
-                    snapshot, row, settings, self._clock, is_thorough, recent=self.recent
+                    snapshot, row, settings, self._world.clock, is_thorough, recent=self.recent
                 )
                 return examine(change, may_hide=may_hide)
         return await self._in_thread(examine_slowly)
@@ -194,7 +194,7 @@ class Reports:
 
     async def _in_thread(self, work: Callable[[LmdbReader], _Result]) -> _Result:
         def run() -> _Result:
-            with self._machine().writer.lend() as snapshot:
+            with self._machine().writer.lend(self._world) as snapshot:
                 return work(snapshot)
 
         return await run_in_pool(self._reactor, run)

@@ -22,6 +22,7 @@ from dns_node.diagnostics.metrics import Counters
 from dns_node.dns.answer.neighbours import Neighbours
 from dns_node.dns.answer.respond import Client, answer_settings
 from dns_node.resolver.cache.credibility import Credibility
+from dns_node.resolver.feeds.feeds import FeedContext
 from dns_node.resolver.feeds.policy_feed import make_list_feed
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.resolver.feeds.policy_tables import policy_directory, remove_unused_tables, table_path
@@ -37,6 +38,7 @@ from tests.convergence.node import Node
 from tests.dns.answer.dict_view import zone_from_text
 from tests.resolver.policy.outcomes import owned
 from tests.transports.worker_process import fill
+from tests.worlds import WORLD
 
 INTERNET = (
     *(owned(f"{name}. 86400 CNAME {target}.") for name, target in world.ALIASES.items()),
@@ -89,9 +91,10 @@ class Worker:
     def __init__(self, node: Node, data_dir: Path):
         self._node = node
         self._directory = policy_directory(data_dir)
+        self._context = FeedContext(WORLD, self._directory)
         self._clock = MemoryReactorClock()
         self._clock.advance(time.time())
-        self._answering = Answering(Counters(), _fail)
+        self._answering = Answering(Counters(), _fail, clock=WORLD.clock)
         if node.node_id == "1":
             with suppress(NoNativeError):
                 self._answering.native = make_core(load_core())
@@ -99,7 +102,7 @@ class Worker:
         fill(store, zone_from_text(f"{world.OWN_ZONE}.", ZONE_FILE, 1))
         core = self._answering.native
         self._answering.reader = NativeReader(core, store) if core else LmdbReader(store)
-        self._resolving = Resolving(self._answering, self._clock, data_dir)
+        self._resolving = Resolving(self._answering, self._clock, data_dir, world=WORLD)
         self._launch = self._feeds = None
 
     def answers(self) -> Answers:
@@ -129,7 +132,7 @@ class Worker:
         entries = feed_zones(config.recursion, groups=config.groups)
         if entries != self._feeds:
             self._feeds = entries
-            feeds = [make_list_feed(self._directory, each, {}) for each in entries]
+            feeds = [make_list_feed(self._context, each, {}) for each in entries]
             kept = {table_path(self._directory, each.apex) for each in feeds}
             remove_unused_tables(self._directory, kept)
             for feed in feeds:

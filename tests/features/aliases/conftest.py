@@ -58,7 +58,7 @@ class Leader(SignedNode):
 
 
 @pytest.fixture
-def leader(tmp_path, monkeypatch, no_threads):
+def leader(tmp_path, monkeypatch):
     made = Leader(tmp_path, monkeypatch)
     yield made
     made.close()

@@ -20,6 +20,7 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import ALIAS, TXT, A
 from tests.features.aliases.conftest import WWW, ZONE
 from tests.interfaces.fake_node import ME
+from tests.worlds import WORLD
 
 pytestmark = pytest.mark.usefixtures("forked_signers")
 
@@ -39,7 +40,7 @@ def shop(request, leader):
 
 @pytest.fixture
 def load(leader, tmp_path):
-    loader = Loader("0", leader.machine.writer.reader)
+    loader = Loader("0", leader.machine.writer.reader, world=WORLD, reactor=leader.reactor)
 
     def load(records, mode=None):
         (path := tmp_path / f"{ZONE}.zone").write_text(HEAD + records)

@@ -20,8 +20,6 @@ from tests.features.delegations.conftest import CHILD, PARENT, SERVER, VIEWS, Pa
 from tests.interfaces.fake_node import ME
 from tests.interfaces.http.conftest import Client
 
-pytestmark = pytest.mark.usefixtures("no_threads")
-
 DELEGATE, PATH = f"DELEGATE {CHILD}", f"/v1/zones/{CHILD}/delegation"
 FILE = "$TTL 60\n@ SOA ns h 1 1 1 1 1\n@ NS ns\nns A 192.0.2.54\n"
 

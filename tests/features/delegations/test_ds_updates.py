@@ -71,7 +71,7 @@ def test_the_first_ds_record_waits_until_no_cache_has_unsigned_answers(early):
 
 @pytest.mark.parametrize("how", ["", "ED25519 separate"])
 @pytest.mark.long
-def test_a_rollover_needs_nobody_and_no_cache_sees_a_broken_chain(secure, no_threads, how):
+def test_a_rollover_needs_nobody_and_no_cache_sees_a_broken_chain(secure, how):
     client, before = Client(secure, "allow all"), ds(secure)
     secure.do(f"REPLACE: {CHILD} {2 * HOUR_S} DS {before[0]}", f"DNSSEC {CHILD} roll {how}")
     seen = []

@@ -14,8 +14,6 @@ import dns.rdataset
 import dns.zone
 import pytest
 from cryptography.hazmat.primitives.serialization import load_der_private_key
-from twisted.internet import threads
-from twisted.internet.defer import maybeDeferred
 
 from dns_node.dns.dnssec.signing import read_key
 from dns_node.features.dnssec.validity_faults import SIGN_AGAIN
@@ -24,6 +22,7 @@ from dns_node.features.zone_files.managed_files import ManagedFiles
 from tests.end_to_end.powerdns_server import PowerDns
 from tests.service.background import run_tasks
 from tests.service.signed_node import DAY_S, SignedNode
+from tests.worlds import WORLD
 
 pytestmark = [
     pytest.mark.long,
@@ -119,12 +118,17 @@ class Site(SignedNode):
 
 @pytest.fixture
 def node(tmp_path, monkeypatch):
-    def run_at_once(reactor, pool, work, *arguments, **named):
-        return maybeDeferred(work, *arguments, **named)
-
-    monkeypatch.setattr(threads, "deferToThreadPool", run_at_once)
     with closing(Site(tmp_path, monkeypatch)) as made:
-        made.files = ManagedFiles("0", made.store, lambda: made.settings, made.alarms, (), tuple)
+        made.files = ManagedFiles(
+            "0",
+            made.store,
+            lambda: made.settings,
+            made.alarms,
+            (),
+            tuple,
+            world=WORLD,
+            reactor=made.reactor,
+        )
         yield made
         made.files.stop()
 

@@ -45,7 +45,7 @@ def addresses(lines):
 
 
 @pytest.fixture(autouse=True)
-def zone(client, no_threads):
+def zone(client):
     assert client.ask("POST", "/v1/zones", {"name": "a.test", "file": FILE})[0] < 300
 
 

@@ -110,7 +110,7 @@ def test_entries_follow_their_view_and_never_become_common(node):
         (KIDS, f"{ADD} view=kids", "VIEW remove kids"),
     ],
 )
-def test_a_name_without_effect_is_reported(node, client, no_threads, lines):
+def test_a_name_without_effect_is_reported(node, client, lines):
     assert "local names" not in do(node, *lines[:-1])
     assert "local names" in do(node, lines[-1])
     assert client.ask("GET", "/v1/local-names")[1]["names"][0]["problem"]

@@ -17,8 +17,7 @@ from dns_node.wire.messages import parse
 from tests.interfaces.fake_node import FakeNode
 from tests.interfaces.http.conftest import Client
 from tests.interfaces.programs import ZONES, Program
-
-pytestmark = pytest.mark.usefixtures("no_threads")
+from tests.worlds import WORLD
 
 FILE = """$TTL 60
 @ SOA ns.a.test. me.a.test. 1 1 1 1 1
@@ -70,7 +69,7 @@ def served(node, folder, name, rrtype):
             ).octets
     if rrtype == "IXFR":
         query.authority = [dns.rrset.from_text(f"{name}.", 0, "IN", "SOA", ". . 1 1 1 1 1")]
-    transfers = OutgoingTransfers(node.store, str(folder), CurrentViews(folder))
+    transfers = OutgoingTransfers(node.store, str(folder), CurrentViews(folder), world=WORLD)
 
     async def transfer():
         request = RelayedRequest("192.0.2.9", 53, "tcp", query.to_wire())

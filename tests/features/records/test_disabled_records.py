@@ -33,7 +33,7 @@ def www(client, query=""):
 
 
 @pytest.fixture(autouse=True)
-def zone(client, no_threads):
+def zone(client):
     assert client.ask("POST", "/v1/zones", {"name": "a.test", "file": FILE})[0] < 300
     assert change(client, comment("shop"))[0] == 200
 

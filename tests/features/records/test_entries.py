@@ -4,8 +4,6 @@ import pytest
 
 from tests.interfaces.http.conftest import Client
 
-pytestmark = pytest.mark.usefixtures("no_threads")
-
 
 def put(client, name, kind, *records, ttl=None):
     edit = {"do": "replace", "name": name, "type": kind, "records": records, "ttl": ttl}

@@ -7,11 +7,11 @@ import pytest
 
 from tests.interfaces.fake_node import ask
 
-pytestmark = pytest.mark.usefixtures("no_threads", "zone")
+pytestmark = pytest.mark.usefixtures("zone")
 
 
 @pytest.fixture
-def zone(no_threads, client, console):
+def zone(client, console):
     assert ask(console, "ZONE add a.test ns=ns.example.net").exit_status == 0
 
 

@@ -1,10 +1,6 @@
 """What the page asks before it changes a zone: the records in a text, and name servers."""
 
-import pytest
-
 from tests.interfaces.http.conftest import Client
-
-pytestmark = pytest.mark.usefixtures("no_threads")
 
 
 def read(client, text):

@@ -23,7 +23,7 @@ def upload(boss, text):
 
 
 @pytest.fixture(autouse=True)
-def boss(node, no_threads):
+def boss(node):
     node.do(
         'SETTINGS views [{"name": "the-kids", "devices": []}]',
         "DEVICE set Tablet 10.0.0.7 view=the-kids",

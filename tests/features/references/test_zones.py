@@ -16,8 +16,6 @@ from tests.integrations.powerdns.test_metadata import Panel
 from tests.interfaces.fake_node import ME
 from tests.interfaces.http.conftest import Client
 
-pytestmark = pytest.mark.usefixtures("no_threads")
-
 DELEGATE, RECORD = f"DELEGATE {CHILD}", f"/v1/rrsets/db.{CHILD}/A"
 DENIED = f"deny read, update on {PARENT}", "allow read, update"
 OPERATOR = "allow read, update, apex, create, drop"

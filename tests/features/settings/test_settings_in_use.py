@@ -29,6 +29,7 @@ from dns_node.transports.answering import Answering
 from dns_node.transports.lan_watcher import LanWatcher
 from dns_node.transports.native_core import NoNativeError, load_core, make_core
 from dns_node.wire.names import NAME_OCTETS_MAX, parse_name
+from tests.worlds import WORLD
 
 TEXTS = [
     "a", ".", "@", "*", "..", "a..b", "a b", "-", "{id}" * 60, "{zone}", "ns1.{zone}", "é.example",
@@ -91,13 +92,13 @@ def use(launch):
     gc.collect(0)
     json.loads(private_parts(launch)["node"])
     given = msgspec.convert(json.loads(json.dumps(worker_settings(launch))), WorkerSettings)
-    answering = Answering(Counters(), complain)
+    answering = Answering(Counters(), complain, clock=WORLD.clock)
     with suppress(NoNativeError):
         answering.native = make_core(load_core())
     given = LanWatcher(MemoryReactorClock(), answering, lambda: None).prepare(given)
     answers, has_native = answer_settings(given), answering.native is not None
     answering.configure(answers)
-    resolving = Resolving(answering, MemoryReactorClock())
+    resolving = Resolving(answering, MemoryReactorClock(), world=WORLD)
     resolving.apply(answers.recursion, given.recursion)
     resolving.begin_stop()
     assert (answering.native is not None) == has_native
@@ -114,7 +115,7 @@ def use(launch):
         owner = member_owner(parse_name(transfers.catalog), parse_name("example.com"))
         assert len(owner) <= NAME_OCTETS_MAX
     for server in settings.directadmin.servers:
-        PanelClient(None, server, "password")
+        PanelClient(None, server, "password", world=WORLD)
         URI.fromBytes(server.url.encode())
     if settings.alarms.webhook:
         URI.fromBytes(settings.alarms.webhook.encode())

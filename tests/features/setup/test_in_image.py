@@ -15,6 +15,7 @@ from dns_node.service.requests.host import Host
 from dns_node.system.lan import ConnectedNetwork
 from tests.features.setup.conftest import DEPLOY, start_with, state, stored
 from tests.features.setup.test_setup import refuse
+from tests.worlds import WORLD
 
 CONFIG = str(DEPLOY / "docker/dns-config.json")
 FAMILY, GUEST, VPN = "192.168.1.20", "10.9.0.5", "100.64.0.5"
@@ -37,7 +38,7 @@ def admitted(launch):
 
 
 def restarted(node):
-    CacheWriter(node.launch.node.data_dir).save(stored(node))
+    CacheWriter(node.launch.node.data_dir, world=WORLD).save(stored(node))
     return prepare(node.launch.arguments)
 
 

@@ -44,6 +44,7 @@ from tests.model.native import native
 from tests.service.background import run_tasks
 from tests.service.signed_node import DAY_S, SignedNode
 from tests.transfers.processes.test_outgoing import OneStore
+from tests.worlds import WORLD
 
 INSIDER, OUTSIDERS = "127.0.1.1", ("127.0.2.1", "127.0.3.1")
 """Clients in the view office, in the view lab, and in none."""
@@ -191,8 +192,10 @@ class Site:
     def transfers(self, address):
         """Return the replies to transfers of all zones, whole and since their first serial."""
         store, views = OneStore(self.node.machine.writer), CurrentViews(self.folder)
-        outgoing = OutgoingTransfers(store, str(self.folder), views)
-        responder = Responder(store, outgoing, None, ExpiredZones(self.folder), views, None)
+        outgoing = OutgoingTransfers(store, str(self.folder), views, world=WORLD)
+        responder = Responder(
+            store, outgoing, None, ExpiredZones(self.folder), views, None, clock=WORLD.clock
+        )
         responder.access = KeysAndRules(rules=("allow transfer",))
 
         async def fetch(query):
@@ -231,7 +234,7 @@ class Site:
             states = asyncio.Queue()
             # Without the key, it sends nothing.
             views = CurrentViews(self.folder)
-            notifier = Notifier(self.node.store, "0", views, dict, states.put_nowait)
+            notifier = Notifier(self.node.store, "0", views, dict, states.put_nowait, world=WORLD)
             notifier.obey(NotifyOrders(True, servers))
             running = asyncio.ensure_future(notifier.run())
             found = await states.get()

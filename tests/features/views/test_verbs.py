@@ -13,6 +13,7 @@ from dns_node.interfaces.console.session import Session
 from dns_node.service.requests.request import Actor, Edits
 from tests.interfaces.fake_node import ME, VERBS, FakeNode, ask, dialog, features_of
 from tests.service.overlay_node import VIEWS, put_pool
+from tests.worlds import WORLD
 
 
 @pytest.fixture
@@ -24,7 +25,9 @@ def node(tmp_path):
 
 @pytest.fixture
 def console(node):
-    files = ManagedFiles("0", node.store, lambda: node.settings, node.alarms)
+    files = ManagedFiles(
+        "0", node.store, lambda: node.settings, node.alarms, world=WORLD, reactor=node.reactor
+    )
     session = Session(
         Conversation(node, features_of(node, files), Actor("console"), is_silent=True)
     )
