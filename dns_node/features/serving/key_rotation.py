@@ -64,7 +64,7 @@ class KeyRotation:
         store = self._api.store
         # Keys of an earlier, failed request are not used: they may have leaked since.
         rewrites = cookie_secrets.rewrites(store.now_ms, rng=self._api.rng)
-        renewal = KeyRenewal(store, self._member.keys, rewrites, self._api.rng)
+        renewal = KeyRenewal(self._api.rng, store, self._member.keys, rewrites)
         notes: tuple[Message, ...] = ()
 
         async def plan() -> Edits | Answer:

@@ -44,6 +44,7 @@ class Protection:
             member.keys,
             member.log.is_leading,
             rewrites(api.store.now_ms, rng=api.rng),
+            api.rng,
         )
         self._is_settled = False
         self._keeper = CookieSecretManager(

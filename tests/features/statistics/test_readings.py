@@ -36,7 +36,9 @@ def test_rates_and_latencies_are_those_of_the_last_seconds():
     clock, cpu_s = Clock(), 0.0
     counters = dict.fromkeys(NAMES, 0)
     workers = SimpleNamespace(totals=lambda names: dict(counters), pids=list)
-    clocks = SimpleNamespace(monotonic=clock.seconds, clock_gettime=lambda _: cpu_s)
+    clocks = SimpleNamespace(
+        monotonic=clock.seconds, clock_gettime=lambda _: cpu_s, thread_time=time.thread_time
+    )
     own = OwnStatistics(workers, clocks)
     for queries, latency in [(100, "latency_512us")] * 20 + [(7, "latency_8us")] * 20:
         own.sample()
