@@ -24,7 +24,6 @@ from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.diagnostics.errors import StoreError
 from dns_node.service.requests.request import Edits
 from dns_node.store.rows import StoreSnapshot
-from dns_node.system.world import PENDING
 from dns_node.wire.rrset import WireName
 
 SECRET: Final = "acme certificate"  # noqa: S105
@@ -183,7 +182,7 @@ def write_secret(
     plain: bytes,
     key: bytes | None,
     *,
-    rng: Random = PENDING.rng,
+    rng: Random,
 ) -> Edits:
     """Return the change that replaces the secret *name* in *snapshot* with *plain*, sealed with
     *key*. Raises KeyMissingError if there is no key."""

@@ -25,7 +25,6 @@ from dns_node.dns.answer.shared_block import TimedSecret
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
-from dns_node.system.world import PENDING
 
 NAME = "cookies"
 
@@ -93,7 +92,7 @@ def _is_misdated(secret: TimedSecret, now_s: int) -> bool:
     return secret.used_from_s > now_s + 2 * STAGED_S
 
 
-def rewrites(now_ms: Callable[[], int], *, rng: Random = PENDING.rng) -> dict[str, Rewrite]:
+def rewrites(now_ms: Callable[[], int], *, rng: Random) -> dict[str, Rewrite]:
     """Return the rewrite with which a renewal of the cluster keys replaces all cookie secrets by a
     new one, because whoever has the old keys may know them."""
 
@@ -122,7 +121,7 @@ class CookieSecretManager:
         is_leading: Callable[[], bool],
         age_max_d: Callable[[], int],
         *,
-        rng: Random = PENDING.rng,
+        rng: Random,
     ):
         self._actor = Actor.of_node("cookies", node)
         self._store, self._keys, self._put, self._rng = store, keys, put, rng

@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 from dns_node.config.directadmin_section import DirectAdminServer
 from dns_node.integrations.directadmin.domain_list import ListError, read_page, take_page
 from dns_node.system.threads import run_in_pool
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transports.http.client import FetchError, Response, fetch_in_thread
 from dns_node.wire.rrset import WireName
 
@@ -22,9 +22,7 @@ _LIST: Final = "CMD_DNS_ADMIN"
 class PanelClient:
     """HTTP client that logs in to the DirectAdmin *server* with *password*."""
 
-    def __init__(
-        self, reactor: Any, server: DirectAdminServer, password: str, *, world: World = PENDING
-    ):
+    def __init__(self, reactor: Any, server: DirectAdminServer, password: str, *, world: World):
         self._world = world
         self._reactor, self._server, self._password = reactor, server, password
         credentials = f"{server.username}:{password}".encode()

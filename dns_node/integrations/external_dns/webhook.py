@@ -110,7 +110,7 @@ async def adjust_endpoints(call: Call[object, list[EndpointJson] | None]) -> Htt
             await slices.rest()
             if _has_zone(snapshot, endpoint.dns_name):
                 step = partial(adjust, endpoint)
-            found.append(await run_step(step, call.api.reactor, is_slow=is_long(endpoint)))
+                found.append(await run_step(step, call.api.reactor, is_slow=is_long(endpoint)))
     return _reply(found)
 
 

@@ -122,7 +122,7 @@ async def fetch_in_thread(
     headers: Mapping[str, str],
     body: bytes | None = None,
     *,
-    world: World = PENDING,
+    world: World,
     total_s: float,
     **options: Any,
 ) -> Response:
