@@ -11,6 +11,7 @@ from dns_node.config.secondary_section import PIN
 from dns_node.transfers.client import Primary, TransferError, fetch_soa
 from dns_node.wire.names import parse_name
 from tests.end_to_end.primaries import NAME, make_certificate
+from tests.worlds import WORLD
 
 ANY_PIN = f"{PIN}{'A' * 43}="
 
@@ -27,7 +28,7 @@ def shake_hands(folder, certificate, version=ssl.TLSVersion.TLSv1_3):
     with socket.create_server(("127.0.0.1", 0)) as server, ThreadPoolExecutor(1) as pool:
         server.settimeout(30)
         primary = Primary(*server.getsockname(), certificate)
-        asking = pool.submit(fetch_soa, parse_name("example."), primary)
+        asking = pool.submit(fetch_soa, parse_name("example."), primary, world=WORLD)
         with (
             server.accept()[0] as plain,
             suppress(OSError),

@@ -247,7 +247,7 @@ def test_a_backend_gets_no_zone_that_is_private_in_the_cluster_or_in_the_file(no
     source.follow(ledger)
     assert list(ledger.wanted) == [f"{ZONE}."]
     configure(node, tmp_path, views=[OFFICE | {"zones": [ZONE]}])
-    FixedViews(tmp_path).keep(node.settings)
+    FixedViews(tmp_path, WORLD).keep(node.settings)
     assert source.read([f"{ZONE}."]) == []
     source.follow(ledger)
     assert list(ledger.wanted) == []

@@ -105,7 +105,7 @@ class TransferServer:
         self._sent_state: Any = None
         self._notices, self._zones, self._kerberos = notices, zones, kerberos
         self._notice_orders: Any = None
-        self._views = FixedViews(Path(api.launch.node.data_dir))
+        self._views = FixedViews(Path(api.launch.node.data_dir), api.world)
         self._key_rules_transfer = self._has_access_lists = False
         self._key_sources: dict[str, tuple[str, str]] = {}
         self._updates = ForwardedUpdates(reactor, api, self._send)

@@ -113,15 +113,17 @@ class ZoneChecker:
             account, lambda snapshot: read_contents(zones_around(snapshot, apex, visibility), apex)
         )
         if is_internal_zone(apex, visibility):
-            findings = await check_records(apex, contents, Lookups(store, settings, apex, None))
+            lookups = Lookups(self._reactor, store, settings, apex, None)
+            findings = await check_records(self._reactor, apex, contents, lookups)
             return by_severity([_describe_internal(apex), *findings]), 0
-        own = OwnAddresses((each.host, each.port) for each in self._api.launch.node.query_loc)
+        places = ((each.host, each.port) for each in self._api.launch.node.query_loc)
+        own = OwnAddresses(places, self._api.clock)
         internet = Internet(self._api.world, self._reactor, settings, own, self._keys.rows)
         try:
             await internet.connect()
-            lookups = Lookups(store, settings, apex, internet)
+            lookups = Lookups(self._reactor, store, settings, apex, internet)
             findings = await check_reachability(apex, self._api, lookups, internet, account)
-            findings += await check_records(apex, contents, lookups)
+            findings += await check_records(self._reactor, apex, contents, lookups)
         finally:
             internet.close()
         return by_severity(findings), internet.queries

@@ -113,11 +113,11 @@ class Internet:
         self._roots = [address for _, address in self._settings.hints]
         # The resolver skips the servers that it takes for this node.
         self._resolver = Resolver(
-            self._settings, RandomBits(), lambda server: not self.may_ask(server.address)
+            self._settings, RandomBits(world.rng), lambda server: not self.may_ask(server.address)
         )
         if self._resolver.validator is not None:
             self._resolver.validator.load_anchor_rows(keys)
-        self._datagrams, self._streams = Datagrams(RandomBits()), Streams(self._clock)
+        self._datagrams, self._streams = Datagrams(RandomBits(world.rng)), Streams(self._clock)
         self._asks = OutgoingQueries(self._datagrams, self._streams, self._clock)
         self._questions = Questions(
             self._asks, self._clock, Counters(), _report, Outcome(SERVFAIL), None

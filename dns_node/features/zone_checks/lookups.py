@@ -8,7 +8,7 @@ records of this node's view. All other names are resolved.
 import abc
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from dns_node.config.schema import Settings
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
@@ -115,7 +115,12 @@ class Lookups(BaseLookups):
     then only its own names are found."""
 
     def __init__(
-        self, store: ReplicatedStore, settings: Settings, apex: WireName, internet: Internet | None
+        self,
+        reactor: Any,
+        store: ReplicatedStore,
+        settings: Settings,
+        apex: WireName,
+        internet: Internet | None,
     ):
         self._store, self._settings, self._apex, self._internet = store, settings, apex, internet
         routes = [*settings.recursion.routes]
@@ -123,7 +128,7 @@ class Lookups(BaseLookups):
         self._routed = {parse_name(route.suffix) for route in routes} - {ROOT}
         self._is_served_here = {apex: True}
         self._published = set(ancestors(apex))
-        self._slices = Slices()
+        self._slices = Slices(reactor)
 
     async def step(self, name: WireName, rrtype: int, *, validates: bool) -> Found:
         """Look up *name*, but don't follow an alias. Raises UncheckedError."""

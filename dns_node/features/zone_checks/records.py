@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import Final
+from typing import Any, Final
 
 from dns_node.features.zone_checks.contents import NAMES_MAX, RRSETS_MAX, Contents, is_followed
 from dns_node.features.zone_checks.dmarc import check_dmarc, is_meant_as_dmarc, is_policy_name
@@ -49,10 +49,12 @@ _PROOF_MX: Final = parse_name("msv1.invalid.")
 """Microsoft 365 accepts an MX record that points below this name as proof of ownership."""
 
 
-async def check_records(apex: WireName, contents: Contents, lookups: BaseLookups) -> list[Finding]:
+async def check_records(
+    reactor: Any, apex: WireName, contents: Contents, lookups: BaseLookups
+) -> list[Finding]:
     """Return the findings for the *contents* of the zone at *apex*."""
     results: dict[int, list[Finding]] = {}
-    waiting, slices, targets = enumerate(contents.rrsets), Slices(), 0
+    waiting, slices, targets = enumerate(contents.rrsets), Slices(reactor), 0
 
     async def work() -> None:
         nonlocal targets

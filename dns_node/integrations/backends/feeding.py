@@ -92,7 +92,7 @@ class BackendFeeds:
     def __init__(self, reactor: Any, api: NodeApi, member: LocalMember):
         self._api, self._member = api, member
         self._processes = FeedProcesses(api.world, reactor)
-        self._views = FixedViews(Path(api.launch.node.data_dir))
+        self._views = FixedViews(Path(api.launch.node.data_dir), api.world)
         self._locked: set[str] = set()
         self._unowned: dict[Subject, str] = {}
 

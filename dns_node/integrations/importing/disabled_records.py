@@ -22,7 +22,7 @@ def import_disabled(node: RunningNode, zone: ZoneContents) -> Iterator[str]:
         rrsets, said = zone.disabled[at : at + RRSETS_AT_ONCE], io.StringIO()
         with acting_as(node.user):
             request = {"zone": name, "disabled": list(map(asdict, rrsets))}
-            status = ask_node(node.data_dir, request, said)
+            status = ask_node(node.data_dir, request, said, world=node.world)
         for rrset in rrsets if status else ():
             why = " ".join(said.getvalue().split())
             yield from (f"{name}: {line}" for line in describe_left_out(rrset, why))

@@ -36,7 +36,7 @@ from dns_node.integrations.importing.transferred_zones import with_transfers
 from dns_node.integrations.importing.verify.zones import Verification
 from dns_node.interfaces.console.node_selection import with_running_node
 from dns_node.system.privileges import service_user
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transfers.client import Primary
 from dns_node.transfers.tsig_key import BadKey, read_key
 from dns_node.wire.names import name_text
@@ -48,13 +48,14 @@ EXIT_NOT_VERIFIED: Final = 2
 """Exit status with ``--strict`` if nothing differs, but something could not be compared."""
 
 
-def import_command(words: list[str], world: World = PENDING) -> int:
+def import_command(world: World, words: list[str]) -> int:
     """Run ``dns-node import``; returns the exit status."""
     options = _parse_options(words)
     launch = prepare(member_arguments(with_running_node(options)))
     node = launch.node
     if options.directdnsonly is not None:
-        told = "\n".join(directadmin.import_gateway(node, options.directdnsonly or None))
+        file = options.directdnsonly or None
+        told = "\n".join(directadmin.import_gateway(node, file, world=world))
         say_report(with_node(told, node_words(options)))
         return 0
     if options.source is None:

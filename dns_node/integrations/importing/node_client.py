@@ -305,7 +305,9 @@ class RunningNode:
         """Run the console *lines*; return the exit status and the first JSON document of the
         output."""
         out, err = io.StringIO(), io.StringIO()
-        status = run_ctl(self.data_dir, ["-"], out, err, iter(lines), output="json")
+        status = run_ctl(
+            self.data_dir, ["-"], out, err, iter(lines), output="json", world=self.world
+        )
         if status == NO_NODE or not out.getvalue():
             raise InputError([Problem("", err.getvalue().strip())])
         return status, json.JSONDecoder().raw_decode(out.getvalue().lstrip())[0]

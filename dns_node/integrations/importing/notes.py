@@ -17,7 +17,12 @@ def import_notes(node: RunningNode, notes: Mapping[str, str]) -> Iterator[str]:
     for batch in () if node.is_dry_run else _batches(notes):
         said = io.StringIO()
         with acting_as(node.user):
-            status = ask_node(node.data_dir, {"notes": batch, "replace": node.is_replacing}, said)
+            status = ask_node(
+                node.data_dir,
+                {"notes": batch, "replace": node.is_replacing},
+                said,
+                world=node.world,
+            )
         if status:
             why = " ".join(said.getvalue().split())
             yield f"some accounts and kinds of zones, or details of comments, are left out: {why}"

@@ -15,13 +15,13 @@ from dns_node.features.dnssec.key_files import FoundKey, parse_key_files
 from dns_node.integrations.importing.plan_lines import private_key_word
 from dns_node.interfaces.console.ctl import run_ctl
 from dns_node.interfaces.console.node_selection import select_data_dir
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 _NAME_OF_BIND: Final = re.compile(r"K(.+)\.\+\d{3}\+\d{5}\.\w+")
 """Matches BIND's key file names, such as ``Kexample.com.+013+31718.private``."""
 
 
-def import_keys(words: list[str], world: World = PENDING) -> int:
+def import_keys(world: World, words: list[str]) -> int:
     """Run ``dns-node import-keys``; returns the exit status, as ``ctl`` does."""
     parser = new_parser(
         "dns-node import-keys",
@@ -44,7 +44,7 @@ def import_keys(words: list[str], world: World = PENDING) -> int:
         _check_zone(path, options.zone)
     keys = list(_choose(options.file, int(world.clock.time())))
     line = " ".join(["DNSSEC", options.zone, "on", *keys, *(["force"] if options.force else [])])
-    return run_ctl(select_data_dir(options), [line])
+    return run_ctl(select_data_dir(options), [line], world=world)
 
 
 def _check_zone(path: str, zone: str) -> None:

@@ -22,6 +22,7 @@ from dns_node.dns.answer.views import NO_VIEWS, Views
 from dns_node.dns.answer.visibility import effective_views
 from dns_node.store import write_behind
 from dns_node.store.geo_copy import GeoCopy, Stamp, stamp_of
+from dns_node.system.world import World
 
 FILE: Final = "fixed-views.json"
 _KEYS: Final = ("name", "networks", "countries", "continents", "keys", "zones")
@@ -36,8 +37,8 @@ _log = logging.getLogger("dns_node.exchange")
 class FixedViews:
     """Publishes the views from the node's configuration file to its helper processes."""
 
-    def __init__(self, data_directory: Path):
-        self._path = data_directory / FILE
+    def __init__(self, data_directory: Path, world: World):
+        self._path, self._world = data_directory / FILE, world
         self._settings: Settings | None = None
         self._octets = b""
 
@@ -45,13 +46,13 @@ class FixedViews:
         """Write the views to `FILE` if the node's own configuration sets them, otherwise remove
         that file. Raises OSError."""
         if settings is self._settings:
-            if self._octets and write_behind.ensure_contents(self._path, self._octets):
+            if self._octets and write_behind.ensure_contents(self._path, self._octets, self._world):
                 _log.warning("%s was damaged, and has been written again", self._path)
             return
         if is_in_file(settings, VIEWS):
             found = [{key: getattr(each, key) for key in _KEYS} for each in settings.views]
             self._octets = json.dumps(found).encode()
-            write_behind.ensure_contents(self._path, self._octets)
+            write_behind.ensure_contents(self._path, self._octets, self._world)
         else:
             self._octets = b""
             self._path.unlink(missing_ok=True)
