@@ -64,7 +64,7 @@ class InterfaceTest(TestCase):
         """Stop the door."""
 
 
-def in_thread(function: Callable[..., Any], *arguments: Any) -> "Deferred[Any]":
+def in_thread(function: Callable[..., Any], *arguments: Any, **named: Any) -> "Deferred[Any]":
     """Run a blocking client."""
     return deferToThread(function, *arguments, **named)
 

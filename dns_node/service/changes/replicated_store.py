@@ -116,7 +116,7 @@ class ReplicatedStore:
             self.now_ms,
             validation,
             lambda: self.host,
-            world.clock,
+            world,
             reactor,
         )
         self._visibility = VisibilityWaits(
