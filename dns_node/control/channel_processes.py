@@ -12,7 +12,7 @@ from dns_node.control.control_channel import Channel
 from dns_node.system.pipe import make_pair, receive
 from dns_node.system.process import exit_reason
 from dns_node.system.restart_backoff import RestartBackoff
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 RECOVERED_S = 60.0
 """A restarted process that has run for this long no longer counts as failing."""
@@ -85,7 +85,7 @@ class ChannelProcesses:
         purpose: str,
         on_message: Callable[[str, dict[str, Any]], None],
         *,
-        world: World = PENDING,
+        world: World,
     ):
         self._reactor, self._module, self._purpose = reactor, module, purpose
         self._world, self._on_message = world, on_message

@@ -102,7 +102,7 @@ class Internet:
         self, world: World, reactor: Any, settings: Settings, own: OwnAddresses, keys: Iterable[Row]
     ):
         self.world = world
-        self._reactor, self._clock, self._own = reactor, UnixClock(reactor), own
+        self._reactor, self._clock, self._own = reactor, UnixClock(reactor, world.clock), own
         allowed = settings.zone_checks.allowed_networks
         self._settings = replace(
             resolver_settings(settings.recursion), mode=Mode.RECURSIVE, upstreams=(), routes=(),
@@ -117,7 +117,8 @@ class Internet:
         )
         if self._resolver.validator is not None:
             self._resolver.validator.load_anchor_rows(keys)
-        self._datagrams, self._streams = Datagrams(RandomBits(world.rng)), Streams(self._clock)
+        self._datagrams = Datagrams(RandomBits(world.rng))
+        self._streams = Streams(self._clock, monotonic=world.clock.monotonic)
         self._asks = OutgoingQueries(self._datagrams, self._streams, self._clock)
         self._questions = Questions(
             self._asks, self._clock, Counters(), _report, Outcome(SERVFAIL), None

@@ -30,7 +30,7 @@ from dns_node.service.access.zone_access import existing_keys, read_access
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.local_addresses import is_local_address
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transfers.notify_schedule import NotifyScheduler, NotifyState, Secondary, Task
 from dns_node.transfers.secondary_state import SecondaryState, describe_states, show_server
 from dns_node.transports.source_addresses import Sources
@@ -78,7 +78,7 @@ class Notifier:
         keys: Callable[[], Mapping[WireName, TsigKey]],
         report: Callable[[list[SecondaryState]], None],
         *,
-        world: World = PENDING,
+        world: World,
     ):
         self._store, self._node, self._keys, self._report = store, node, keys, report
         self._current_views, self._views = views, NO_VIEWS

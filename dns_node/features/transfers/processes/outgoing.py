@@ -23,7 +23,7 @@ from dns_node.features.transfers.processes.messages import (
 )
 from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transfers.response import TransferRequest, TransferResponse, datagram_size_max
 from dns_node.wire.codes import FORMERR, QR, REFUSED, SERVFAIL
 from dns_node.wire.messages import Message, compose
@@ -76,9 +76,7 @@ def evaluate_request(request: RelayedRequest, message: Message) -> ExchangeOutco
 class OutgoingTransfers:
     """Answers AXFR and IXFR requests from clients that are already authorized."""
 
-    def __init__(
-        self, store: SharedStore, directory: str, views: CurrentViews, *, world: World = PENDING
-    ):
+    def __init__(self, store: SharedStore, directory: str, views: CurrentViews, *, world: World):
         self._store, self._directory, self._views = store, directory, views
         self._clock, self._threads = world.clock, world.new_pool("transfer", COPIERS)
         self._places = ConcurrencyLimiter(AT_ONCE_MAX, PER_CLIENT_MAX, REQUESTS_MAX)

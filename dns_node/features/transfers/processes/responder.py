@@ -39,7 +39,7 @@ from dns_node.service.access.rules import TRANSFER_OVER_TLS, Need
 from dns_node.service.requests.request import Actor
 from dns_node.service.requests.zone_grants import with_zone_rules
 from dns_node.store.shared_store import SharedStore
-from dns_node.system.world import PENDING, Clock
+from dns_node.system.world import Clock
 from dns_node.wire.codes import (
     HEADER_SIZE_OCTETS,
     IN,
@@ -104,7 +104,7 @@ class Responder:
         views: CurrentViews,
         negotiator: Negotiator,
         *,
-        clock: Clock = PENDING.clock,
+        clock: Clock,
     ):
         self.access = KeysAndRules()
         self.counts: Counter[str] = Counter()
