@@ -30,7 +30,13 @@ from tests.examples import QUICK
 from tests.fork_server import SIGNING_HELPER, fork_helper
 from tests.needs import how_to_get, missing, named, note_programs, programs_of
 
-pytest_plugins = ["tests.long_modules", "tests.retries", "tests.selection", "tests.time_limits"]
+pytest_plugins = [
+    "tests.long_modules",
+    "tests.retries",
+    "tests.selection",
+    "tests.simulator.running",
+    "tests.time_limits",
+]
 
 # Not every user has the folders of the system's programs on the PATH.
 os.environ["PATH"] += ":/usr/local/sbin:/usr/sbin:/sbin"

@@ -30,7 +30,20 @@ from dns_node.wire.transport import ENCRYPTED
 ROOT = Path(__file__).resolve().parents[1]
 WORKER = "dns_node.processes.worker.worker_start"
 COMMAND_LINE = "dns_node.__main__"
+SIMULATED = "tests.simulator.process"
 LATER_IMPORTS = {
+    SIMULATED: (
+        WORKER,
+        COMMAND_LINE,
+        "dns_node.cli.backup_commands",
+        "dns_node.cli.ctl_command",
+        "dns_node.features.backups.restore",
+        "dns_node.features.transfers.processes.copying",
+        "dns_node.features.transfers.processes.process",
+        "dns_node.processes.command_line",
+        "dns_node.processes.node.__main__",
+        "dns_node.processes.supervisor.supervisor",
+    ),
     WORKER: tuple(f"dns_node.transports.{each.name}" for each in ENCRYPTED),
     COMMAND_LINE: ("dns_node.features.backups.restore", "dns_node.processes.node.features"),
 }
@@ -159,6 +172,7 @@ def _connect() -> socket.socket:
                 _server = subprocess.Popen(
                     [sys.executable, "-m", "tests.fork_server", *map(str, ends)],
                     cwd=ROOT, stdin=subprocess.PIPE, pass_fds=ends, process_group=0,
+                    env=os.environ | {"PYTHONHASHSEED": "0"},  # Simulations must replay.
                 )  # fmt: skip
         return _requests
 
@@ -229,10 +243,6 @@ def _adopt(request: Mapping[str, Any]) -> None:
 def _main(near: int, far: int) -> None:
     global _requests
     gc.disable()
-    reactor = World().install_reactor()  # PENDING
-
-    # The process that reads a large zone starts the signers itself.
-    setattr(import_module(SIGNING_HELPER[0]), SIGNING_HELPER[1], fork_helper)
     with socket.socket(fileno=far) as requests:
         module, (first, *descriptors) = _serve(requests)
     with socket.socket(fileno=first) as link, link.makefile() as lines:
@@ -243,15 +253,9 @@ def _main(near: int, far: int) -> None:
     _renumber({0: os.open(os.devnull, os.O_RDONLY), spare: near} | passed)
     _requests = socket.socket(fileno=spare)
     _adopt(request)
-    # Forks must not share an epoll instance. The old one stays referenced, because freeing it would
-    # close a descriptor whose number may have a new use.
-    reactor.state_of_server = dict(vars(reactor))
-    reactor.__init__()
     gc.enable()
-    main = import_module(module).main
-    sys.exit(
-        main(ForkingWorld()) if "world" in main.__code__.co_varnames[:1] else main()
-    )  # PENDING
+    program, world = import_module(module), ForkingWorld()
+    sys.exit(program.run(world, sys.argv[1:]) if module == COMMAND_LINE else program.main(world))
 
 
 if __name__ == "__main__":

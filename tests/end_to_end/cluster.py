@@ -1,4 +1,7 @@
-"""A cluster of real processes on 127.0.0.1, in a folder of its own."""
+"""A cluster of real processes on 127.0.0.1, in a folder of its own.
+
+While a simulation runs (`tests.simulator`), the cluster and its clients are in simulated time.
+"""
 
 import io
 import json
@@ -7,6 +10,7 @@ import re
 import signal
 import subprocess
 import sys
+from collections import defaultdict
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -17,11 +21,14 @@ import dns.message
 from dns_node.interfaces.console.ctl import run_ctl
 from tests.end_to_end import dns_client
 from tests.end_to_end.ports import free_ports
-from tests.end_to_end.processes import NodeProcess
+from tests.end_to_end.processes import NodeProcess, SimulatedNodeProcess
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import simulation, world
+from tests.simulator.simulation import Machine
 
 ROOT = Path(__file__).resolve().parents[2]
 ZONE_FILES = ROOT / "zone-files"
+PROGRAM = sys.executable, "-m", "dns_node"
 READY = r"^Starting DNS server on port \d+\.\.\."
 HEALTHY, NEEDS_ATTENTION = 0, 1
 """Exit statuses of `ctl STATUS`."""
@@ -94,6 +101,8 @@ class Cluster:
         """What the environment of a node has beside that of the others."""
         self.wrapper: list[str] = []
         """A command that executes each node, such as `nsenter`."""
+        self.machines: dict[int, Machine] = defaultdict(Machine)
+        """The clock and the network of each node in a simulation."""
 
     def write_config(self) -> None:
         """Write `config` to the configuration file."""
@@ -105,8 +114,7 @@ class Cluster:
 
     def is_healthy(self, n: int) -> bool:
         """Return what the health check of node *n* says."""
-        words = [sys.executable, "-m", "dns_node", "health", "-n", str(n), "-c", self.config_file]
-        return subprocess.run(words, env=environment(), check=False).returncode == 0
+        return self.run(n, "health").status == 0
 
     # ---- starting and stopping
 
@@ -121,22 +129,16 @@ class Cluster:
 
     def _spawn(self, n: int) -> NodeProcess:
         assert n not in self.processes, f"node {n} runs already"
-        command = [
-            *self.wrapper,
-            sys.executable,
-            "-m",
-            "dns_node",
-            "-n",
-            str(n),
-            "-c",
-            str(self.config_file),
-            *([] if self.workers is None else ["--workers", str(self.workers)]),
-            *self.arguments[n],
-        ]
+        workers = [] if self.workers is None else ["--workers", str(self.workers)]
+        words = ["-n", str(n), "-c", str(self.config_file), *workers, *self.arguments[n]]
         where = environment(
             **{"PYTHONPATH": str(self.releases.get(n, ROOT)), **self.variables.get(n, {})}
         )
-        self.processes[n] = NodeProcess(command, self.folder, where)
+        if simulation():
+            assert not self.wrapper and not self.releases, "This test needs real time."
+            self.processes[n] = SimulatedNodeProcess(self.machines[n], words, self.folder, where)
+        else:
+            self.processes[n] = NodeProcess([*self.wrapper, *PROGRAM, *words], self.folder, where)
         return self.processes[n]
 
     def start_all(self, deadline_s: float = 60.0, zones: bool = True) -> "Cluster":
@@ -200,7 +202,7 @@ class Cluster:
         for n in list(self.processes):
             self.processes[n].remember()
             if self.processes[n].is_running():
-                os.kill(self.processes[n].pid, signal.SIGTERM)
+                self.processes[n].signal(signal.SIGTERM)
         for n in list(self.processes):
             process = self.processes.pop(n)
             complaints += [f"node {n}: {text}" for text in process.end()]
@@ -220,32 +222,29 @@ class Cluster:
 
     def ctl(self, n: int, *words: str, deadline_s: float = 20.0) -> CtlAnswer:
         """Run `dns-node ctl` for node *n* with *words* as the verb; return status and texts."""
-        command = [
-            sys.executable,
-            "-m",
-            "dns_node",
-            "ctl",
-            "-n",
-            str(n),
-            "-c",
-            str(self.config_file),
-            *words,
-        ]
-        done = subprocess.run(
-            command,
-            cwd=self.folder,
-            env=environment(),
-            timeout=deadline_s,
-            capture_output=True,
-            text=True,
-            stdin=subprocess.DEVNULL,
-        )
-        return CtlAnswer(done.returncode, done.stdout, done.stderr)
+        return self.run(n, "ctl", *words, deadline_s=deadline_s)
+
+    def run(self, n: int, command: str, *words: object, deadline_s: float = 60.0) -> CtlAnswer:
+        """Run a subcommand of `dns-node` for node *n*."""
+        words = command, "-n", str(n), "-c", str(self.config_file), *map(str, words)
+        if running := simulation():
+            child = running.run_program(self.machines[n], words, self.folder, environment())
+        else:
+            pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+            child = subprocess.Popen(
+                [*PROGRAM, *words], cwd=self.folder, env=environment(), **pipes
+            )
+        with child:
+            try:
+                out, err = child.communicate(timeout=deadline_s)
+            finally:
+                child.kill()
+        return CtlAnswer(child.returncode, out.decode(), err.decode())
 
     def say(self, n: int, *words: str) -> CtlAnswer:
         """Like `ctl`, without a process for it: the same code, in this one."""
         out, err = io.StringIO(), io.StringIO()
-        status = run_ctl(str(self.data_dir(n)), words, out, err)
+        status = run_ctl(str(self.data_dir(n)), words, out, err, world=world())
         return CtlAnswer(status, out.getvalue(), err.getvalue())
 
     def done(self, n: int, *words: str) -> CtlAnswer:
@@ -257,7 +256,7 @@ class Cluster:
     def document(self, n: int, *words: str) -> Any:
         """Return the JSON with which node *n* answers a verb."""
         out = io.StringIO()
-        run_ctl(str(self.data_dir(n)), words, out, output="json")
+        run_ctl(str(self.data_dir(n)), words, out, output="json", world=world())
         return json.loads(out.getvalue())
 
     def done_with_keys(self, n: int, *words: str) -> CtlAnswer:

@@ -4,6 +4,7 @@ import selectors
 import socket
 import subprocess
 import time
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 import dns.exception
@@ -13,7 +14,10 @@ import dns.query
 import dns.rcode
 import dns.rdatatype
 
+from tests.simulator.running import world
+
 HOST = "127.0.0.1"
+TRANSFERS = dns.rdatatype.AXFR, dns.rdatatype.IXFR
 NOT_YET = (OSError, EOFError, dns.exception.Timeout)
 """What a question raises while nobody answers; for `eventually(..., ignore=NOT_YET)`."""
 
@@ -24,8 +28,49 @@ def ask(
     """Return the reply to one question; dns.exception.Timeout or OSError when there is none."""
     query = dns.message.make_query(name, rrtype)
     query.flags &= ~dns.flags.RD
-    via = dns.query.tcp if tcp else dns.query.udp
-    return via(query, HOST, port=port, timeout=timeout_s)
+    return exchange(port, query, tcp=tcp, timeout_s=timeout_s)
+
+
+def exchange(
+    port: int, query: dns.message.Message, *, tcp: bool = False, timeout_s: float = 2.0
+) -> dns.message.Message:
+    """Return the reply to *query*; dns.exception.Timeout or OSError when there is none."""
+    reply = next(replies(port, query, tcp=tcp, timeout_s=timeout_s))
+    assert query.is_response(reply), reply
+    return reply
+
+
+def replies(
+    port: int, query: dns.message.Message, *, tcp: bool = True, timeout_s: float = 2.0
+) -> Iterator[dns.message.Message]:
+    """Send *query*, and yield each reply, as in a zone transfer. Unlike dnspython's own functions,
+    this also waits in simulated time."""
+    octets, previous = query.to_wire(prepend_length=tcp), None
+    with world().new_socket(
+        socket.AF_INET, socket.SOCK_STREAM if tcp else socket.SOCK_DGRAM
+    ) as link:
+        link.settimeout(timeout_s)
+        try:
+            if tcp:
+                link.connect((HOST, port))
+                link.sendall(octets)
+            else:
+                link.sendto(octets, (HOST, port))
+            with link.makefile("rb") as stream:
+                while (
+                    octets := stream.read(int.from_bytes(stream.read(2)))
+                    if tcp
+                    else link.recv(65_535)
+                ):
+                    is_transfer = bool(query.question) and query.question[0].rdtype in TRANSFERS
+                    previous = dns.message.from_wire(
+                        octets, query.keyring, query.mac, xfr=is_transfer, multi=is_transfer,
+                        tsig_ctx=previous and previous.tsig_ctx, one_rr_per_rrset=is_transfer,
+                    )  # fmt: skip
+                    yield previous
+        except TimeoutError:
+            raise dns.exception.Timeout from None
+    raise EOFError
 
 
 def values(reply: dns.message.Message, rrtype: str = "A") -> list[str]:

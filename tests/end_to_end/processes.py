@@ -5,13 +5,12 @@ import os
 import re
 import signal
 import subprocess
-import threading
-import time
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import simulation, world
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,10 +92,9 @@ class Lines:
     def __init__(self, pipe: IO[bytes], beside: "Lines | None" = None):
         self._beside = beside
         self._lines: list[str] = []
-        self._news = threading.Condition()
+        self._news = world().new_condition()
         self._ended = False
-        self._thread = threading.Thread(target=self._read, args=(pipe,), daemon=True)
-        self._thread.start()
+        self._thread = world().start_thread("lines", lambda: self._read(pipe))
 
     def _read(self, pipe: IO[bytes]) -> None:
         for raw in pipe:
@@ -124,7 +122,7 @@ class Lines:
         ends or the deadline passes.
         """
         wanted = re.compile(pattern)
-        end = time.monotonic() + deadline_s
+        end = world().clock.monotonic() + deadline_s
         seen = after
         with self._news:
             while True:
@@ -132,7 +130,7 @@ class Lines:
                     seen += 1
                     if wanted.search(self._lines[seen - 1]):
                         return seen, self._lines[seen - 1]
-                left_s = end - time.monotonic()
+                left_s = end - world().clock.monotonic()
                 if self._ended or left_s <= 0:
                     why = "the output ended" if self._ended else f"{deadline_s:g} s passed"
                     text = "\n  ".join(self._lines[after:])
@@ -147,8 +145,16 @@ class NodeProcess:
 
     def __init__(self, command: list[str], folder: Path, environment: dict[str, str]):
         self.command = command
-        self._popen = subprocess.Popen(
-            command,
+        self._popen = self._start(folder, environment)
+        assert self._popen.stdout and self._popen.stderr
+        self.err = Lines(self._popen.stderr)
+        self.out = Lines(self._popen.stdout, self.err)
+        self._known: set[ProcessId] = set()
+        self.remember()
+
+    def _start(self, folder: Path, environment: dict[str, str]):
+        return subprocess.Popen(
+            self.command,
             cwd=folder,
             env=environment,
             start_new_session=True,
@@ -156,11 +162,6 @@ class NodeProcess:
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
         )
-        assert self._popen.stdout and self._popen.stderr
-        self.err = Lines(self._popen.stderr)
-        self.out = Lines(self._popen.stdout, self.err)
-        self._known: set[ProcessId] = set()
-        self.remember()
 
     @property
     def pid(self) -> int:
@@ -233,9 +234,13 @@ class NodeProcess:
                 self._popen.wait(grace_s)
             except subprocess.TimeoutExpired:
                 complaints.append(f"{self.pid} did not stop within {grace_s:g} s of SIGTERM")
-        deadline = time.monotonic() + 3.0
-        while self._popen.poll() is not None and self.left_over() and time.monotonic() < deadline:
-            time.sleep(0.02)
+        deadline = world().clock.monotonic() + 3.0
+        while (
+            self._popen.poll() is not None
+            and self.left_over()
+            and world().clock.monotonic() < deadline
+        ):
+            world().clock.sleep(0.02)
         orphans = [
             f"{pid} ({title(pid)}) outlived its supervisor"
             for pid in self.left_over()
@@ -252,3 +257,32 @@ class NodeProcess:
             with contextlib.suppress(OSError):
                 self._popen.stdin.close()
         return complaints
+
+
+class SimulatedNodeProcess(NodeProcess):
+    """A `dns-node` with the arguments *words* on a *machine* of the running simulation."""
+
+    def __init__(self, machine, words: list[str], folder: Path, environment: dict[str, str]):
+        self._simulation, self._machine = simulation(), machine
+        super().__init__(words, folder, environment)
+
+    def _start(self, folder: Path, environment: dict[str, str]):
+        return self._simulation.run_program(self._machine, self.command, folder, environment)
+
+    def remember(self) -> None:
+        """Do nothing, because the simulation ends the children with their parent."""
+
+    def _children(self, module: str) -> list[int]:
+        own = (each for each in self._simulation.processes() if each.parent.pid == self.pid)
+        return [each.pid for each in own if module in each.module]
+
+    def workers(self) -> list[int]:
+        return self._children("processes.worker")
+
+    def nodes(self) -> list[int]:
+        return self._children("processes.node")
+
+    def signal(self, number: int, which: str = "supervisor") -> None:
+        everybody = [each.pid for each in self._simulation.processes(self._machine)]
+        for pid in everybody if which == "all" else [self.pid_of(which)]:
+            self._simulation.kill(pid, number)

@@ -1,8 +1,9 @@
 """Waiting for a condition with a deadline, instead of sleeping and hoping."""
 
-import time
 from collections.abc import Callable
 from typing import TypeVar
+
+from tests.simulator.running import world
 
 Answer = TypeVar("Answer")
 
@@ -23,7 +24,7 @@ def eventually(
     An exception named in *ignore* counts as "not yet".  Raises AssertionError with *what* and the
     last answer when time is up, so that the failing test says what it waited for.
     """
-    start_s = time.monotonic()
+    start_s = world().clock.monotonic()
     while True:
         try:
             answer = ask()
@@ -33,18 +34,20 @@ def eventually(
             if answer:
                 return answer
             last = answer
-        waited_s = time.monotonic() - start_s
+        waited_s = world().clock.monotonic() - start_s
         if waited_s >= deadline_s:
             name = what or getattr(ask, "__name__", "the condition")
             raise AssertionError(f"not within {deadline_s:g} s: {name}; last answer: {last!r}")
-        time.sleep(min(_POLL_S + waited_s / 10, _LATE_POLL_S) if poll_s is None else poll_s)
+        world().clock.sleep(
+            min(_POLL_S + waited_s / 10, _LATE_POLL_S) if poll_s is None else poll_s
+        )
 
 
 def always(ask: Callable[[], object], for_s: float, what: str = "") -> None:
     """Return after *for_s* in which every answer of *ask* was true; AssertionError at the first
     that was not.  For "reads go on": the time is part of what is claimed, not a guess."""
-    end = time.monotonic() + for_s
-    while time.monotonic() < end:
+    end = world().clock.monotonic() + for_s
+    while world().clock.monotonic() < end:
         answer = ask()
         assert answer, f"no longer true: {what or ask!r}; answer: {answer!r}"
-        time.sleep(_POLL_S)
+        world().clock.sleep(_POLL_S)
