@@ -48,8 +48,6 @@ LATER_IMPORTS = {
     COMMAND_LINE: ("dns_node.features.backups.restore", "dns_node.processes.node.features"),
 }
 """The large modules that a program imports only while it runs."""
-SIGNING_HELPER = "dns_node.service.signing.signing_messages", "start_helper"
-"""The module and the name of the function that starts signing processes."""
 _DESCRIPTORS_MAX = 250
 
 _starting = threading.Lock()

@@ -29,6 +29,8 @@ def run_subcommand(world: World, name: str, words: list[str]) -> int:
     module, function = COMMANDS[name]
     with without_collection():
         run = getattr(import_module(module), function)
+    if "world" in run.__code__.co_varnames[1:2]:
+        return run(words, world)
     return int(
         run(world, words) if run.__code__.co_varnames[0] == "world" else run(words)
     )  # PENDING

@@ -20,10 +20,6 @@ class MonotonicReactor(EPollReactor):
 def install_reactor() -> Any:
     """Return a new reactor, which is also the one that Twisted's own modules use by default.
     Raises ReactorAlreadyInstalledError if something has imported `twisted.internet.reactor`."""
-    import sys  # PENDING
-
-    if isinstance(found := sys.modules.get("twisted.internet.reactor"), MonotonicReactor):
-        return found
     reactor = MonotonicReactor()
     installReactor(reactor)
     return reactor

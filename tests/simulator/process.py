@@ -101,7 +101,6 @@ def main(_real_world) -> int:
     sys.addaudithook(_confine_network)
     for number in program.ignored_signals:
         signal.signal(number, signal.SIG_IGN)
-    real_streams = sys.stdin, sys.stdout  # They must stay open.
     sys.stdin = io.TextIOWrapper(io.BufferedReader(Pipe(scheduler, 0)))
     sys.stdout = io.TextIOWrapper(io.BufferedWriter(Pipe(scheduler, 1)), line_buffering=True)
     status = 1

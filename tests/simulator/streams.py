@@ -18,9 +18,10 @@ class Socket(socket.socket):
 
     def _await(self, event):
         timeout_s = self.gettimeout()
-        if timeout_s != 0 and self.fileno() >= 0:
-            if not self._scheduler.wait_for_io({self.fileno(): event}, timeout_s):
-                raise TimeoutError("timed out")
+        if timeout_s == 0 or self.fileno() < 0:
+            return
+        if not self._scheduler.wait_for_io({self.fileno(): event}, timeout_s):
+            raise TimeoutError("timed out")
 
     def accept(self):
         self._await(POLLIN)

@@ -373,7 +373,7 @@ def _connect(world: World, data_dir: str, timeout_s: float) -> socket.socket:
     link = world.new_socket(socket.AF_UNIX, socket.SOCK_STREAM)
     link.settimeout(timeout_s)
     try:
-        with path_to_connect(world, data_dir) as path:
+        with path_to_connect(data_dir) as path:
             link.connect(path)
     except OSError:
         link.close()

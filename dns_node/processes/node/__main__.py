@@ -8,7 +8,6 @@ import gc
 import logging
 import mmap
 import os
-import random
 import signal
 import sys
 from collections.abc import Callable, Sequence
@@ -17,21 +16,17 @@ from inspect import iscoroutine
 from pathlib import Path
 from typing import Any, Final
 
+from twisted.internet.error import ReactorNotRunning
+
 from dns_node.config.cluster_settings import RECURSION
 from dns_node.config.shared_settings import is_in_file
+from dns_node.system.world import World
 
 if __name__ == "__main__":
     gc.disable()  # Imports create little garbage. `NodeProcess.run` enables the collector again.
 
 from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.internet.task import LoopingCall, deferLater
-
-# First, because other modules may import Twisted's default reactor.
-from dns_node.system.world import World
-
-reactor = World().install_reactor()  # PENDING
-
-# isort: split
 
 from dns_node import __version__
 from dns_node.build_notes import page_problem
@@ -112,9 +107,8 @@ _log = logging.getLogger("dns_node")
 class NodeProcess:
     """The lifecycle of one node, from startup to shutdown; `run` returns the exit status."""
 
-    def __init__(self, start: dict[str, Any], launch: Launch):
-        world = World()  # PENDING
-        self._launch = launch
+    def __init__(self, world: World, reactor: Any, start: dict[str, Any], launch: Launch):
+        self._world, self._reactor, self._launch = world, reactor, launch
         self._exit_status = 0
         self._last_returncode: int = start.get("last_returncode", 0)
         self._is_stopping = False
@@ -139,16 +133,18 @@ class NodeProcess:
                 absent_s_max=settings.cluster.log_age_max_h * 3600.0,
             ),
             self._on_new_store,
-            lambda name: ThreadExecutor(name, lambda: set_title(f"dns-{name}")),
+            lambda name: ThreadExecutor(name, lambda: set_title(f"dns-{name}"), world=world),
             launch.roles,
             str(node.raft_listen),
+            world=world,
             has_local_cluster=lambda: is_any_in_cluster(
                 data_dir for data_dir, _ in places.values()
             ),
             snapshot_rate_octets_s=self._snapshot_rate_octets_s,
             found_or_join=FoundOrJoin(reactor, *secret_files) if secret_files else None,
         )
-        self._member.members.turned_away.add_listener(Siblings(self._member, places).ask)
+        siblings = Siblings(self._member, places, world, reactor)
+        self._member.members.turned_away.add_listener(siblings.ask)
         self._api = NodeApi(
             launch,
             self._member,
@@ -171,6 +167,8 @@ class NodeProcess:
             node.zone_files,
             self._reload_settings,
             node.data_dir,
+            world=world,
+            reactor=reactor,
         )
         self._scheduler = Scheduler(reactor)
         self._features = Features(
@@ -207,7 +205,7 @@ class NodeProcess:
         if (interval_s := sd_notify.watchdog_interval_s()) is not None:
             self._scheduler.add(partial(sd_notify.notify, "WATCHDOG=1"), interval_s)
         self._scheduler.add(self._api.store.clear_idle_caches, unused_memory.INTERVAL_MIN_S)
-        memory = unused_memory.MemoryReclaimer(reactor.seconds)
+        memory = unused_memory.MemoryReclaimer(world.clock)
         self._scheduler.add(memory.assist_collector, unused_memory.INTERVAL_MIN_S)
         self._listener = ControlListener(reactor, self._api, self._features, node.data_dir)
         self._console: Console | None = None
@@ -217,21 +215,21 @@ class NodeProcess:
     def run(self) -> int:
         """Start everything, and return when it has stopped."""
         for number in (signal.SIGTERM, signal.SIGINT):
-            signal.signal(number, lambda which, _: reactor.callFromThread(self.stop, which))
+            signal.signal(number, lambda which, _: self._reactor.callFromThread(self.stop, which))
         restart = partial(self._restart, EXIT_RESTART)
-        signal.signal(signal.SIGUSR2, lambda *_: reactor.callFromThread(restart))
-        signal.signal(signal.SIGHUP, lambda *_: reactor.callFromThread(self._on_hangup))
-        reactor.callWhenRunning(lambda: self._watch(ensureDeferred(self._start())))
+        signal.signal(signal.SIGUSR2, lambda *_: self._reactor.callFromThread(restart))
+        signal.signal(signal.SIGHUP, lambda *_: self._reactor.callFromThread(self._on_hangup))
+        self._reactor.callWhenRunning(lambda: self._watch(ensureDeferred(self._start())))
         gc_pauses.exclude_existing_objects()
         gc_pauses.raise_gc_threshold()
         gc.enable()
-        reactor.run(installSignalHandlers=False)
+        self._reactor.run(installSignalHandlers=False)
         return self._exit_status
 
     async def _start(self) -> None:
         damage = await self._open_store()
-        reactor.addReader(self._supervisor)
-        self._workers.start(reactor)
+        self._reactor.addReader(self._supervisor)
+        self._workers.start(self._reactor)
         if damage:
             await self._rescue(damage)
             return
@@ -247,7 +245,7 @@ class NodeProcess:
         await self._member.start()
         is_watched = os.isatty(0) and not self._launch.is_silent
         delay_s = WAITING_AT_TERMINAL_S if is_watched else WAITING_S
-        reactor.callLater(delay_s, self._print_waiting_status)
+        self._reactor.callLater(delay_s, self._print_waiting_status)
         self._open_listeners()
         self._scheduler.start()
         self._hooks.run(NodeEvent.STARTED)
@@ -259,7 +257,8 @@ class NodeProcess:
         was_crash = has_crashed(self._last_returncode)
         if was_crash or self._last_returncode == EXIT_DAMAGED:
             with contextlib.suppress(StoreError):
-                if damage := await find_damage(Path(self._launch.node.data_dir)):
+                data_dir = Path(self._launch.node.data_dir)
+                if damage := await find_damage(data_dir, self._world, self._reactor):
                     return damage
         try:
             self._member.open(has_crashed=was_crash)
@@ -268,7 +267,7 @@ class NodeProcess:
         return ""
 
     async def _rescue(self, damage: str) -> None:
-        rescue = Rescue(reactor, self._api, self._member, damage)
+        rescue = Rescue(self._reactor, self._api, self._member, damage)
         if rescue.is_alone and not self._member.has_opened_store and not self._last_returncode:
             raise StoreError(rescue.alarm())  # The workers can't open it either.
         self._member.replica.failure = "the store is damaged; the log of the node has the remedy."
@@ -281,7 +280,7 @@ class NodeProcess:
     def _give_up_store(self, error: DamageError) -> None:
         if not self._is_stopping:
             _log.error("%s", error)
-            reactor.callLater(0, self._restart, EXIT_DAMAGED)
+            self._reactor.callLater(0, self._restart, EXIT_DAMAGED)
 
     def _restart(self, exit_status: int) -> None:
         """End this process, without leaving the cluster; the supervisor starts another one."""
@@ -300,7 +299,9 @@ class NodeProcess:
         actor = Actor("console", os.environ.get("USER", ""))
         talk = Conversation(self._api, self._features, actor, is_silent=self._launch.is_silent)
         history = os.path.join(node.data_dir, history_file.NAME)
-        self._console = Console(reactor, Session(talk), on_quit=self.stop, history_file=history)
+        self._console = Console(
+            self._reactor, Session(talk), on_quit=self.stop, history_file=history
+        )
         self._console.start()
 
     def _begin(self, cluster_index: int) -> None:
@@ -314,7 +315,7 @@ class NodeProcess:
         if text and not self._startup.has_begun and not self._is_stopping:
             self._print(text, is_always=True)
             sd_notify.notify(f"READY=1\nSTATUS={text}")
-            reactor.callLater(WAITING_S, self._refresh_waiting_status)
+            self._reactor.callLater(WAITING_S, self._refresh_waiting_status)
             if not self._member.is_majority_connected():
                 if not self._api.is_answering():
                     self._print(next_steps.NO_ANSWERS_YET)
@@ -324,7 +325,7 @@ class NodeProcess:
         """Keep the text of ``systemctl status`` current for as long as this node waits."""
         if not self._startup.has_begun and not self._is_stopping:
             sd_notify.notify(f"STATUS={self._waiting_status()}")
-            reactor.callLater(WAITING_S, self._refresh_waiting_status)
+            self._reactor.callLater(WAITING_S, self._refresh_waiting_status)
 
     def _print_start_hint(self) -> None:
         hint = next_steps.start_hint(self._launch, self._member.missing_voters())
@@ -387,7 +388,7 @@ class NodeProcess:
         if not self._is_stopping:
             self._is_stopping = True
             self._startup.stop()
-            reactor.callLater(STOP_S, self._end)
+            self._reactor.callLater(STOP_S, self._end)
             ensureDeferred(self._stop(by)).addErrback(self._failed).addBoth(lambda _: self._end())
 
     async def _stop(self, by: int) -> None:
@@ -412,8 +413,8 @@ class NodeProcess:
         return " ".join(note.text for note in answer.notes) or "This node has left the cluster."
 
     def _end(self) -> None:
-        if reactor.running:
-            reactor.stop()
+        with contextlib.suppress(ReactorNotRunning):
+            self._reactor.stop()
 
     # Events
 
@@ -431,7 +432,7 @@ class NodeProcess:
 
     def _on_new_store(self, done: Callable[[], None]) -> None:
         self._supervisor.send({"new_store": True})
-        self._workers.follow_store(reactor, done)
+        self._workers.follow_store(self._reactor, done)
 
     def _snapshot_rate_octets_s(self) -> int:
         return self._api.settings.cluster.snapshot_rate_mib_s << 20
@@ -451,11 +452,13 @@ class NodeProcess:
         )
         await self._print_report(report)
         if is_transient:
-            reactor.callLater(LOAD_AGAIN_S, lambda: self._watch(ensureDeferred(self._load_again())))
+            self._reactor.callLater(
+                LOAD_AGAIN_S, lambda: self._watch(ensureDeferred(self._load_again()))
+            )
 
     async def _load_again(self) -> None:
         while self._api.alarms.is_on("disk"):  # Each attempt would fail and print an error.
-            await deferLater(reactor, DISK_WAIT_S)
+            await deferLater(self._reactor, DISK_WAIT_S)
         if not self._is_stopping:
             await self._follow_files(await self._files.load_listed())
 
@@ -507,7 +510,7 @@ class NodeProcess:
         _log.error("internal error", exc_info=failure.value)
 
 
-def main() -> int:
+def main(world: World) -> int:
     """Run the node process with the supervisor's start parameters; return the exit status."""
     start = read_start(os.environ)  # type: ignore[arg-type]
     set_title("dns-node")
@@ -523,12 +526,13 @@ def main() -> int:
         logs.redirect_twisted()
         _log.debug("dns-node %s, node %s", __version__, launch.node.id)
         sys.setswitchinterval(SWITCH_S)
-        reactor.installNameResolver(ShufflingResolver(reactor.nameResolver, random.Random()))
-        return NodeProcess(start, launch).run()
+        reactor = world.install_reactor()
+        reactor.installNameResolver(ShufflingResolver(reactor.nameResolver, world.rng))
+        return NodeProcess(world, reactor, start, launch).run()
     except DnsNodeError as error:
         say(error, sys.stderr)
         return EXIT_CONFIGURATION
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(World()))
