@@ -5,7 +5,6 @@ rejected.  This code uses no clock, no random values and no I/O, and never itera
 octets, whose order differs between processes.
 """
 
-import struct
 from collections.abc import Callable
 from traceback import walk_tb
 from types import FrameType
@@ -30,6 +29,7 @@ from dns_node.cluster.operations.derived import has_several_edits
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.effects import Effects, StageChange
 from dns_node.cluster.operations.finalize import finalize
+from dns_node.cluster.operations.guarded_snapshot import FAULTS, guarded_snapshot
 from dns_node.cluster.operations.metered_snapshot import TooMuchWorkError, metered_snapshot
 from dns_node.cluster.operations.older_schema import encode_for_schema_1
 from dns_node.cluster.operations.operation import UnknownSchemaError
@@ -39,11 +39,6 @@ from dns_node.cluster.operations.staging import RunStaged, StageRows
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.store.rows import StoreSnapshot
 
-FAULTS = (
-    ArithmeticError, AssertionError, AttributeError, LookupError, TypeError, ValueError,
-    struct.error,
-)  # fmt: skip
-"""Exceptions that pure code raises for unexpected values.  Memory and disk errors are excluded."""
 PURE = ("dns_node.cluster.operations.", "dns_node.wire.", "dns_node.dns.zone.")
 READS_THE_STORE = "dns_node.store.lmdb_snapshot"
 TOO_OLD = Rejected((
@@ -52,6 +47,9 @@ TOO_OLD = Rejected((
 ))  # fmt: skip
 """The outcome for an operation id so old that the store no longer remembers whether it was applied.
 An earlier attempt may have succeeded, so this is reported to the user as an unknown outcome."""
+BAD_VALUES = Rejected(("the command has values that can't be judged",))
+"""The outcome of a command on whose values the evaluation fails. Releases up to 1.3.0 word it
+differently. That is harmless, because no digest covers outcomes and nothing parses this one."""
 
 
 def evaluate(snapshot: StoreSnapshot, command: Command) -> tuple[Outcome, Effects]:
@@ -59,21 +57,18 @@ def evaluate(snapshot: StoreSnapshot, command: Command) -> tuple[Outcome, Effect
 
     Unexpected values are refused too: an exception would stop every node at the same entry.  An
     error while reading the store, however, concerns only this node and must not become an outcome
-    that the other nodes don't have.  Raises UnknownSchemaError when the cluster switches to a
-    schema that this release can't read.
+    that the other nodes don't have, so it is raised as a StoreError.  Raises UnknownSchemaError
+    when the cluster switches to a schema that this release can't read.
     """
     try:
-        return _evaluate(snapshot, command)
+        return _evaluate(guarded_snapshot(snapshot), command)
     except TooMuchWorkError as error:
         return Rejected((str(error),)), Effects()
-    except FAULTS as error:
-        fault = describe_value_fault(error)
-        if not fault:
-            raise
-        return Rejected((f"the command has values that can't be judged ({fault})",)), Effects()
+    except FAULTS:
+        return BAD_VALUES, Effects()
 
 
-def describe_value_fault(error: Exception) -> str:
+def describe_value_fault(error: Exception) -> str:  # PENDING: move to replication/incoming.py
     """Return "<exception type> in <function>" if the evaluation code (the modules in `PURE`) raised
     *error* because of a command's values. Return '' if the cause is corrupt data in the store, or
     if the error comes from other code."""

@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 
 from dns_node.cluster.operations.conditions import Precondition, ZoneIs
-from dns_node.cluster.operations.evaluate import FAULTS
+from dns_node.cluster.operations.guarded_snapshot import FAULTS
 from dns_node.cluster.operations.operation import RECORDS_MIN
 from dns_node.cluster.operations.settings import zone_limits
 from dns_node.cluster.operations.zone_files import Import

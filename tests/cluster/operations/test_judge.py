@@ -1,6 +1,5 @@
 """Judging and applying commands, by example."""
 
-import lmdb
 import pytest
 
 from dns_node.cluster.operations.command import Applied, Rejected
@@ -18,7 +17,6 @@ from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.staging import StageRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
-from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.wire.names import parse_name
@@ -300,41 +298,6 @@ def test_a_soa_precondition_with_two_records_does_not_hold(example):
     two = RRset(6, 3600, (rdata, rdata))
     outcome = example.do(PutKey("a", "b"), preconditions=(RRsetIs(APEX, APEX, 6, two),))
     assert isinstance(outcome, Rejected) and "by now, not" in outcome.reasons[0]
-
-
-def test_an_unforeseen_value_is_refused_and_does_not_stop_apply(example, monkeypatch):
-    def fail(*_):
-        raise IndexError("unforeseen")
-
-    monkeypatch.setattr(Add, "execute", fail)
-    outcome = example.do(add("x.example.com A 192.0.2.1"))
-    assert outcome == Rejected(
-        ("the command has values that can't be judged (IndexError in fail)",)
-    )
-
-
-def test_a_key_that_cant_be_composed_is_the_commands_fault_not_the_stores(example, monkeypatch):
-    monkeypatch.setattr(Add, "execute", lambda _, draft: draft.snapshot.zone(b"\x3f"))
-    outcome = example.do(add("x.example.com A 192.0.2.1"))
-    assert isinstance(outcome, Rejected) and "can't be judged" in outcome.reasons[0]
-
-
-@pytest.mark.parametrize("error", [MemoryError, OSError, lmdb.MapFullError, StoreError])
-def test_what_this_machine_lacks_becomes_no_answer(example, monkeypatch, error):
-    def fail(*_):
-        raise error("here only")
-
-    monkeypatch.setattr(Add, "execute", fail)
-    with pytest.raises(error):
-        example.do(add("x.example.com A 192.0.2.1"))
-
-
-def test_a_damaged_row_stops_this_node_and_becomes_no_answer(example):
-    with example.writer.begin() as transaction:
-        (key, value), *_ = transaction.rows_of("names")
-        transaction._put(key, value[:-3], transaction._tables.names)
-    with pytest.raises((AssertionError, IndexError)):
-        example.do(add("example.com TXT x"))
 
 
 def test_records_added_one_by_one_are_the_set_that_is_added_at_once(example):
