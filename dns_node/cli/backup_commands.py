@@ -19,7 +19,7 @@ from dns_node.interfaces.console.node_selection import (
     select_data_dir,
     with_running_node,
 )
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 if TYPE_CHECKING:
     from dns_node.features.backups.restore import FirstNode
@@ -28,7 +28,7 @@ EXIT_NOT_CONFIRMED = 1
 """The exit status when ``recover`` ran without ``--yes`` and so did nothing."""
 
 
-def backup_command(words: list[str], world: World = PENDING) -> int:
+def backup_command(words: list[str], world: World) -> int:
     """Copy the records of a node into a file, or verify such a file; returns the exit status."""
     parser = new_parser(
         "dns-node backup",
@@ -63,7 +63,7 @@ def backup_command(words: list[str], world: World = PENDING) -> int:
     return 0
 
 
-def restore_command(words: list[str], world: World = PENDING) -> int:
+def restore_command(words: list[str], world: World) -> int:
     """Start a new cluster with the records of a backup; returns the exit status."""
     parser = new_parser(
         "dns-node restore",
@@ -96,7 +96,7 @@ def restore_command(words: list[str], world: World = PENDING) -> int:
     return 0
 
 
-def key_command(words: list[str], world: World = PENDING) -> int:
+def key_command(words: list[str], world: World) -> int:
     """Export or import the cluster key; returns the exit status."""
     parser = new_parser(
         "dns-node key",
@@ -122,7 +122,7 @@ def key_command(words: list[str], world: World = PENDING) -> int:
     return 0
 
 
-def recover_command(words: list[str], world: World = PENDING) -> int:
+def recover_command(words: list[str], world: World) -> int:
     """Start a new cluster from this stopped node's data after a majority of the voters is lost;
     return the exit status."""
     parser = new_parser(

@@ -56,7 +56,7 @@ def export(
     salt, nonce = world.rng.randbytes(SALT_SIZE_OCTETS), world.rng.randbytes(NONCE_SIZE_OCTETS)
     _write_new(file, compose_key_file(keys, cluster_uuid, passphrase, salt, nonce))
     output = io.StringIO()
-    if run_ctl(data_dir, ["KEY-EXPORTED", keyring.voters], output, output) == 0:
+    if run_ctl(data_dir, ["KEY-EXPORTED", keyring.voters], output, output, world=world) == 0:
         reminder = "STATUS no longer reminds you to export the key."
     else:
         reminder = f"No node runs here. To end STATUS's reminder, run KEY-EXPORTED {keyring.voters}"

@@ -14,6 +14,7 @@ from tests.chaos.nodes import KV_PORT, ChaosCluster
 from tests.chaos.record import DONE, REFUSED, UNKNOWN, Change, Record
 from tests.end_to_end.cluster import REPLY
 from tests.end_to_end.dns_client import NOT_YET
+from tests.worlds import WORLD
 
 ZONE = "chaos.test"
 INTERFACES = ("console", "ctl", "kv")
@@ -130,7 +131,7 @@ class Client(threading.Thread):
     def _by_ctl(self, change: Change, operation: str, n: int | None = None) -> Outcome:
         out = io.StringIO()
         data_dir = str(self._cluster.data_dir(self._node if n is None else n))
-        status = run_ctl(data_dir, [console_line(change, operation)], out, out)
+        status = run_ctl(data_dir, [console_line(change, operation)], out, out, world=WORLD)
         lines = out.getvalue().splitlines() or [""]
         if status == 3:
             raise NotSentError

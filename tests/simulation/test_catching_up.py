@@ -20,6 +20,7 @@ from dns_node.service.status import find_members
 from tests.cluster.replication.manual_executor import ManualExecutor
 from tests.simulation.links import Link
 from tests.simulation.transfers import Transfers
+from tests.worlds import WORLD
 
 
 def come_back(new_cluster, size, missed):
@@ -49,7 +50,7 @@ def begin(cluster, node):
 
 def watch(cluster, node):
     """Return the alarms of *node*, and the watch that raises them."""
-    host, alarms = cluster.hosts[node], Alarms()
+    host, alarms = cluster.hosts[node], Alarms(WORLD.clock)
     members = SimpleNamespace(is_removed=False)
     links = SimpleNamespace(clones=SimpleNamespace(is_on_standby=False))
     member = SimpleNamespace(replica=host.replica, members=members, links=links, missing=dict)

@@ -62,7 +62,7 @@ from dns_node.store.rows import Keyring, Member
 from dns_node.store.writer import StoreWriter
 from dns_node.system import data_directory
 from dns_node.system.privileges import acting_as, service_user
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import PENDING, Clock, World
 
 BUT_SIGNED = "but secondary zones and zones that were signed elsewhere keep theirs"
 NOT_CONFIRMED = "Nothing was done. Repeat the command with --yes to proceed."
@@ -109,7 +109,7 @@ def restore(
     path = Path(file).absolute()
     tail = read_tail(path)
     manifest, origin = tail.manifest, () if keys is None else authenticate_backup(file, tail, keys)
-    with _locked_directory(place) as directory:
+    with _locked_directory(place, world.clock) as directory:
         left = sorted(set(os.listdir(directory)) - IGNORED_FILES)
         if left:
             what = f"is not empty: it holds {', '.join(left[:5])}."
@@ -191,7 +191,7 @@ def recover(place: FirstNode, is_agreed: bool, *, world: World = PENDING) -> tup
     _check_gap(place)
     if not os.path.isdir(store_directory(Path(place.data_dir))):
         raise InputError([Problem(place.data_dir, "holds no store; there is nothing to recover.")])
-    with _locked_directory(place) as directory, _as_store_error(directory):
+    with _locked_directory(place, world.clock) as directory, _as_store_error(directory):
         if _has_identity(directory):
             open_identity(directory, place.node)
         backups = Path(place.backups or directory / "backups").glob(f"{place.node}-*.backup")
@@ -372,13 +372,13 @@ def _as_store_error(directory: Path) -> Iterator[None]:
 
 
 @contextmanager
-def _locked_directory(place: FirstNode) -> Iterator[Path]:
+def _locked_directory(place: FirstNode, clock: Clock) -> Iterator[Path]:
     """Hold the lock of the data directory, with the rights of the node's user; create the directory
     if necessary.  Raises InputError when a node is running on it."""
     user = service_user(place.data_dir, place.user)
     data_directory.make(place.data_dir, user)
     with acting_as(user):
-        lock = data_directory.lock(place.data_dir)
+        lock = data_directory.lock(place.data_dir, clock=clock)
         try:
             yield Path(place.data_dir)
         finally:

@@ -86,6 +86,6 @@ def _make_token(world: World, data_dir: str) -> str:
     if owner not in (0, os.geteuid()):
         return ""  # Do not trust a socket owned by another user.
     out = io.StringIO()
-    status = run_ctl(data_dir, ["JOIN-TOKEN 5m"], out=out, err=io.StringIO())
+    status = run_ctl(data_dir, ["JOIN-TOKEN 5m"], out=out, err=io.StringIO(), world=world)
     token = out.getvalue().partition("\n")[0]
     return token if status == DONE and is_token(token) else ""

@@ -56,6 +56,17 @@ def test_a_file_that_appears_meanwhile_is_not_overwritten_either(node, tmp_path,
     assert file.read_text() == "mine" and sorted(os.listdir(tmp_path)) == ["b", "node"]
 
 
+def test_a_disk_that_fills_up_during_the_copy_leaves_no_backup(node, tmp_path, monkeypatch):
+    def on_full_disk(**_):
+        (tmp_path / ".b.new").touch()
+        return os.open("/dev/full", os.O_RDWR), str(tmp_path / ".b.new")
+
+    monkeypatch.setattr(backup_file.tempfile, "mkstemp", on_full_disk)
+    with pytest.raises(InputError, match="cannot be written: no space left"):
+        backup_of(node, tmp_path / "b")
+    assert os.listdir(tmp_path) == ["node"]
+
+
 def test_a_disk_that_refuses_leaves_no_backup(node, tmp_path, monkeypatch):
     def full(descriptor):
         raise OSError(28, "No space left on device")

@@ -161,7 +161,7 @@ def test_it_is_done_again_without_harm(node):
 
 
 def test_a_running_node_and_another_node_s_directory_are_refused(node):
-    lock = data_directory.lock(str(node))
+    lock = data_directory.lock(str(node), clock=WORLD.clock)
     with pytest.raises(InputError, match="in use by another node"):
         recover(place(node), True, world=WORLD)
     os.close(lock)

@@ -33,8 +33,8 @@ def test_rules_for_keys_tell_upper_from_lower_case(node: FakeNode, client: Clien
 
 
 def test_a_removed_node_knows_it_after_a_restart_until_it_is_a_member(tmp_path: Path) -> None:
-    Removal(WORLD, str(tmp_path), Alarms()).begin("REMOVED")
-    alarms = Alarms()
+    Removal(WORLD, str(tmp_path), Alarms(WORLD.clock)).begin("REMOVED")
+    alarms = Alarms(WORLD.clock)
     removal = Removal(WORLD, str(tmp_path), alarms)
     removal.recall()
     assert alarms.by_subject() == {REMOVAL: "REMOVED"}

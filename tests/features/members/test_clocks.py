@@ -4,13 +4,14 @@ import pytest
 
 from dns_node.features.members.clocks import CLOCK, DIFFERENCE, LOOKS, ClockWatch, span_text
 from dns_node.service.alarms import Alarms
+from tests.worlds import WORLD
 
 MEMBERS = dict.fromkeys("012", "voter")
 
 
 class Watching:
     def __init__(self):
-        self.alarms = Alarms()
+        self.alarms = Alarms(WORLD.clock)
         self.watch = ClockWatch("0", self.alarms.note)
 
     def look(self, times=LOOKS, **wrong_ms):

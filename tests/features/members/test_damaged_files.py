@@ -149,11 +149,11 @@ def test_a_founder_that_gains_members_does_not_count_as_having_joined_them(tmp_p
 
 
 def test_a_damaged_self_signed_certificate_is_replaced(tmp_path):
-    ServerCertificate(str(tmp_path), ["localhost"], Http)
+    ServerCertificate(str(tmp_path), ["localhost"], Http, rng=WORLD.rng)
     path = tmp_path / "https.pem"
     for octets in damaged(path.read_bytes(), 97):
         path.write_bytes(octets)
-        served = ServerCertificate(str(tmp_path), ["localhost"], Http).certificate
+        served = ServerCertificate(str(tmp_path), ["localhost"], Http, rng=WORLD.rng).certificate
         served.verify_directly_issued_by(served)
         assert octets in (path.read_bytes(), *kept_aside(tmp_path))
 
@@ -161,7 +161,7 @@ def test_a_damaged_self_signed_certificate_is_replaced(tmp_path):
 @pytest.mark.parametrize("name", ["cluster.keys", "node.key", "node.json", "https.pem"])
 def test_a_running_node_rewrites_a_damaged_file_from_memory(cluster, name):
     directory = cluster.leader.directory
-    ServerCertificate(str(directory), ["localhost"], Http)
+    ServerCertificate(str(directory), ["localhost"], Http, rng=WORLD.rng)
     member = SimpleNamespace(
         keys=cluster.leader.exchange,
         key=open_key(directory, WORLD.rng),
