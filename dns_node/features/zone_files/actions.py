@@ -38,9 +38,9 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 
-def _read_names(body: NewZone) -> tuple[WireName, tuple[str, ...]]:
+def _read_names(call: Call[Any, NewZone]) -> tuple[WireName, tuple[str, ...]]:
     """Return the apex and the name servers of a new zone; ActionError if a name is malformed."""
-    reader = EditReader(0)
+    body, reader = call.body, EditReader(0, call.api.reactor)
     apex = reader.name(body.name.strip(), "/name")
     named = [reader.name(each, f"/name_servers/{n}") for n, each in enumerate(body.name_servers)]
     if apex is None or reader.problems:
@@ -49,7 +49,7 @@ def _read_names(body: NewZone) -> tuple[WireName, tuple[str, ...]]:
 
 
 def _to_create_zone(call: Call[object, NewZone]) -> list[Need]:
-    return [Need("create", plain(_read_names(call.body)[0]))]
+    return [Need("create", plain(_read_names(call)[0]))]
 
 
 _TEMPLATE: Final = "/template"
@@ -72,7 +72,7 @@ class ZoneUploads:
     async def create_zone(self, call: Call[ChangeOptions, NewZone]) -> Changed:
         """Create a zone, from a zone file or a template."""
         body = call.body
-        apex, servers = _read_names(body)
+        apex, servers = _read_names(call)
         if body.file is not None and body.template is not None:
             item = ProblemItem(
                 "A zone is made from a file or from a template, not both.", _TEMPLATE

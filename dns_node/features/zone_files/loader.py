@@ -151,7 +151,7 @@ class Loader:
         waiting = await self._find(files, load)
         if (files_found := len(waiting)) > 1:
             load.note_progress = ignore_progress
-        single, slices = DeferredSemaphore(PROPOSALS_MAX), Slices(PROPOSING_S)
+        single, slices = DeferredSemaphore(PROPOSALS_MAX), Slices(self._reactor, PROPOSING_S)
         large = DeferredSemaphore(LARGE_PROPOSALS_MAX)
         under_way: list[Deferred[None]] = []
         of_many: list[Deferred[None]] = []

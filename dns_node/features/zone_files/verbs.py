@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Annotated, Final, Literal, get_args
+from typing import Annotated, Any, Final, Literal, get_args
 
 import msgspec
 from msgspec import structs
@@ -106,7 +106,7 @@ class LoadResult(Result):
 
 
 async def _render(subject: str, result: LoadResult, call: Call) -> VerbReply:
-    return await reply_to_load(result.report, subject, options_of(call))
+    return await reply_to_load(result.report, subject, options_of(call), reactor=call.api.reactor)
 
 
 async def _render_load(subject: str, result: LoadResult, call: Call[object, Load]) -> VerbReply:
@@ -262,13 +262,17 @@ def _measuring(call: Call) -> Options:
 
 
 async def reply_to_load(
-    report: LoadReport, subject: str, options: Options = NO_OPTIONS
+    report: LoadReport,
+    subject: str,
+    options: Options = NO_OPTIONS,
+    *,
+    reactor: Any = None,  # PENDING
 ) -> VerbReply:
     """Return the reply to LOAD or RELOAD: warnings and problems, then one answer for each change.
 
     The command counts as refused if any file or zone was not loaded.
     """
-    replies, slices = [], Slices()
+    replies, slices = [], Slices(reactor)
     # The answers may cover 100,000 zones, and freeing them all at once would block the reactor.
     answers, report = deque(report.answers), replace(report, answers=())
     while answers:

@@ -265,7 +265,7 @@ async def zones(call: Call) -> VerbReply:
     heads = ("zone", "serial", "records", "source")
     widths = list(map(len, heads))
     with call.api.store.snapshot() as snapshot:
-        rows, slices = [], Slices()
+        rows, slices = [], Slices(call.api.reactor)
         private = find_private(find_sections(snapshot, call.api.settings))
         for zone in list_zones(snapshot):
             await slices.rest()

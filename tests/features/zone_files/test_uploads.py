@@ -136,7 +136,9 @@ class UploadTest(FileCase):
     def test_a_repeated_request_makes_a_zone_once_and_tells_another_file_apart(self):
         async def story() -> None:
             await deferLater(reactor, 0)
-            made = await make_account(self.node.store, ME, "tester", ["allow all"], bytes(24))
+            made = await make_account(
+                self.node.store, ME, "tester", ["allow all"], bytes(24), rng=WORLD.rng
+            )
             headers = {"authorization": f"Bearer {made.token}", "idempotency-key": "once"}
             router = router_of(self.node, self.files)
 
