@@ -1,10 +1,10 @@
 """The options of ``dns-node resolver``. Its help is printed without importing the resolver."""
 
 from dns_node.config.option_parser import new_parser
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 
-def resolver_command(words: list[str], world: World = PENDING) -> int:
+def resolver_command(world: World, words: list[str]) -> int:
     """Run only a resolver; return the exit status."""
     parser = new_parser(
         "dns-node resolver",

@@ -81,7 +81,7 @@ def _start(world: World, launch: Launch, slot: WorkerSlot, folder: Path) -> Chil
     settings = worker_settings(launch)
     settings["access"] |= {"query": ["any"], "proxy": [], "recursion": []}
     settings["logging"] |= {"query_log": None, "dnstap": None, "format": "text"}
-    block = make_block(1)
+    block = make_block(1, rng=world.rng)
     note_running(block, 1)
     slot.sockets.listen()
     start = {

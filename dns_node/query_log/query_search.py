@@ -15,7 +15,7 @@ import msgspec
 from dns_node.query_log.ignored_queries import Ignored
 from dns_node.query_log.logged_answer import until_ignored
 from dns_node.query_log.query_filter import LoggedQuery, QueryFilter
-from dns_node.system.world import PENDING, Clock
+from dns_node.system.world import Clock
 
 QUERIES_MAX: Final = 200
 READ_OCTETS_MAX: Final = 16 << 20
@@ -115,7 +115,7 @@ def search_log(
     search: Search,
     ignored: Ignored | None = None,
     *,
-    clock: Clock = PENDING.clock,
+    clock: Clock,
 ) -> Found:
     """Run *search* on the log whose files are at *paths*, newest first. Invalid lines and *ignored*
     queries are skipped. Blocks; raises NoFile or OSError."""

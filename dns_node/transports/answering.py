@@ -41,7 +41,7 @@ from dns_node.query_log.ignored_queries import ClientSet, Ignored
 from dns_node.query_log.top_sample import Sampler, compute_top
 from dns_node.store.entry_lists import MARK
 from dns_node.store.item_edits import complete_edits, read_id, renames
-from dns_node.system.world import PENDING, Clock
+from dns_node.system.world import Clock
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
 from dns_node.transports.native import (
     NativeFaultError,
@@ -205,7 +205,7 @@ class Answering:
         report: Callable[[str, BaseException], None],
         block: SharedBlock | None = None,
         *,
-        clock: Clock = PENDING.clock,
+        clock: Clock,
         link: RelayLink | None = None,
         rename_views: Callable[[dict[str, str]], None] = lambda names: None,
     ):

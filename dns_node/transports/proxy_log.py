@@ -4,7 +4,6 @@ addresses."""
 import logging
 
 from dns_node.diagnostics.logs import LineLimit
-from dns_node.system.world import PENDING
 from dns_node.transports.clients import Problem
 
 _log = logging.getLogger("dns_node.proxies")
@@ -13,8 +12,7 @@ _limits = {problem: LineLimit() for problem in Problem}
 operator's own proxy."""
 
 
-def log_problem(problem: Problem, peer: str, now_s: float | None = None) -> None:
+def log_problem(problem: Problem, peer: str, now_s: float) -> None:
     """Log the *problem* of the proxy at *peer*, at most once a minute. *now_s* is monotonic."""
-    now_s = PENDING.clock.monotonic() if now_s is None else now_s  # PENDING
     for line in _limits[problem].lines(peer, problem.value.format(peer=peer), now_s):
         _log.warning("%s", line)

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from dns_node.system.world import PENDING, Clock
+from dns_node.system.world import Clock
 
 
 class UnixClock:
@@ -10,7 +10,7 @@ class UnixClock:
     signature expiry. Timers take relative delays, and still run on the reactor's monotonic
     clock."""
 
-    def __init__(self, reactor: Any, clock: Clock = PENDING.clock) -> None:
+    def __init__(self, reactor: Any, clock: Clock) -> None:
         self._reactor, self._clock = reactor, clock
 
     def seconds(self) -> float:

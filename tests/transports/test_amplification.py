@@ -15,6 +15,7 @@ from dns_node.processes.supervisor.slots import make_block
 from tests.resolver.pipeline.clients import until
 from tests.transports.test_limits import drain
 from tests.transports.worker_process import WorkerProcess
+from tests.worlds import WORLD
 
 NSID = dns.edns.GenericOption(3, b"")
 COOKIE = dns.edns.GenericOption(10, b"clientck")
@@ -49,7 +50,7 @@ def strict(data_directory, data_path):
     """Return a worker that sends nobody more octets than it received, and that tells as much of
     itself as it can, and a socket to it."""
     limits = {"exempt": [], "octets_per_s": 1, "answers_per_s": 0, "errors_per_s": 0}
-    block_fd = make_block(1)
+    block_fd = make_block(1, rng=WORLD.rng)
     with (
         WorkerProcess(
             data_directory, block_fd=block_fd, rate_limit=limits,

@@ -24,6 +24,7 @@ from tests.transports.worker_process import (
     receive_messages,
     settings_of,
 )
+from tests.worlds import WORLD
 
 pytestmark = pytest.mark.long
 
@@ -39,7 +40,7 @@ class FourWorkers:
     """Workers that share a port and a block, and a client with many ports."""
 
     def __init__(self, data_directory, stack, limits=LIMITS, **settings):
-        self.block_fd = make_block(WORKERS)
+        self.block_fd = make_block(WORKERS, rng=WORLD.rng)
         stack.callback(os.close, self.block_fd)
         self.block = SharedBlock(mmap.mmap(self.block_fd, 0))
         self.workers = []

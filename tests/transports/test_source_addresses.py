@@ -18,6 +18,7 @@ from dns_node.transfers.notify_schedule import Secondary, Task
 from dns_node.transports.source_addresses import ANY_SOURCE, Sources
 from dns_node.wire.names import parse_name
 from tests.end_to_end.ports import free_ports
+from tests.worlds import WORLD
 
 APEX = parse_name("example.com.")
 PEER, SERVICE, CONFIGURED, DEFAULT = "127.0.0.50", "127.0.0.10", "127.0.0.11", "127.0.0.1"
@@ -86,7 +87,7 @@ def server_for(allowed):
 
 def transfer(port, sources):
     try:
-        return bool(fetch_soa(APEX, Primary(PEER, port, None, sources)))
+        return bool(fetch_soa(APEX, Primary(PEER, port, None, sources), world=WORLD))
     except TransferError:
         return False
 

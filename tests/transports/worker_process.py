@@ -27,6 +27,7 @@ from tests.dns.answer.dict_view import DictZone
 from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.end_to_end.ports import free_ports
 from tests.fork_server import WORKER, fork_helper
+from tests.worlds import WORLD
 
 DEADLINE_S = 20.0
 
@@ -104,7 +105,7 @@ class WorkerProcess:
         self.counters_fd = create_memory_file("counters")
         os.ftruncate(self.counters_fd, BLOCK_SIZE_OCTETS)
         self.counters = Counters(mmap.mmap(self.counters_fd, BLOCK_SIZE_OCTETS))
-        self.block_fd = make_block(1) if block_fd is None else os.dup(block_fd)
+        self.block_fd = make_block(1, rng=WORLD.rng) if block_fd is None else os.dup(block_fd)
         start = {
             "worker": number, "node": "0", "store": str(data_directory / "store"),
             **self.sockets.descriptions(),
@@ -184,7 +185,10 @@ class WorkerProcess:
 @contextlib.contextmanager
 def workers_of_node(data_directory: Path, count: int, *, share_port: bool = False, **settings):
     """Yield the workers of one node. With *share_port*, the kernel chooses among them."""
-    shared = {"block_fd": make_block(count), "memory_fd": create_memory_file("resolver")}
+    shared = {
+        "block_fd": make_block(count, rng=WORLD.rng),
+        "memory_fd": create_memory_file("resolver"),
+    }
     note_running(shared["block_fd"], count)
     workers = []
     with contextlib.ExitStack() as stack:

@@ -112,7 +112,7 @@ class Worker:
         self._stamps: tuple[float, list[int]] | None = None
         self._is_changed = False
         self._reported: dict[str, float] = {}
-        self._memory = MemoryReclaimer(reactor.seconds)
+        self._memory = MemoryReclaimer(world.clock)
         counters = Counters(mmap.mmap(start["counters"], BLOCK_SIZE_OCTETS))
         counters.clear_gauges()
         shared = mmap.mmap(start["limits"], 0)

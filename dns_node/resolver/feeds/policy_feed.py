@@ -39,7 +39,7 @@ from dns_node.resolver.feeds.service_feed import DefinitionsFeed, ServiceFeed
 from dns_node.system import out_of_memory, pipe
 from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transports.host_lookup import FallbackResolver
 
 
@@ -68,8 +68,6 @@ def make_list_feed(
     fallback: FallbackResolver | None = None,
 ) -> Feed:
     """Return the feed for an *entry* of the start description that has a URL or a service."""
-    if isinstance(context, Path):  # PENDING
-        context = FeedContext(PENDING, context)
     if "service" in entry:
         return ServiceFeed(context, entry["name"], entry["service"], entry["source"])
     return (DefinitionsFeed if entry.get("has_services") else ListFeed)(

@@ -66,7 +66,7 @@ from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
 from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.resolver.upstreams.random_numbers import RandomBits
 from dns_node.resolver.upstreams.streams import Streams
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transports.answering import Answering
 from dns_node.transports.stage_times import Stage
 from dns_node.wire.rrset import WireName
@@ -101,7 +101,7 @@ class Resolving:
         native: Any = None,
         memory_file: int | None = None,
         *,
-        world: World = PENDING,
+        world: World,
     ):
         self.world = world
         self.others = OtherWorkers(

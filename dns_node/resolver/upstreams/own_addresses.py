@@ -7,7 +7,7 @@ from typing import Final
 
 from dns_node.system.local_addresses import socket_address
 from dns_node.system.sockets import WILDCARDS
-from dns_node.system.world import PENDING, Clock
+from dns_node.system.world import Clock
 from dns_node.wire.netblock import address_octets
 
 KNOWN_S: Final = 60.0
@@ -19,7 +19,7 @@ class OwnAddresses:
     """The set of addresses and ports on which the node is *listening*. A wildcard listener matches
     every address that the machine currently has."""
 
-    def __init__(self, listening: Iterable[tuple[str, int]], clock: Clock = PENDING.clock):
+    def __init__(self, listening: Iterable[tuple[str, int]], clock: Clock):
         self._clock = clock
         endpoints = [(address_octets(host), port, host in WILDCARDS) for host, port in listening]
         self._endpoints = {(octets, port) for octets, port, is_any in endpoints if not is_any}

@@ -3,8 +3,6 @@
 from random import Random
 from typing import Final
 
-from dns_node.system.world import PENDING
-
 _PAGE_OCTETS: Final = 4096
 
 PORT_MIN: Final = 1024
@@ -17,7 +15,7 @@ class RandomBits:
 
     __slots__ = ("_at", "_page", "_rng")
 
-    def __init__(self, rng: Random = PENDING.rng) -> None:
+    def __init__(self, rng: Random) -> None:
         self._rng = rng
         self._page = b""
         self._at = 0

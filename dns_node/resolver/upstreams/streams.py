@@ -26,7 +26,6 @@ from dns_node.resolver.question import Fault, Server, UrlServer
 from dns_node.resolver.upstreams.faults import OverloadError, QueryError
 from dns_node.resolver.upstreams.message import is_reply
 from dns_node.resolver.upstreams.tls_client import TlsClient, shared_context
-from dns_node.system.world import PENDING
 from dns_node.transports.framing import frame, take_message
 from dns_node.transports.sending import acknowledge_now, write_now
 from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP, Transport
@@ -636,7 +635,7 @@ class Streams:
     def __init__(
         self,
         clock: Any,
-        monotonic: Callable[[], float] = PENDING.clock.monotonic,
+        monotonic: Callable[[], float],
         *,
         ignores_dates: bool = False,
     ):

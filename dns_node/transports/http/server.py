@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Final
 
-from dns_node.system.world import PENDING, Clock
+from dns_node.system.world import Clock
 from dns_node.transports.http.http1 import Http1
 from dns_node.transports.http.http2 import BLOCKED_OCTETS_MAX, PREFACE, Http2
 from dns_node.transports.http.messages import Begin, R
@@ -21,7 +21,7 @@ def begin_server(
     lose: Callable[[int], object] | None = None,
     blocked_octets_max: int = BLOCKED_OCTETS_MAX,
     *,
-    clock: Clock = PENDING.clock,
+    clock: Clock,
 ) -> Server[R] | None:
     """Return an HTTP/1.1 or HTTP/2 server for a connection whose first octets are *first_octets*,
     or None if more are needed to decide."""

@@ -17,6 +17,7 @@ from dns_node.resolver.from_config import read
 from dns_node.resolver.upstreams.server_sets import SetReport
 from dns_node.service.alarms import Alarms
 from tests.service.background import run_tasks
+from tests.worlds import WORLD
 
 ROOT = SetReport("", False, ("192.0.2.1", "192.0.2.2"), 1_800_000_000.0, UNANSWERED_MIN)
 
@@ -46,7 +47,7 @@ def watch(recursion, reply):
         return {0: msgspec.json.decode(msgspec.json.encode(reply))}
 
     settings = SimpleNamespace(is_resolving=True, recursion=read(recursion))
-    api = SimpleNamespace(settings=settings, ask_workers=ask_workers, alarms=Alarms())
+    api = SimpleNamespace(settings=settings, ask_workers=ask_workers, alarms=Alarms(WORLD.clock))
     made = ResolverWatch(api, SimpleNamespace(totals=lambda names: dict.fromkeys(names, 1)))
     with TemporaryDirectory() as data_dir:
         api.launch = SimpleNamespace(node=SimpleNamespace(data_dir=data_dir))
