@@ -6,12 +6,13 @@ import ssl
 from dns_node.config.http_section import Http
 from dns_node.transports.server_certificate import FILE_NAME, ServerCertificate
 from tests.transports.worker_process import DEADLINE_S
+from tests.worlds import WORLD
 
 
 def make_certificate(directory):
     """Have a node make the certificate for its workers; return the path."""
     (directory / FILE_NAME).unlink(missing_ok=True)
-    ServerCertificate(str(directory), ["127.0.0.1"], lambda: Http(None, None, ()))
+    ServerCertificate(str(directory), ["127.0.0.1"], lambda: Http(None, None, ()), rng=WORLD.rng)
     return directory / FILE_NAME
 
 
