@@ -30,20 +30,23 @@ from dns_node.wire.transport import ENCRYPTED
 ROOT = Path(__file__).resolve().parents[1]
 WORKER = "dns_node.processes.worker.worker_start"
 COMMAND_LINE = "dns_node.__main__"
-SIMULATED = "tests.simulator.process"
+SIMULATED, ISOLATED = "tests.simulator.process", "tests.simulator.namespace"
+_WHOLE_NODE = (
+    WORKER,
+    COMMAND_LINE,
+    SIMULATED,
+    "dns_node.cli.backup_commands",
+    "dns_node.cli.ctl_command",
+    "dns_node.features.backups.restore",
+    "dns_node.features.transfers.processes.copying",
+    "dns_node.features.transfers.processes.process",
+    "dns_node.processes.command_line",
+    "dns_node.processes.node.__main__",
+    "dns_node.processes.supervisor.supervisor",
+)
 LATER_IMPORTS = {
-    SIMULATED: (
-        WORKER,
-        COMMAND_LINE,
-        "dns_node.cli.backup_commands",
-        "dns_node.cli.ctl_command",
-        "dns_node.features.backups.restore",
-        "dns_node.features.transfers.processes.copying",
-        "dns_node.features.transfers.processes.process",
-        "dns_node.processes.command_line",
-        "dns_node.processes.node.__main__",
-        "dns_node.processes.supervisor.supervisor",
-    ),
+    SIMULATED: _WHOLE_NODE,
+    ISOLATED: _WHOLE_NODE,
     WORKER: tuple(f"dns_node.transports.{each.name}" for each in ENCRYPTED),
     COMMAND_LINE: ("dns_node.features.backups.restore", "dns_node.processes.node.features"),
 }
@@ -173,6 +176,16 @@ def _connect() -> socket.socket:
                     env=os.environ | {"PYTHONHASHSEED": "0"},  # Simulations must replay.
                 )  # fmt: skip
         return _requests
+
+
+def serve_from_this_process() -> None:
+    """Replace the server with a fork of this process, which must have no threads."""
+    global _requests
+    _requests, far = socket.socketpair(type=socket.SOCK_SEQPACKET)
+    if not _fork():
+        os.dup2(os.pipe()[0], 0)  # The server runs until its input ends.
+        _main(_requests.detach(), far.detach())
+    far.close()
 
 
 # The rest runs in the server and its forks.

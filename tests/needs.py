@@ -242,6 +242,12 @@ CONDITIONS = {
         "set TEST_PYTHONS to conda-forge's Python 3.11 and 3.14, separated by a colon",
         lambda: len(PYTHONS) == 2 and all(map(os.path.isfile, PYTHONS)),
     ),
+    "namespaces": Condition(
+        "run as root, or allow user namespaces",
+        lambda: _works(
+            "unshare", "-rnm" if os.geteuid() else "-nm", "mount", "-ttmpfs", "x", "/mnt"
+        ),
+    ),
     "root": Condition("run as root", lambda: os.geteuid() == 0),
     "samba": Condition(
         "install samba, samba-ad-provision, samba-dsdb-modules and samba-vfs-modules", _has_samba

@@ -15,11 +15,11 @@ import time
 from collections.abc import Callable, Coroutine, Iterable
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
-from dns_node.system.forking import start_child
-from dns_node.system.process import start_helper
-
 if TYPE_CHECKING:
     from concurrent.futures import Executor, Future
+    from subprocess import Popen
+
+    from dns_node.system.forking import Child
 
 _Result = TypeVar("_Result")
 
@@ -131,8 +131,17 @@ class World:
 
     # Processes
 
-    start_helper = staticmethod(start_helper)
-    start_child = staticmethod(start_child)
+    def start_helper(self, module: str, *arguments: Any, **streams: Any) -> "Popen[bytes]":
+        """Start a helper of the node process; see `process.start_helper`."""
+        from dns_node.system.process import start_helper
+
+        return start_helper(module, *arguments, **streams)
+
+    def start_child(self, command: tuple[str, ...], *arguments: Any, **options: Any) -> "Child":
+        """Start a child of the supervisor; see `forking.start_child`."""
+        from dns_node.system.forking import start_child
+
+        return start_child(command, *arguments, **options)
 
 
 PENDING = World()

@@ -32,16 +32,26 @@ def ask(
 
 
 def exchange(
-    port: int, query: dns.message.Message, *, tcp: bool = False, timeout_s: float = 2.0
+    port: int,
+    query: dns.message.Message,
+    *,
+    tcp: bool = False,
+    timeout_s: float = 2.0,
+    source: str = "",
 ) -> dns.message.Message:
     """Return the reply to *query*; dns.exception.Timeout or OSError when there is none."""
-    reply = next(replies(port, query, tcp=tcp, timeout_s=timeout_s))
+    reply = next(replies(port, query, tcp=tcp, timeout_s=timeout_s, source=source))
     assert query.is_response(reply), reply
     return reply
 
 
 def replies(
-    port: int, query: dns.message.Message, *, tcp: bool = True, timeout_s: float = 2.0
+    port: int,
+    query: dns.message.Message,
+    *,
+    tcp: bool = True,
+    timeout_s: float = 2.0,
+    source: str = "",
 ) -> Iterator[dns.message.Message]:
     """Send *query*, and yield each reply, as in a zone transfer. Unlike dnspython's own functions,
     this also waits in simulated time."""
@@ -50,6 +60,7 @@ def replies(
         socket.AF_INET, socket.SOCK_STREAM if tcp else socket.SOCK_DGRAM
     ) as link:
         link.settimeout(timeout_s)
+        link.bind((source, 0))
         try:
             if tcp:
                 link.connect((HOST, port))

@@ -5,6 +5,16 @@ import json
 from typing import Any
 
 from tests.end_to_end.cluster import Cluster
+from tests.simulator.running import world
+
+
+def connect(
+    port: int, host: str = "127.0.0.1", timeout_s: float = 20
+) -> http.client.HTTPConnection:
+    """Return an open connection, which also works in simulated time."""
+    connection = http.client.HTTPConnection(host, port)
+    connection.sock = world().connect((host, port), timeout_s)
+    return connection
 
 
 class Http:
@@ -26,7 +36,7 @@ class Http:
     ) -> tuple[int, Any]:  # fmt: skip
         """Return the status of node *n*'s reply, and its JSON, its text or its octets.  Unless the
         *body* is a text, it is sent as JSON; *more* are further headers."""
-        connection = http.client.HTTPConnection("127.0.0.1", self.ports[n], timeout=20)
+        connection = connect(self.ports[n])
         headers = {"Authorization": f"Bearer {token or self.token}", **more}
         octets = body if body is None or isinstance(body, str) else json.dumps(body)
         try:

@@ -16,6 +16,7 @@ from importlib import import_module
 import msgspec
 
 from dns_node.system.launch import START_VARIABLE, read_start
+from tests.simulator import namespace
 from tests.simulator.child import Program
 from tests.simulator.link import Kill, Link, Pause, Start, Turn
 from tests.simulator.scheduler import Scheduler
@@ -63,7 +64,7 @@ def _is_local(host: str | bytes | None) -> bool:
 
 
 def _confine_network(event: str, arguments: tuple) -> None:
-    """Refuse everything but loopback. Turn off Nagle's algorithm, which waits for real timers."""
+    """Refuse to reach other machines. Turn off Nagle's algorithm, which waits for real timers."""
     if not event.startswith("socket."):
         return
     if event == "socket.getaddrinfo":
@@ -73,7 +74,7 @@ def _confine_network(event: str, arguments: tuple) -> None:
     elif event in ("socket.bind", "socket.connect", "socket.sendto", "socket.sendmsg"):
         end, address = arguments
         if address and end.family in (socket.AF_INET, socket.AF_INET6):
-            if event != "socket.bind" and not _is_local(address[0]):
+            if not (event == "socket.bind" or namespace.is_inside or _is_local(address[0])):
                 raise OSError(errno.ENETUNREACH, os.strerror(errno.ENETUNREACH))
             if end.type == socket.SOCK_STREAM:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
