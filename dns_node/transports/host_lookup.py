@@ -17,7 +17,7 @@ SYSTEM_WAIT_S: Final = 2.0
 """The delay before the fallback is asked too. Some requests end before the machine's timeout."""
 FALLBACK_TIMEOUT_S: Final = 12.0
 
-FallbackResolver = Callable[[str], Future[list[str]]]
+FallbackResolver = Callable[[str], "Future[list[str]]"]
 """Starts to look up a host name, from any thread. The result is empty if the lookup fails."""
 
 

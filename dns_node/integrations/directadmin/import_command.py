@@ -29,7 +29,7 @@ from dns_node.integrations.directadmin.gateway_zones import StoredZone, read_zon
 from dns_node.integrations.directadmin.requests import DNS_ADMIN
 from dns_node.interfaces.console.ctl import ask_node, run_ctl
 from dns_node.service.access.rules import TEMPLATES
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transports.http.client import FetchError, fetch
 from dns_node.wire.soa import is_later
 
@@ -44,9 +44,7 @@ Serials = Mapping[tuple[str, str], int]
 """Maps (zone name, host name of the DirectAdmin server that sent it) to the zone's serial."""
 
 
-def import_gateway(
-    node: NodeSettings, file: str | None, *, world: World = PENDING
-) -> Iterator[str]:
+def import_gateway(node: NodeSettings, file: str | None, *, world: World) -> Iterator[str]:
     """Import the gateway configured in *file* (None: in the environment only) into the running
     *node*. Yields messages for the user. Raises InputError."""
     if not node.directadmin_loc:
