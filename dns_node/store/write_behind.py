@@ -10,7 +10,7 @@ import threading
 from pathlib import Path
 
 from dns_node.store.private_files import make_directory, open_private, sync_directory, write_file
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 _log = logging.getLogger("dns_node.storage")
 
@@ -47,7 +47,7 @@ class _Flusher:
 _flusher = _Flusher()
 
 
-def replace(path: Path, octets: bytes, world: World = PENDING) -> None:
+def replace(path: Path, octets: bytes, world: World) -> None:
     """Atomically replace the file *path* with *octets*. Raises OSError."""
     make_directory(path.parent)
     fresh = path.with_name(path.name + ".new")
@@ -56,14 +56,14 @@ def replace(path: Path, octets: bytes, world: World = PENDING) -> None:
     _flusher.add(path, world)
 
 
-def append(path: Path, octets: bytes, world: World = PENDING) -> None:
+def append(path: Path, octets: bytes, world: World) -> None:
     """Append *octets* to the file *path*, creating it if necessary. Raises OSError."""
     with open(path, "ab", opener=open_private) as file:
         file.write(octets)
     _flusher.add(path, world)
 
 
-def ensure_contents(path: Path, octets: bytes, world: World = PENDING) -> bool:
+def ensure_contents(path: Path, octets: bytes, world: World) -> bool:
     """Like `replace`, unless the file already contains *octets*. Return whether it was written."""
     try:
         is_current = path.read_bytes() == octets

@@ -25,7 +25,7 @@ from dns_node.store.transaction import WriteTransaction
 from dns_node.store.write_buffer import WriteBuffer, failure
 from dns_node.store.zone_totals import KEY as TOTALS
 from dns_node.store.zone_totals import ZoneTotals, compose_totals
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 FIRST_ZONE_ID = 1
 """Zone id 0 means: no zone."""
@@ -142,7 +142,7 @@ class StoreWriter:
         return LmdbReader.over(lambda: self._tables)
 
     @contextmanager
-    def lend(self, world: World = PENDING) -> Iterator[LmdbReader]:
+    def lend(self, world: World) -> Iterator[LmdbReader]:
         """Yield a reader for long work in another thread.  Once the store is being closed, reading
         raises StoreError."""
         with self._lending:

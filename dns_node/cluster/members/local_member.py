@@ -51,7 +51,7 @@ from dns_node.store.reader import LmdbReader, describe_copy
 from dns_node.store.rows import Member
 from dns_node.store.writer import StoreWriter
 from dns_node.system.threads import run_in_pool, run_in_thread
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 OLD_GENERATION_S = 30.0
 """Delay before a store that a snapshot has replaced is deleted. All readers have switched to the
@@ -101,7 +101,7 @@ class LocalMember:
         roles: Mapping[str, str] | None = None,
         raft_listen: str = "",
         *,
-        world: World = PENDING,
+        world: World,
         has_local_cluster: Callable[[], bool],
         snapshot_rate_octets_s: Callable[[], int],
         found_or_join: FoundOrJoin | None = None,

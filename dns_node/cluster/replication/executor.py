@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Protocol
 
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 
 class Executor(Protocol):
@@ -29,9 +29,7 @@ class Executor(Protocol):
 class ThreadExecutor:
     """Runs the jobs in one thread, which calls *on_start* first."""
 
-    def __init__(
-        self, name: str, on_start: Callable[[], None] = lambda: None, *, world: World = PENDING
-    ):
+    def __init__(self, name: str, on_start: Callable[[], None] = lambda: None, *, world: World):
         self._on_start, self._clock = on_start, world.clock
         self._jobs: queue.SimpleQueue[Callable[[], None] | None] = world.new_queue()
         self._is_stopped = False

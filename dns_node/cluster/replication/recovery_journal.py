@@ -21,15 +21,12 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.store import damaged_files
 from dns_node.store.private_files import sync_directory
 from dns_node.store.writer import StoreWriter
-from dns_node.system.world import PENDING
 
 SET_ASIDE = "journal.before-recover"
 GROUP_OCTETS = 1 << 20
 
 
-def begin_journal(
-    data_directory: Path, node: str, index: int, term: int, rng: Random = PENDING.rng
-) -> None:
+def begin_journal(data_directory: Path, node: str, index: int, term: int, rng: Random) -> None:
     """Create the journal for a new cluster whose only voter is *node*, and whose store has applied
     the entry *index* of *term*.
 

@@ -104,7 +104,7 @@ class Replica:
         send: Callable[[str, bytes], bool],
         reactor: Any,
         open_machine: Callable[[Path], StateMachine],
-        settings: ReplicaSettings,
+        settings: ReplicaSettings | None,
         rng: Callable[[], float],
         new_executor: Callable[[str], Executor],
         *,
@@ -117,7 +117,7 @@ class Replica:
         self._world, self.node, self._exclusion = world, node, exclusion
         self._directory = Path(data_directory)
         self._reactor, self._open_machine = reactor, open_machine
-        self._settings = settings
+        self._settings = settings or ReplicaSettings()
         self._send_octets, self._rng, self._new_executor = send, rng, new_executor
         self._seconds: Callable[[], float] = reactor.seconds
         self.leader_changed: Event[[str | None, int]] = Event()

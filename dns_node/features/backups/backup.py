@@ -19,7 +19,7 @@ from dns_node.features.backups.untrusted_store import summary_of
 from dns_node.store.backup_file import BackupManifest, Tail, copy_out, read_tail, write_backup
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.system.privileges import acting_as, service_user
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 WITHOUT_KEY = "Restore it with --unverified: zones and the key-value store only, no secrets."
 
@@ -31,7 +31,7 @@ def back_up(
     is_unverified: bool = False,
     user: str | None = None,
     *,
-    world: World = PENDING,
+    world: World,
 ) -> list[str]:
     """Write a backup of *node*'s store to *file*, and return a report. When run as root, the store
     is accessed as the configured *user*.

@@ -178,7 +178,7 @@ def _copy_settings(directory: Path) -> None:
         save_file(directory / SETTINGS_COPY, compose_cached_settings(shared))
 
 
-def recover(place: FirstNode, is_agreed: bool, *, world: World = PENDING) -> tuple[list[str], bool]:
+def recover(place: FirstNode, is_agreed: bool, *, world: World) -> tuple[list[str], bool]:
     """Turn the store of the stopped node *place* into the store of a new cluster with this node as
     its only member. Return a report, and whether the store was changed. Unless *is_agreed* is true,
     nothing is changed and the report only warns of the consequences. Of damaged files, all that is

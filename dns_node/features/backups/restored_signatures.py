@@ -182,7 +182,7 @@ class RestoredSignatures:
             rows = transaction.walk(header.zone_id)
             longest_ttl_s = max(each.ttl_s for _, node in rows for each in node.values())
             keys = begin_early(keys, longest_ttl_s, self._now.ms)
-            others.append(put_keys(transaction, apex, keys, self._cluster_keys))
+            others.append(put_keys(transaction, apex, keys, self._cluster_keys, self._rng))
         if not is_later(serial, header.serial):
             serial = serial_after(header.serial)  # The zone was unsigned, and has it already.
         node = self._apex_node(apex)

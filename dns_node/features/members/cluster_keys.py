@@ -16,7 +16,6 @@ from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.reports.answer import Done
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.store.rows import Keyring
-from dns_node.system.world import PENDING
 
 LOST = AlarmText.labelled(
     "CLUSTER KEY MISSING",
@@ -47,7 +46,7 @@ class ClusterKeyManager:
         exchange: KeyExchange,
         is_leading: Callable[[], bool],
         rewrites: Mapping[str, Rewrite],
-        rng: Random = PENDING.rng,
+        rng: Random,
     ):
         self._node, self._store = node, store
         self._exchange, self._is_leading = exchange, is_leading

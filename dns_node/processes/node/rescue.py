@@ -19,16 +19,14 @@ from dns_node.features.storage.audits import AGAIN_S_FIRST, AGAIN_S_MAX
 from dns_node.service.node import NodeApi
 from dns_node.store.audit_process import audit_directory
 from dns_node.system.threads import run_in_pool
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 RETRY_S_FIRST, RETRY_S_MAX = 1.0, 15.0
 
 
-async def find_damage(data_directory: Path, world: World = PENDING, reactor: Any = None) -> str:
+async def find_damage(data_directory: Path, world: World, reactor: Any) -> str:
     """Audit the store without opening it in this process; return the damage, or ''. Raises
     StoreError if the audit can't be done."""
-    if reactor is None:  # PENDING
-        from twisted.internet import reactor  # PENDING
     return summarize(await run_in_pool(reactor, audit_directory, data_directory, world))
 
 

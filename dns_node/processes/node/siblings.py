@@ -22,7 +22,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.interfaces.console.ctl import DONE, run_ctl
 from dns_node.system.threads import run_in_pool
 from dns_node.system.unix_socket import NAME
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 log = Logger(namespace="dns_node.cluster")
 
@@ -42,14 +42,8 @@ class Siblings:
     nodes to (data directory, raft address)."""
 
     def __init__(
-        self,
-        member: LocalMember,
-        places: Mapping[str, tuple[str, str]],
-        world: World = PENDING,
-        reactor: Any = None,
+        self, member: LocalMember, places: Mapping[str, tuple[str, str]], world: World, reactor: Any
     ) -> None:
-        if reactor is None:  # PENDING
-            from twisted.internet import reactor  # PENDING
         self._world, self._reactor = world, reactor
         self._member, self._places = member, places
         self._is_asking = False

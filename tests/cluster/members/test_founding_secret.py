@@ -20,7 +20,7 @@ def test_nodes_that_start_at_once_find_the_same_secret(tmp_path):
     path = founding_path(tmp_path / "data" / "node-0")
     assert path == founding_path(tmp_path / "data" / "node-1")
     with ThreadPoolExecutor(8) as pool:
-        secrets = set(pool.map(open_founding_secret, [path] * 8))
+        secrets = set(pool.map(open_founding_secret, [path] * 8, [WORLD.rng] * 8))
     assert len(secrets) == 1 and len(secrets.pop()) == 32
     assert path.stat().st_mode & 0o777 == 0o600
     assert os.listdir(path.parent) == [path.name]
