@@ -224,9 +224,12 @@ class Cluster:
         """Run `dns-node ctl` for node *n* with *words* as the verb; return status and texts."""
         return self.run(n, "ctl", *words, deadline_s=deadline_s)
 
-    def run(self, n: int, command: str, *words: object, deadline_s: float = 60.0) -> CtlAnswer:
-        """Run a subcommand of `dns-node` for node *n*."""
-        words = command, "-n", str(n), "-c", str(self.config_file), *map(str, words)
+    def run(
+        self, n: int, command: str, *words: object, text: str = "", deadline_s: float = 60.0
+    ) -> CtlAnswer:
+        """Run a subcommand of `dns-node` for node *n*, with *text* as its input."""
+        options, words = ("-n", str(n), "-c", str(self.config_file)), [*map(str, words)]
+        words = (command, *options, *words) if command == "ctl" else (command, *words, *options)
         if running := simulation():
             child = running.run_program(self.machines[n], words, self.folder, environment())
         else:
@@ -236,7 +239,7 @@ class Cluster:
             )
         with child:
             try:
-                out, err = child.communicate(timeout=deadline_s)
+                out, err = child.communicate(text.encode(), deadline_s)
             finally:
                 child.kill()
         return CtlAnswer(child.returncode, out.decode(), err.decode())
@@ -256,7 +259,7 @@ class Cluster:
     def document(self, n: int, *words: str) -> Any:
         """Return the JSON with which node *n* answers a verb."""
         out = io.StringIO()
-        run_ctl(str(self.data_dir(n)), words, out, output="json", world=world())
+        run_ctl(str(self.data_dir(n)), words, out, io.StringIO(), output="json", world=world())
         return json.loads(out.getvalue())
 
     def done_with_keys(self, n: int, *words: str) -> CtlAnswer:

@@ -11,6 +11,8 @@ import tempfile
 from pathlib import Path
 from typing import IO
 
+from tests.simulator import namespace
+
 _FIRST_PORT = 20_000
 _BLOCK_PORTS = 250
 _BLOCKS = 48  # ends at 32,000: Linux takes ephemeral ports from 32,768 up
@@ -51,7 +53,8 @@ def is_free(port: int) -> bool:
 
 
 def _own_a_block() -> tuple[IO[str], int]:
-    folder = Path(tempfile.gettempdir()) / f"dns-node-test-ports-{os.getuid()}"
+    folder = namespace.FOLDER if namespace.is_inside else Path(tempfile.gettempdir())
+    folder /= f"dns-node-test-ports-{os.getuid()}"
     folder.mkdir(mode=0o700, exist_ok=True)
     for number in range(_BLOCKS):
         lock = (folder / str(number)).open("w")

@@ -190,6 +190,11 @@ class NodeProcess:
         assert self._popen.stdin
         self._popen.stdin.close()
 
+    def close_stdout(self) -> None:
+        """Stop reading the console's output, so that writing it fails."""
+        with open(os.devnull) as nothing:
+            os.dup2(nothing.fileno(), self._popen.stdout.fileno())
+
     def workers(self) -> list[int]:
         """Return the worker processes, oldest first."""
         return [pid for pid in children(self.pid) if title(pid).startswith("dns-worker")]

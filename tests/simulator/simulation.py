@@ -5,6 +5,7 @@ import select
 import signal
 import socket
 import subprocess
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from math import inf
@@ -44,8 +45,6 @@ class Process:
     epoll: select.epoll = field(default_factory=select.epoll)
     due_s: float = inf
     stalled_until_s: float = 0.0
-    turns_left: float = inf
-    """When this reaches zero, the process is killed."""
     signals: list[int] = field(default_factory=list)
     pid: int = 0
     fork: ForkedProcess | None = None
@@ -61,6 +60,7 @@ class Simulation:
 
     def __init__(self, seed: int):
         self._rng, self.now_s, self.fingerprint = Random(seed), UPTIME_S, 0
+        self._turns, self._events = 0, {}
         self._test = self._running = Process("test", Machine())
         self._processes, self._poll = [self._test], select.poll()
         self._poll.register(self._test.epoll, select.POLLIN)
@@ -82,6 +82,14 @@ class Simulation:
     def skip(self, seconds: float) -> None:
         """Let time pass in which nothing runs, as if all machines were suspended."""
         self._scheduler.now_s = self.now_s = self.now_s + seconds
+
+    def after_turns(self, count: int, event: Callable[[], object]) -> None:
+        """Call *event*, which must not wait, after *count* more turns of any processes."""
+        self._events.setdefault(self._turns + count, []).append(event)
+
+    def cancel_after_turns(self) -> None:
+        """Drop the events that have not happened yet."""
+        self._events.clear()
 
     def close(self) -> None:
         """Kill all processes, and end the test's threads."""
@@ -140,6 +148,9 @@ class Simulation:
         return self.now_s
 
     def _choose(self) -> Process:
+        for event in self._events.pop(self._turns, ()):
+            event()
+        self._turns += 1
         active = dict(self._poll.poll(0))
         times_s = [
             max(0.0 if each.epoll.fileno() in active else each.due_s, each.stalled_until_s)
@@ -153,10 +164,6 @@ class Simulation:
         return self._processes[number]
 
     def _give_turn(self, process: Process) -> None:
-        process.turns_left -= 1
-        if process.turns_left <= 0:
-            self._end(process)
-            return
         machine, signals, process.signals = process.machine, process.signals, []
         process.link.send(Turn(self.now_s, machine.ahead_s, machine.cut_ports, signals))
         while True:

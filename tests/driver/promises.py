@@ -1,0 +1,100 @@
+"""What the cluster has promised by its replies: what got OK is served."""
+
+import re
+from dataclasses import dataclass
+
+from tests.driver.site import Site
+from tests.driver.violation import check
+from tests.end_to_end import dns_client
+from tests.end_to_end.cluster import REPLY
+from tests.end_to_end.processes import NodeProcess
+
+SERVED = "what got OK is served"
+
+
+@dataclass
+class Script:
+    """Lines that were piped into the console of *process*. Each adds one of the *names*."""
+
+    process: NodeProcess
+    names: list[str]
+
+
+class Promises:
+    """Keeps the addresses that each name may have.
+
+    The driver does not know what a drawn request means. After one, it stops checking the names that
+    the request mentions or has changed.
+    """
+
+    def __init__(self, site: Site):
+        self._site = site
+        self.addresses: dict[str, str] = {}
+        self._undecided: list[tuple[str, str]] = []
+        """The writes with an unknown outcome, which may take effect at any time."""
+        self._is_suspended = False
+        """Whether a drawn request has an unknown outcome."""
+        self.scripts: list[Script] = []
+
+    def note_done(self, n: int, name: str, address: str, reply: str = "") -> None:
+        """Note that node *n* has made *address* the only one of *name*, unless its *reply* warns."""
+        self.addresses.pop(name, None)
+        if "warning" not in reply and not self._is_suspended:
+            self.addresses[name] = address
+            problem = self._find_broken(n, name, may_be_silent=True)
+            check(not problem, SERVED, problem)
+
+    def note_unknown(self, name: str, address: str) -> None:
+        """Note a write without an outcome."""
+        self._undecided.append((name, address))
+
+    def note_drawn(self, n: int, request: str, *, is_decided: bool) -> None:
+        """Note a drawn *request* that node *n* has not refused."""
+        self._is_suspended |= not is_decided
+        for name in list(self.addresses):
+            if not is_decided or name in request or self._find_broken(n, name):
+                del self.addresses[name]
+
+    def _find_broken(self, n: int, name: str, *, may_be_silent: bool = False) -> str:
+        if (reply := self._site.ask(n, name)) is None:
+            return "" if may_be_silent else f"node {n} does not answer"
+        found = dns_client.values(reply)
+        allowed = [self.addresses[name], *(new for each, new in self._undecided if each == name)]
+        if len(found) == 1 and found[0] in allowed:
+            return ""
+        return f"node {n} gives {name} {dns_client.rcode_text(reply)} {found}, not one of {allowed}"
+
+    def find_broken(self) -> str:
+        """Return a promise that a node does not keep, or ''."""
+        found = (self._find_broken(n, name) for name in self.addresses for n in self._site.nodes)
+        return next(filter(None, found), "")
+
+    def find_dropped_lines(self) -> str:
+        """Describe piped lines that a running node has neither answered nor applied, unless its log
+        says so."""
+        for script in self.scripts:
+            process = script.process
+            if not process.is_running() or re.search(
+                r"\b(lines|input|output)\b", str(process.err.since())
+            ):
+                continue
+            said = "\n".join(process.out.since())
+            mentioned = set(re.findall(r"resource record (\S+)\. ", said))
+            refusals = sum(
+                not line.startswith("OK") for line in re.findall(REPLY + ".*", said, re.M)
+            )
+            silent = [name for name in script.names if name not in mentioned]
+            lost = [name for name in silent if not self._is_served(name)]
+            if len(lost) > refusals:
+                return f"{len(lost)} of {len(script.names)} lines, from the one for {lost[0]}"
+        return ""
+
+    def _is_served(self, name: str) -> bool:
+        reply = self._site.ask(0, name)
+        return bool(reply and reply.answer)
+
+    def settle(self) -> None:
+        """Note that the cluster is at rest, so that no request is under way."""
+        for name, _ in self._undecided:
+            self.addresses.pop(name, None)
+        self._undecided, self._is_suspended, self.scripts = [], False, []

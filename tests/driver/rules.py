@@ -1,0 +1,121 @@
+"""The rules about the cluster at rest. Each function describes a violation, or returns ''."""
+
+import re
+
+import dns.message
+import dns.rdatatype
+
+from tests.driver.requests import NAMES, ZONES
+from tests.driver.site import CATALOG, SECONDARY, Site, make_cluster
+from tests.end_to_end import dns_client
+from tests.simulator.namespace import FOLDER
+
+ABOUT_OTHER_SERVERS = re.compile(r"policy|acme|pool|backend|alias|zone check")
+"""The subjects of alarms about servers that drawn requests name, and that don't exist here."""
+
+
+def find_disagreement(site: Site) -> str:
+    """All nodes have a leader and the same data."""
+    states = [site.document(n, "STATUS") for n in site.nodes]
+    if not all(state and state["leader"] for state in states):
+        return f"the nodes report {[state and state['alarms'] for state in states]}"
+    found = [(state["revision"], state["digest"]) for state in states]
+    return "" if len(set(found)) == 1 else f"the nodes have {found}"
+
+
+def find_alarms(site: Site) -> str:
+    """No alarm is left, and a node without one says that it is healthy."""
+    for n in site.nodes:
+        if not (state := site.document(n, "STATUS")):
+            return f"node {n} does not answer"
+        if left := [each for each in state["alarms"] if not ABOUT_OTHER_SERVERS.search(each)]:
+            return f"node {n}: {left[0]}"
+        if not state["alarms"] and not state["healthy"]:
+            return f"node {n} is not healthy, and has no alarm"
+    return ""
+
+
+def find_internal_error(site: Site) -> str:
+    """No process has logged a bug."""
+    for process in (*site.cluster.ended, *site.cluster.processes.values()):
+        log = "\n".join(process.err.since())
+        if found := re.search(r".*\n?Traceback .*(\n .*)*\n.*", log):
+            return found[0]
+    return ""
+
+
+def list_zones(site: Site) -> dict[str, dict]:
+    """Return the zones of the cluster, by name."""
+    return {each["name"]: each for each in site.document(0, "ZONE list limit=10000")["zones"]}
+
+
+def _setting(site: Site, name: str) -> str:
+    return site.cluster.say(0, f"SETTINGS {name}").out
+
+
+def find_incomplete_catalog(site: Site) -> str:
+    """The catalog lists each zone that the public is served."""
+    if f'"{CATALOG}"' not in _setting(site, "transfers.catalog"):
+        return ""
+    if not site.serial(0, CATALOG):
+        return "there is no catalog zone"
+    listed = {
+        each[0].to_text() for each in site.transfer(CATALOG) if each.rdtype == dns.rdatatype.PTR
+    }
+    zones = [name for name, zone in list_zones(site).items() if not name.endswith(".invalid.")]
+    missing = [name for name in zones if name not in listed and site.serial(0, name)]
+    missing.remove(f"{CATALOG}.")
+    return f"the catalog lacks {len(missing)} zones, such as {missing[0]}" if missing else ""
+
+
+def find_stale_secondary(site: Site) -> str:
+    """The secondary has been notified of each change."""
+    if SECONDARY not in _setting(site, "transfers.notify"):
+        return ""
+    behind = [
+        name
+        for name, zone in list_zones(site).items()
+        if site.secondary.serials.get(name) != zone["serial"]
+        and site.secondary.serials.get(name)
+        != (site.serial(0, name) or site.secondary.serials.get(name))
+    ]
+    return f"the secondary is behind in {len(behind)} zones, such as {behind[0]}" if behind else ""
+
+
+def find_stale_copy(site: Site) -> str:
+    """The cluster has each version that a working primary has announced."""
+    followed = _setting(site, "transfers.secondaries")
+    primaries = [each for each in site.primaries if each.address in followed and not each.is_down]
+    zones = list_zones(site) if primaries else {}
+    for primary in primaries:
+        wanted = {primary.catalog: 1} | primary.announced
+        if behind := [
+            name for name, new in wanted.items() if zones.get(name, {}).get("serial", 0) < new
+        ]:
+            return f"{len(behind)} of {len(wanted)} zones are not current, such as {behind[0]}"
+    return ""
+
+
+def find_export_difference(site: Site, own_names: list[str]) -> str:
+    """A new node that loads the exported settings and zones gives the same answers, for *own_names*
+    and for names that it resolves."""
+    copy = make_cluster(FOLDER / "imported", 1, "10.1.0")
+    copy.start_all(zones=False)
+    exported = site.cluster.say(0, "SETTINGS").lines
+    lines = [line for line in exported if not re.match(r"SETTINGS (transfers|members|quiet)", line)]
+    for zone in filter(lambda each: site.serial(0, each), (*ZONES, "lab.example.com")):
+        (file := FOLDER / f"{zone}.export").write_text(site.cluster.say(0, f"EXPORT {zone}").out)
+        lines.insert(0, f"LOAD {file} force")
+    status, said = site.run_script(copy, 0, lines)
+    if status:
+        return f"the import fails: {said[-500:]}"
+    site.cluster.say(0, "FLUSH all")
+    for name in (*own_names, *(name for name in NAMES if not name.endswith(ZONES))):
+        query = dns.message.make_query(name, "A", id=0)
+        replies = [
+            dns_client.exchange(each.ports[0], query, timeout_s=30) for each in (site.cluster, copy)
+        ]
+        old, new = ((dns_client.rcode_text(each), dns_client.values(each)) for each in replies)
+        if old != new and "warning" not in said:
+            return f"{name} has {old}, and {new} after the import"
+    return ""
