@@ -118,6 +118,7 @@ class Workers(FakeWorkers):
                 settings=answer_settings(config), reader=Reader(snapshot), recursion=None
             )
             resolving = SimpleNamespace(
+                world=WORLD,
                 answering=answering,
                 pipelines=None,
                 start_for_own_lookups=lambda: SimpleNamespace(by_view={"": self}),

@@ -60,6 +60,7 @@ from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.private_files import make_directory
 from dns_node.store.rows import Member
 from dns_node.store.writer import StoreWriter
+from dns_node.system.world import World
 from tests.cluster.operations.keyrings import first_keyring, first_keys
 from tests.worlds import WORLD, InlineReactor
 
@@ -322,7 +323,13 @@ class FakeNode(NodeApi):
     Without a *reactor*, it has an `InlineReactor`."""
 
     def __init__(
-        self, folder: Path, schema: int = STORE_SCHEMA, *, reactor: Any = None, **settings: Any
+        self,
+        folder: Path,
+        schema: int = STORE_SCHEMA,
+        *,
+        world: World = WORLD,
+        reactor: Any = None,
+        **settings: Any,
     ):
         node = {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}
         found = parse_settings({"nodes": {"0": node}, **settings}, base_dir=str(folder))
@@ -336,7 +343,7 @@ class FakeNode(NodeApi):
             member,
             self.workers,
             VALIDATION,
-            world=WORLD,
+            world=world,
             reactor=reactor or InlineReactor(),
             host=Host(),
             waiting=str,

@@ -3,6 +3,7 @@
 import asyncio
 import random
 import re
+import socket
 from itertools import groupby
 
 import pytest
@@ -18,6 +19,7 @@ from dns_node.service.actions.replies import DONE
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.tokens import quote, split_line
 from tests.examples import first_is_quick
+from tests.features.certificates.conftest import InlineWorld
 from tests.interfaces.fake_node import VERBS, FakeNode, ask, session_at
 
 FORMS = [form for forms in VERBS.forms.values() for form in forms]
@@ -34,9 +36,19 @@ DEVICE add Tablet 192.168.1.7
 KV set colour red"""
 
 
+@pytest.fixture(autouse=True)
+def no_hosts(monkeypatch):
+    """Keep the examples from reaching the servers that they name."""
+
+    def fail(*_, **__):
+        raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+
+    monkeypatch.setattr(socket, "getaddrinfo", fail)
+
+
 @pytest.fixture(scope="module")
 def used(tmp_path_factory):
-    node = FakeNode(tmp_path_factory.mktemp("grammar"))
+    node = FakeNode(tmp_path_factory.mktemp("grammar"), world=InlineWorld())
     for line in PREPARATION.splitlines():
         assert ask(session_at(node), line).exit_status == DONE, line
     yield node

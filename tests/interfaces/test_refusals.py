@@ -62,10 +62,6 @@ def test_a_failed_login_of_a_person_is_logged_once_and_a_visit_of_the_page_is_no
     assert client.raw("GET", "/v1/session", **visit).status == 401
     assert not caplog.messages
 
-    async def at_once(function, *arguments):
-        return function(*arguments)
-
-    node.logins.in_thread = at_once
     login = json.dumps({"name": "anna", "password": "hunter2"}).encode()
     assert client.raw("POST", "/v1/session", login, **visit).status == 401
     (line,) = caplog.messages

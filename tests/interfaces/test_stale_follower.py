@@ -12,7 +12,7 @@ from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.keyrings import first_keyring
-from tests.features.accounts.test_sessions import PASSWORD, Browser, at_once
+from tests.features.accounts.test_sessions import PASSWORD, Browser
 from tests.interfaces.fake_node import ME, FakeNode, ask, session_at
 from tests.interfaces.follower import Follower
 from tests.interfaces.http.conftest import Client
@@ -168,7 +168,6 @@ def test_a_revoked_token_is_refused(any_cluster, kind):
 
 
 def test_a_session_takes_one_call_until_it_is_ended_at_another_node(cluster):
-    cluster.leader.logins.in_thread = at_once
     browser = Browser(Client(cluster.leader, "allow all"))
     anna = {"rules": ["allow all"], "token": False, "password": PASSWORD}
     browser.client.ask("PUT", "/v1/accounts/anna", anna)

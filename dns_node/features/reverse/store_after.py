@@ -7,7 +7,6 @@ from typing import Final
 from dns_node.cluster.operations.conditions import IsInZone, Precondition, ZoneIs
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.note_keys import zone_key
-from dns_node.dns.zone.node_row import parse_node, parse_owner_key
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store.changed_zone import Row, changed_rows
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -36,9 +35,6 @@ class StoreAfter:
                 self._nodes[each.rows.zone_id] = {o: n or {} for o, n in each.rows.changed.items()}
             self._overlays[each.apex] = {o.overlay.name: o.overlay.zone_id for o in each.overlays}
             self._nodes |= {o.overlay.zone_id: dict(o.edited) for o in each.overlays}
-        for key, row in effects.new_rows:
-            nodes = self._nodes.setdefault(int.from_bytes(key[:4]), {})
-            nodes[parse_owner_key(key[4:])] = parse_node(row)
 
     def zone(self, apex: WireName) -> ZoneHeader | None:
         """Return the header of the zone at *apex*. Its counts may be those before the command."""

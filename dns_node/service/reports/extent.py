@@ -285,16 +285,13 @@ class ZoneContents:
         """Yield each owner name stored under *zone_id*, with its RRsets."""
         changed = self._changed(zone_id)
         yield from ((owner, node) for owner, node in changed.items() if node)
-        new = (row for row in self._effects.new_rows if int.from_bytes(row[0][:4]) == zone_id)
-        for key, value in chain(new, self._stored(zone_id)):
+        for key, value in self._stored(zone_id):
             if (owner := parse_owner_key(key[4:])) not in changed:
                 yield owner, parse_node(value)
 
     def pending(self, zone_id: int) -> dict[WireName, Node]:
         """Return the nodes that the pending writes put under *zone_id*; a deleted one is empty."""
-        new = (row for row in self._effects.new_rows if int.from_bytes(row[0][:4]) == zone_id)
-        nodes = {parse_owner_key(key[4:]): parse_node(value) for key, value in new}
-        return nodes | {owner: node or {} for owner, node in self._changed(zone_id).items()}
+        return {owner: node or {} for owner, node in self._changed(zone_id).items()}
 
     def differences(self, before: int, after: int) -> Iterator[RRsetDiff]:
         """Yield the RRsets of the names that may differ between the zone versions with ids *before*
