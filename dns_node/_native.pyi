@@ -220,24 +220,6 @@ def are_sound(encoded: bytes) -> bool: ...
 def compose_rows(
     encoded: bytes, zone_ids: Sequence[int], records_per_type: int, types_per_name: int
 ) -> tuple[list[list[tuple[bytes, bytes]]], tuple[int, int, int, int, int, bytes]] | None: ...
-def are_sound_pairs(encoded: bytes, apex: bytes) -> bool: ...
-def compose_new_zones(
-    encoded: bytes,
-    copies: Sequence[int],
-    zone_id: int,
-    records_per_type: int,
-    types_per_name: int,
-) -> (
-    tuple[list[tuple[bytes, bytes]], list[tuple[int, int, tuple[int, int, int, int, int, bytes]]]]
-    | None
-): ...
-def read_small_files(
-    files: Sequence[tuple[bytes, bytes | None, bytes | None, bytes]],
-    octets_max: int,
-    records_max: int,
-    records_per_type: int,
-    types_per_name: int,
-) -> list[tuple[bytes, bytes, bytes, bytes, ZoneRecords] | None]: ...
 
 RRsetRow = tuple[bytes, bytes, float, int]
 RRsetHit = tuple[RRsetRow, int, bool, bool]

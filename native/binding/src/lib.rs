@@ -14,7 +14,6 @@ mod signing;
 mod staged;
 mod told;
 mod transfer;
-mod whole;
 
 use std::panic;
 use std::sync::Mutex;
@@ -52,9 +51,6 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(doh::compose_doh_responses, module)?)?;
     module.add_function(wrap_pyfunction!(staged::are_sound, module)?)?;
     module.add_function(wrap_pyfunction!(staged::compose_rows, module)?)?;
-    module.add_function(wrap_pyfunction!(staged::are_sound_pairs, module)?)?;
-    module.add_function(wrap_pyfunction!(staged::compose_new_zones, module)?)?;
-    module.add_function(wrap_pyfunction!(whole::read_small_files, module)?)?;
     resolver::register(module)?;
     module.add_class::<core::Core>()
 }

@@ -33,11 +33,6 @@ pub struct ZoneRecords {
 }
 
 impl ZoneRecords {
-    /// The records in *contents*, whose owners are in *order*.
-    pub fn of(contents: Contents, order: Order) -> ZoneRecords {
-        ZoneRecords { contents, order: Some(order), comparison: Comparison::default() }
-    }
-
     fn sorted(&mut self) -> PyResult<(&Contents, &Order)> {
         if self.order.is_none() {
             self.order = Order::of(&self.contents);

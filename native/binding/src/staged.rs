@@ -2,7 +2,6 @@
 
 use std::panic::catch_unwind;
 
-use dns_node_core::zone_file::new_zones;
 use dns_node_core::zone_file::sieve::Limits;
 use dns_node_core::zone_file::staged::{self, Rows, Tally};
 use pyo3::prelude::*;
@@ -64,39 +63,4 @@ where
 fn parts_of<'py>(python: Python<'py>, tally: &Tally) -> TallyParts<'py> {
     let digest = PyBytes::new(python, &tally.digest.octets());
     (tally.names, tally.records, tally.cuts, tally.dnames, tally.wildcards, digest)
-}
-
-/// Return whether *encoded* (owner, RRset) pairs are surely a well-formed zone at *apex*.
-#[pyfunction]
-pub fn are_sound_pairs(encoded: &[u8], apex: &[u8]) -> bool {
-    catch_unwind(|| new_zones::are_sound_pairs(encoded, apex)).unwrap_or(false)
-}
-
-/// Serial, TTL of negative answers, tally.
-type NewZone<'py> = (u32, u32, TallyParts<'py>);
-
-/// Return (key, row) of all *encoded* zones, each as often as *copies* says, with a new number from
-/// *zone_id* on; and what their headers say.  None unless they surely break no rule.
-#[pyfunction]
-pub fn compose_new_zones<'py>(
-    python: Python<'py>,
-    encoded: &[u8],
-    copies: Vec<u8>,
-    zone_id: u32,
-    records_per_type: usize,
-    types_per_name: usize,
-) -> Option<(StoredRows<'py>, Vec<NewZone<'py>>)> {
-    let limits = Limits { records_per_type, types_per_name };
-    let compose = || new_zones::compose_new_zones(encoded, limits);
-    let zones = python.detach(|| catch_unwind(compose)).ok()??;
-    let (mut found, mut headers, mut next_id) = (Vec::new(), Vec::new(), zone_id);
-    for (zone, count) in zones.iter().zip(copies) {
-        let values = values_of(python, &zone.rows);
-        for _ in 0..count {
-            found.extend(pairs(python, &zone.rows, &values, next_id));
-            next_id = next_id.checked_add(1)?;
-        }
-        headers.push((zone.serial, zone.negative_ttl_s, parts_of(python, &zone.tally)));
-    }
-    Some((found, headers))
 }

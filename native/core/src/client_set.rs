@@ -1,4 +1,4 @@
-//! The clients that a setting lists (`dns_node.transports.ignored_queries.ClientSet`).
+//! The clients that a setting lists (`dns_node.query_log.ignored_queries.ClientSet`).
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;

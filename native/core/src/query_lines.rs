@@ -1,5 +1,5 @@
 //! Lines of the query log for common answers; the fast path of
-//! `dns_node.transports.query_log.line_of`, which writes all other lines.
+//! `dns_node.query_log.lines.line_of`, which writes all other lines.
 
 mod answer;
 mod provenance;

@@ -1,5 +1,5 @@
 //! A bounded, even sample of queries for the top lists; the twin of
-//! `dns_node.transports.top_sample`.
+//! `dns_node.query_log.top_sample`.
 
 use std::net::IpAddr;
 

@@ -1,4 +1,4 @@
-//! The field `answer` of a line (`dns_node.transports.logged_answer`).
+//! The field `answer` of a line (`dns_node.query_log.logged_answer`).
 
 use std::net::IpAddr;
 

@@ -7,7 +7,7 @@ use crate::resolver::upstreams::name_servers::NameServer;
 /// The tag of cached replies from local names (`dns_node.resolver.pipeline.policy_counts`).
 pub const LOCAL_TAG: u32 = 1;
 
-/// The part of the node that supplied an answer (`dns_node.transports.events.Source`).
+/// The part of the node that supplied an answer (`dns_node.query_log.events.Source`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Source {
     /// The node's own zones.

@@ -77,15 +77,6 @@ pub fn append_data(data: &[impl AsRef<[u8]>], out: &mut Vec<u8>) {
     }
 }
 
-/// Append (owner, RRset) for each RRset of *node*, as an import has them.
-pub fn append_pairs(owner: &[u8], node: &Node<'_>, out: &mut Vec<u8>) {
-    for rrset in &node.rrsets {
-        append_array(2, out);
-        append_octets(owner, out);
-        append_rrset(node, rrset, out);
-    }
-}
-
 /// Append the row of *owner*.
 pub fn append_row(owner: &[u8], node: &Node<'_>, out: &mut Vec<u8>) {
     append_array(2, out);

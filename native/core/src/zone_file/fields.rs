@@ -28,11 +28,6 @@ impl<'l> Fields<'l> {
         self.rest.is_empty()
     }
 
-    /// Return whether not even a blank follows.
-    pub fn is_at_end(&self) -> bool {
-        self.rest.is_empty()
-    }
-
     /// Return the next field, up to a blank; empty behind the last.
     pub fn word(&mut self) -> &'l [u8] {
         self.skip_blanks();

@@ -128,7 +128,7 @@ fn read_node<'e>(reader: &mut Reader<'e>, name: &[u8], node: &mut Node<'e>) -> O
 
 /// Add the next RRset to the *node* of *name*.  None unless it is surely well-formed, and its type is
 /// greater than *last*.
-pub fn read_rrset<'e>(
+fn read_rrset<'e>(
     reader: &mut Reader<'e>,
     name: &[u8],
     last: Option<u16>,
