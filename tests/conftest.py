@@ -27,7 +27,7 @@ from hypothesis import HealthCheck, settings
 import dns_node.version  # noqa: F401  # It may run git, which must not count for a test.
 from dns_node.system import gc_pauses
 from tests.examples import QUICK
-from tests.fork_server import fork_helper
+from tests.fork_server import ForkingWorld
 from tests.needs import how_to_get, missing, named, note_programs, programs_of
 from tests.worlds import WORLD
 
@@ -175,5 +175,5 @@ def no_thread_stays() -> Iterator[None]:
 def forked_signers() -> Iterator[None]:
     """Take the processes that sign large zones from the fork server."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(WORLD, "start_helper", fork_helper)
+        patch.setattr(WORLD, "start_helper", ForkingWorld().start_helper)
         yield

@@ -29,6 +29,7 @@ from dns_node.wire.transport import ENCRYPTED
 
 ROOT = Path(__file__).resolve().parents[1]
 WORKER = "dns_node.processes.worker.worker_start"
+SIGNING = "dns_node.service.signing.signing_process"
 COMMAND_LINE = "dns_node.__main__"
 SIMULATED, ISOLATED = "tests.simulator.process", "tests.simulator.namespace"
 _WHOLE_NODE = (
@@ -43,6 +44,9 @@ _WHOLE_NODE = (
     "dns_node.processes.command_line",
     "dns_node.processes.node.__main__",
     "dns_node.processes.supervisor.supervisor",
+    "dns_node.resolver.feeds.policy_feed",
+    SIGNING,
+    "dns_node.system.rtnetlink",
 )
 LATER_IMPORTS = {
     SIMULATED: _WHOLE_NODE,
@@ -143,9 +147,11 @@ def fork_helper(
 
 
 class ForkingWorld(World):
-    """The real world, except that helpers come from the fork server."""
+    """The real world, except that signing processes come from the fork server."""
 
-    start_helper = staticmethod(fork_helper)
+    def start_helper(self, module, *arguments, **streams):
+        start = fork_helper if module == SIGNING else super().start_helper
+        return start(module, *arguments, **streams)
 
 
 def run(*words: object, cwd: Path = ROOT, **variables: str) -> subprocess.CompletedProcess[str]:

@@ -122,7 +122,7 @@ def back_up(run, n):
     run.check_at_rest()
     for name in "key", "backup":
         (FOLDER / name).unlink(missing_ok=True)
-    run.site.command(n, "key", "export", FOLDER / "key")
+    run.site.command(n, "key", "export", FOLDER / "key", "--passphrase-file", "-")
     run.site.command(n, "backup", FOLDER / "backup")
     run.backed_up = dict(run.promises.addresses)
 
@@ -135,7 +135,9 @@ def restore(run):
     run.check_at_rest()
     for n in run.site.nodes:
         run.site.erase(n)
-    run.site.command(0, "restore", FOLDER / "backup", "--key", FOLDER / "key")
+    run.site.command(
+        0, "restore", FOLDER / "backup", "--key", FOLDER / "key", "--passphrase-file", "-"
+    )
     run.promises.addresses = dict(run.backed_up)
     run.begin_again()
 

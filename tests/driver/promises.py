@@ -37,7 +37,7 @@ class Promises:
         self.scripts: list[Script] = []
 
     def note_done(self, n: int, name: str, address: str, reply: str = "") -> None:
-        """Note that node *n* has made *address* the only one of *name*, unless its *reply* warns."""
+        """Note that node *n* has given *name* only *address*, unless its *reply* warns."""
         self.addresses.pop(name, None)
         if "warning" not in reply and not self._is_suspended:
             self.addresses[name] = address

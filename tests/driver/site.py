@@ -141,7 +141,7 @@ class Site:
 
     def command(self, n: int, *words: object) -> None:
         """Run a subcommand on the machine of node *n*, which must succeed."""
-        answer = self.cluster.run(n, *words)
+        answer = self.cluster.run(n, *words, text="a long passphrase\n")
         self.transcript.append(f"     < {answer.out[:1000]}")
         check(answer.status == 0, "backups and restores work", answer)
 
@@ -153,7 +153,8 @@ class Site:
         ):
             records += reply.answer
             if not reply.answer or (len(records) > 1 and records[-1].rdtype == records[0].rdtype):
-                return records
+                break
+        return records
 
     def send(self, n: int, method: str, target: str, body: object = None) -> tuple[int, str]:
         """Return the status and the text of an HTTP reply; status 0 if there is none."""
