@@ -17,7 +17,7 @@ from dns_node.diagnostics.alarm_text import AlarmText, summary_of
 from dns_node.diagnostics.errors import DamageError, DnsNodeError, StoreError
 from dns_node.service.features import Features, Function, declare
 from dns_node.service.reports.answer import Refused, Unknown
-from dns_node.system.world import PENDING, Clock
+from dns_node.system.world import Clock
 
 PlaceKind = Literal[
     "accounts", "alias", "backups", "block_lists", "cluster", "dnssec", "history", "pool",
@@ -166,7 +166,7 @@ class Alarm:
 class Alarms:
     """The active alarms, by subject."""
 
-    def __init__(self, clock: Clock = PENDING.clock) -> None:
+    def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self._alarms: dict[Subject, Alarm] = {}
         self._announced: set[Subject] = set()

@@ -6,8 +6,6 @@ from typing import Final, Generic, TypeVar
 from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.python.failure import Failure
 
-from dns_node.system.world import PENDING
-
 FRESH_S: Final = 5.0
 """Minimum time for which a result is cached."""
 SHARE: Final = 4
@@ -21,7 +19,7 @@ class SingleFlight(Generic[T]):
     """Runs one computation at a time, shares it among concurrent callers, and briefly caches the
     result."""
 
-    def __init__(self, seconds: Callable[[], float] = PENDING.clock.monotonic) -> None:
+    def __init__(self, seconds: Callable[[], float]) -> None:
         self._seconds = seconds
         self._waiting: list[Deferred[T]] = []
         self._last: tuple[float, T] | None = None

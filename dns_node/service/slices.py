@@ -24,8 +24,6 @@ class Slices:
     each small step."""
 
     def __init__(self, reactor: Any = None, slice_s: float | None = None) -> None:  # PENDING
-        if isinstance(reactor, float):  # PENDING
-            reactor, slice_s = None, reactor  # PENDING
         reactor = reactor or _pending_reactor()  # PENDING
         self._reactor, self._seconds = reactor, reactor.seconds
         self._slice_s = SLICE_S if slice_s is None else slice_s
@@ -62,7 +60,7 @@ async def run_step(step: Callable[[], Result], reactor: Any = None, *, is_slow: 
     return await run_in_pool(reactor, step) if is_slow else step()
 
 
-async def find_smallest(items: Iterable[T | None], count: int, reactor: Any = None) -> list[T]:
+async def find_smallest(items: Iterable[T | None], count: int, reactor: Any) -> list[T]:
     """Return the *count* smallest of *items*, sorted, yielding to the reactor regularly. Items that
     are None are skipped; a slow iterator can produce them to give the reactor a chance to run."""
     found: list[T] = []

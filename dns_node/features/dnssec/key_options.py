@@ -8,7 +8,6 @@ from typing import Final
 from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import CSK, KSK, RSA_BITS, ZSK, SigningKey, make_key
 from dns_node.service.keys.zone_keys import ZoneKeys
-from dns_node.system.world import PENDING
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +50,7 @@ def make_keys(
     others: Iterable[bytes],
     rsa_bits: int = RSA_BITS,
     *,
-    rng: Random = PENDING.rng,
+    rng: Random,
 ) -> list[SigningKey]:
     """Return a new key for each of *roles*. Key tags serve as ids, so they are not 0, and differ
     from each other and from those of *others* (DNSKEY RDATA)."""

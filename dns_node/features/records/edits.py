@@ -61,7 +61,7 @@ T = TypeVar("T")
 class EditReader:
     """Parses edits, and collects every problem together with its location in the request."""
 
-    def __init__(self, default_ttl_s: int, reactor: Any = None):  # PENDING
+    def __init__(self, default_ttl_s: int, reactor: Any):
         self._default_ttl_s, self._reactor = default_ttl_s, reactor
         self.problems: list[ProblemItem] = []
         self.notes: list[Message] = []

@@ -26,7 +26,6 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.service.requests.request import Edits
 from dns_node.store.rows import StoreSnapshot
-from dns_node.system.world import PENDING
 
 PLACE_OCTETS_MAX: Final = 200
 
@@ -197,7 +196,7 @@ def seal_for_voters(
     name: str,
     plain: bytes,
     keys: Mapping[str, bytes],
-    rng: Random = PENDING.rng,
+    rng: Random,
 ) -> str:
     """Encrypt *plain* as the secret *name* with the key that only voters have. Raises InputError,
     located at *where*, if this node lacks that key."""

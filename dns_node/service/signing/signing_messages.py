@@ -19,7 +19,6 @@ from dns_node.wire.rrset import WireName
 _MODULE: Final = "dns_node.service.signing.signing_process"
 SLICE_OCTETS_MAX: Final = 128 * 1024
 _encoder = msgspec.msgpack.Encoder()
-start_helper = None  # PENDING: tests/conftest.py sets this.
 
 Message = TypeVar("Message")
 
@@ -104,7 +103,7 @@ class SigningProcess:
 
     def __init__(self, world: World, order: SigningRequest, store: str = ""):
         try:
-            self._process = (start_helper or world.start_helper)(  # PENDING
+            self._process = world.start_helper(
                 _MODULE, {"store": store}, stdin=subprocess.PIPE, stdout=subprocess.PIPE
             )
         except OSError as error:

@@ -41,7 +41,6 @@ from dns_node.service.signing.signature_life import lifetime_for
 from dns_node.service.signing.zone_digests import NO_DIGEST, add_digest
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
-from dns_node.system.world import PENDING
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import Node, RRset, WireName
@@ -130,7 +129,7 @@ def put_keys(
     apex: WireName,
     zone_keys: ZoneKeys,
     keys: Mapping[str, bytes],
-    rng: Random = PENDING.rng,
+    rng: Random,
 ) -> PutSecret:
     """Return the operation that stores *zone_keys*, encrypted, for the zone at *apex*."""
     name, plain = secret_name(apex), compose_keys(zone_keys)
