@@ -32,8 +32,7 @@ from tests.needs import how_to_get, missing, named, note_programs, programs_of
 from tests.worlds import WORLD
 
 pytest_plugins = [
-    "tests.long_modules",
-    "tests.retries",
+    "tests.costs",
     "tests.selection",
     "tests.simulator.running",
     "tests.time_limits",

@@ -74,7 +74,6 @@ class ForkedProcess:
     returncode: int | None = None
 
     def __init__(self, module: str, descriptors: Mapping[int, int], **request: Any):
-        sys.audit("os.fork")  # for tests/retries.py
         self._module, self._reading = module, threading.Lock()
         self._link, far = socket.socketpair()
         with far:

@@ -1,4 +1,4 @@
-"""scripts/test, run on a small project: its selections, second tries and time limits."""
+"""scripts/test, run on a small project: its selections and time limits."""
 
 import os
 import shutil
@@ -8,26 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.retries import RETRIES_MAX
+from tests.costs import choose_long
 from tests.time_limits import LIMITS_S
 
 ROOT = Path(__file__).parent.parent
-PRELUDE = """
-import pathlib, subprocess, threading, pytest
-
-def fail_once(name="once"):
-    marker = pathlib.Path(name)
-    has_failed = marker.exists()
-    marker.touch()
-    assert has_failed
-
-@pytest.fixture(scope="module")
-def server():
-    subprocess.run("true")
-
-def test_that_starts_the_server(server):
-    pass
-"""
+PRELUDE = "import pathlib, threading, pytest\ndef test_that_passes(): pass\n"
 
 
 def run_script(
@@ -47,10 +32,10 @@ def run_script(
         (home / name).write_text(f"#!/bin/sh\n{text}\n")
         (home / name).chmod(0o755)
     (home / "native").mkdir(exist_ok=True)
-    for name in "scripts/test", "tests/retries.py", "tests/selection.py", "tests/time_limits.py":
+    for name in "scripts/test", "tests/selection.py", "tests/time_limits.py":
         shutil.copy(ROOT / name, home / name.removeprefix("tests/"))
     (home / "conftest.py").write_text(
-        'pytest_plugins = ["xdist.plugin", "pytest_timeout", "retries", "time_limits"]\n'
+        'pytest_plugins = ["xdist.plugin", "pytest_timeout", "time_limits"]\n'
         'pytest_plugins.append("selection")\n'
         'def pytest_addoption(parser): parser.addoption("--hypothesis-profile")\n'
     )
@@ -64,36 +49,21 @@ def run_script(
 
 
 @pytest.mark.long
-def test_tests_with_processes_get_a_second_try_and_are_listed_last(tmp_path):
-    tests = """
-def test_own(): subprocess.run("true"); fail_once("own")
-def test_shared(server): fail_once("shared")
-"""
-    done = run_script(tmp_path, tests, cores=1)
+def test_a_test_that_fails_once_fails_the_run(tmp_path):
+    tests = "def test_a(): pathlib.Path('tried').exists() or pathlib.Path('tried').touch() or 1 / 0"
+    assert run_script(tmp_path, tests, cores=1).returncode == pytest.ExitCode.TESTS_FAILED
+
+
+@pytest.mark.long
+def test_the_checks_end_before_the_tests_begin(tmp_path):
+    tests = "def test_a(): assert pathlib.Path('checked').exists()"
+    done = run_script(tmp_path, tests, others={"scripts/check-page": "sleep 3; touch checked"})
     assert done.returncode == 0, done.stdout
-    assert done.stdout.splitlines()[-2:] == ["test_it.py::test_own", "test_it.py::test_shared"]
 
 
-@pytest.mark.parametrize(
-    "tests",
-    [
-        "def test_a(server): fail_once('a')\ndef test_b(): fail_once('b')",
-        "def test_a(server): assert False",
-        f"@pytest.mark.parametrize('n', range({RETRIES_MAX + 1}))\n"
-        "def test_a(server, n): fail_once(str(n))",
-    ],
-    ids=["without a process", "twice", "too many"],
-)
-@pytest.mark.long
-def test_other_failures_fail_the_run(tmp_path, tests):
-    assert run_script(tmp_path, tests).returncode == pytest.ExitCode.TESTS_FAILED
-
-
-@pytest.mark.long
-def test_a_second_try_does_not_hide_the_failure_in_another_worker(tmp_path):
-    (tmp_path / "test_other.py").write_text("def test_b(): assert False")
-    done = run_script(tmp_path, "def test_a(server): fail_once()", cores=2)
-    assert done.returncode == pytest.ExitCode.TESTS_FAILED, done.stdout
+def test_the_quick_run_takes_the_cheapest_modules_and_one_of_each_folder():
+    costs = {"a/1.py": 1, "a/2.py": 2, "a/3.py": 3, "b/1.py": 6, "b/2.py": 7, "b/marked.py": 0}
+    assert choose_long(costs, 10) == {"a/3.py", "b/2.py"}
 
 
 @pytest.mark.long
@@ -128,7 +98,7 @@ def test_hangs(): reactor.run()
 
 @pytest.mark.long
 @pytest.mark.parametrize("check", ["scripts/check-page", ".venv/bin/cargo"])
-def test_a_check_that_fails_beside_the_tests_fails_the_run(tmp_path, check):
+def test_a_failed_check_fails_the_run(tmp_path, check):
     done = run_script(tmp_path, "", others={check: "echo its finding; exit 7"})
     assert done.returncode == 7 and "its finding" in done.stdout
 

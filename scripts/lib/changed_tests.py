@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from itertools import chain, zip_longest
 from pathlib import Path
 
-from tests.long_modules import module_marks
+from tests.costs import module_marks
 
 NEAREST_MODULES = 2
 """Number of modules whose long and slow tests run too. Each changed file gets at least one."""
