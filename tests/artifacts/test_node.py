@@ -193,8 +193,7 @@ def test_it_has_every_module_and_all_libraries_except_the_optional_one(node):
     needed = [name for name in files if not name.endswith((".pyi", "DESIGN.md"))]
     assert [name for name in needed if not (package / name).exists()] == []
     program = Path(import_everything.__file__).read_text()
-    reactor = "dns_node.system.monotonic_reactor"
-    assert node.run(PYTHON, "-c", program, "dns_node", reactor).split() == ["gssapi"]
+    assert node.run(PYTHON, "-c", program, "dns_node").split() == ["gssapi"]
 
 
 def test_it_answers_natively_with_an_added_record(node):

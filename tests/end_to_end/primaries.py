@@ -18,6 +18,7 @@ from dns_node.integrations.backends.served_serials import ask_serials
 from dns_node.transfers.certificate import pin_of
 from tests.end_to_end.ports import free_ports
 from tests.integrations.backends.servers import Server
+from tests.worlds import WORLD
 
 KEY, SECRET = "moving", "c2l4dGVlbiBvY3RldHMgYW5kIG1vcmUgb2YgdGhlbSE="
 CATALOG = "catalog.example"
@@ -79,7 +80,7 @@ class PrimaryServer(Server):
     def is_up(self) -> bool:
         """Say whether it answers."""
         try:
-            return bool(ask_serials("127.0.0.1", self.port, [f"{self.zone}."]))
+            return bool(ask_serials("127.0.0.1", self.port, [f"{self.zone}."], world=WORLD))
         except OSError:
             return False
 

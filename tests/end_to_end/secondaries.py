@@ -11,6 +11,7 @@ import dns.zone
 from dns_node.integrations.backends.served_serials import ask_serials
 from tests.end_to_end.ports import free_ports
 from tests.integrations.backends.servers import Server
+from tests.worlds import WORLD
 
 KEY, SECRET = "secondaries", "c2VjcmV0IG9mIHRoZSB0ZXN0cw=="
 TSIG = f"hmac-sha256:{SECRET}"
@@ -31,13 +32,13 @@ class SecondaryServer(Server):
 
     def is_up(self) -> bool:
         try:
-            return bool(ask_serials("127.0.0.1", self.port, ["."]))
+            return bool(ask_serials("127.0.0.1", self.port, ["."], world=WORLD))
         except OSError:
             return False
 
     def serial(self) -> int | None:
         """Return the serial that it serves, None if it has not got the zone yet."""
-        return ask_serials("127.0.0.1", self.port, [self.zone]).get(self.zone)
+        return ask_serials("127.0.0.1", self.port, [self.zone], world=WORLD).get(self.zone)
 
     def records(self) -> set[tuple[str, str]]:
         """Return the owner and text of each RRset that it serves."""

@@ -11,6 +11,7 @@ from tests.end_to_end.ports import free_ports
 from tests.end_to_end.primaries import CATALOG, KEY, SECRET, KnotPrimary, zone_text
 from tests.end_to_end.waiting import eventually
 from tests.integrations.backends.servers import Server
+from tests.worlds import WORLD
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("knotd")]
 
@@ -38,7 +39,7 @@ class Follower(Server):
 
     def has(self, zone: str) -> bool:
         """Say whether it serves *zone*."""
-        return ask_serials("127.0.0.1", self.port, [zone]).get(zone) is not None
+        return ask_serials("127.0.0.1", self.port, [zone], world=WORLD).get(zone) is not None
 
     def is_up(self) -> bool:
         """Say whether it has the first zone: it hides the catalog itself."""

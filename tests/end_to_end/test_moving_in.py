@@ -14,6 +14,7 @@ from tests.end_to_end.dns_client import ask, values
 from tests.end_to_end.other_servers import INCLUDED, OldServer, run, write_zones
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
+from tests.worlds import WORLD
 
 pytestmark = pytest.mark.long
 
@@ -97,7 +98,9 @@ def test_500_zones_of_bind_move_in_and_are_answered_the_same(newcomer, tmp_path)
         key = TsigKeyText("ns2.axfr", "hmac-sha512", SECRET).parse()
         primary = Primary("127.0.0.1", newcomer.cluster.ports[0])
         copy = eventually(
-            lambda: build_zone({}, transfer(parse_name("customer-7.example"), primary, key)),
+            lambda: build_zone(
+{}, transfer(parse_name("customer-7.example"), primary, key, world=WORLD)
+),
             20, "the key to be known", ignore=(TransferError,),
         )  # fmt: skip
         assert parse_name("host4.dept.customer-7.example") in copy

@@ -14,6 +14,7 @@ from dns_node.transfers.client import Primary
 from dns_node.wire.names import parse_name
 from tests.end_to_end.other_servers import OldServer
 from tests.end_to_end.test_moving_in import KNOT_CONF
+from tests.worlds import WORLD
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("knotd")]
 
@@ -59,7 +60,7 @@ def read(source, name):
 
 def test_zones_equal_their_transfers(old):
     files = open_configuration(str(old.file), "", None)
-    server = open_server(Primary("127.0.0.1", old.port), None, (), OPTIONS)
+    server = open_server(Primary("127.0.0.1", old.port), None, (), OPTIONS, world=WORLD)
     for name in OPTIONS:
         assert dict(read(files, name).nodes) == dict(read(server, name).nodes), name
 

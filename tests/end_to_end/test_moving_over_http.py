@@ -22,6 +22,7 @@ from tests.end_to_end.ports import free_ports
 from tests.end_to_end.powerdns_server import KEY, ZONES, PowerDns, ask
 from tests.end_to_end.resetting import reset
 from tests.integrations.importing.test_uploads import ZONE, zone_statement
+from tests.worlds import WORLD
 
 pytestmark = pytest.mark.long
 
@@ -58,6 +59,7 @@ def node(shared_node: tuple[Cluster, int]) -> Node:
             f"http://127.0.0.1:{port}/v1/imports",
             {"Authorization": f"Bearer {token}", "Content-Type": "application/json"},
             json.dumps({"source": source, **options}).encode(),
+            world=WORLD,
             timeout_s=120,
             size_octets_max=1 << 20,
         )

@@ -10,6 +10,7 @@ from dns_node.interfaces.console.ctl import run_ctl
 from tests.end_to_end.old_resolvers.home import Home, OldResolver, ask
 from tests.end_to_end.test_moving_resolvers import RESOLVED, ROUTED
 from tests.resolver.pipeline.upstream import Upstream
+from tests.worlds import WORLD
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("dnsmasq")]
 
@@ -72,10 +73,8 @@ def test_routes_answer_as_in_dnsmasq_and_follow_later_changes(tmp_path):
         # A long line is either taken whole or refused.
         for gap, status in ((3 << 20, 0), (5 << 20, 1)):
             lines = iter([f"ROUTE include @long a.example{',' * gap}b{status}.example"])
-            assert (
-                min(1, run_ctl(str(home.cluster.data_dir(0)), ["-"], StringIO(), StringIO(), lines))
-                == status
-            )
+            data_dir, out = str(home.cluster.data_dir(0)), StringIO()
+            assert min(1, run_ctl(data_dir, ["-"], out, out, lines, world=WORLD)) == status
         assert home.cluster.done(0, "ROUTE domains @long").out.split() == [
             "a.example",
             "b0.example",

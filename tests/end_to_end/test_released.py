@@ -16,6 +16,7 @@ from dns_node.__main__ import main
 from dns_node.store.audit_process import audit_directory
 from tests import released
 from tests.end_to_end.ports import free_ports
+from tests.worlds import WORLD
 
 each_release = pytest.mark.parametrize("release", released.RELEASES)
 
@@ -72,7 +73,7 @@ def test_stored_data_opens_whole(opened, release):
     # The node has another address now, and soon records that in a change of its own.
     assert known >= {str(revision) for revision in range(1, expected["revision"] + 1)}
     assert cluster.ask(0, "a.signed.example").answer
-    assert audit_directory(cluster.data_dir(0)) == []
+    assert audit_directory(cluster.data_dir(0), WORLD) == []
 
     assert cluster.values(0, expected["undo"]["name"])
     cluster.done(0, "UNDO", str(expected["undo"]["revision"]))

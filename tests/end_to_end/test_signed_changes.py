@@ -11,6 +11,7 @@ import pytest
 from dns_node.interfaces.console.ctl import run_ctl
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.signed_parents import Parents
+from tests.worlds import WORLD
 
 CHANGES = 400
 BATCH = 50
@@ -112,7 +113,8 @@ def test_all_verifiers_agree_after_random_changes(cluster: Cluster, denial: str)
     for _ in range(CHANGES // BATCH):
         lines = ["BEGIN", *(line for _ in range(BATCH) for line in names.change()), "COMMIT force"]
         out = io.StringIO()
-        assert run_ctl(str(cluster.data_dir(0)), ["-"], out, out, iter(lines)) == 0, out.getvalue()
+        status = run_ctl(str(cluster.data_dir(0)), ["-"], out, out, iter(lines), world=WORLD)
+    assert status == 0, out.getvalue()
     folder = cluster.folder.parent
     signed = folder / f"signed-{denial}"
     signed.write_text(cluster.done(0, "SHOW", "z.example", "AXFR").out)

@@ -14,6 +14,7 @@ from tests.end_to_end.dns_client import NOT_YET
 from tests.end_to_end.primaries import PrimaryServer, zone_text
 from tests.end_to_end.test_copied_zones import Site, transfer
 from tests.end_to_end.waiting import eventually
+from tests.worlds import WORLD
 
 pytestmark = [
     pytest.mark.slow, pytest.mark.needs("nsd", "knotd", "named", "ldns-verify-zone", "delv"),
@@ -92,7 +93,7 @@ def test_many_versions_arrive_and_are_signed(site: Site, tmp_path: Path, rounds:
             name = f"{primary.zone}."
             eventually(
                 lambda port=primary.port, name=name, serial=serial:
-                    ask_serials("127.0.0.1", port, [name])[name] == serial,
+                    ask_serials("127.0.0.1", port, [name], world=WORLD)[name] == serial,
                 30, f"{name} {serial}", 0.05, NOT_YET,
             )  # fmt: skip
         if serial == first + rounds // 2:

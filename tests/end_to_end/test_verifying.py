@@ -18,6 +18,7 @@ from tests.end_to_end.other_servers import OldServer, run
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.test_moving_in import KNOT_CONF, PDNS_CONF, SECRET
 from tests.end_to_end.test_moving_views import HEAD, INTERNAL, NAMED_CONF, PUBLIC
+from tests.worlds import WORLD
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("named")]
 
@@ -254,7 +255,7 @@ def test_rights_to_update_are_compared_and_no_server_changes(newcomer, tmp_path,
             })  # fmt: skip
         probe = Probe(parse_name("a.example"), parse_name("one.pcs.a.example"), A)
         client = Client("127.0.0.1", TsigKeyText("dhcp", "hmac-sha256", SECRET).parse())
-        assert not probe.is_refused_later(Address("127.0.0.1", old.port), client)
+        assert not probe.is_refused_later(Address("127.0.0.1", old.port), client, world=WORLD)
         assert contents() == before
     finally:
         old.stop()

@@ -26,6 +26,7 @@ from tests.end_to_end.cluster import HEALTHY, Cluster, environment
 from tests.end_to_end.damage.harms import HARMS
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
+from tests.worlds import WORLD
 
 ROLES = "leader", "follower", "lone"
 PLAIN, SIGNED = "example.org", "example.net"
@@ -187,7 +188,7 @@ class Trials:
             if self.cluster.say(n, "STATUS").status == HEALTHY:
                 url = f"http://127.0.0.1:{self.http_ports[n]}/health/ready"
                 urllib.request.urlopen(url, timeout=5).close()
-                return not audit_directory(self.cluster.data_dir(n))
+                return not audit_directory(self.cluster.data_dir(n), WORLD)
         return False
 
     def follow_remedy(self, n):

@@ -16,6 +16,7 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.hierarchy import plan
 from tests.end_to_end.hierarchy.hierarchy import Hierarchy
 from tests.end_to_end.waiting import eventually
+from tests.worlds import WORLD
 
 pytestmark = pytest.mark.slow
 
@@ -98,7 +99,8 @@ def node(hierarchy: Hierarchy, tmp_path_factory: pytest.TempPathFactory) -> Iter
 
 def check(node: Cluster, zone: str) -> dict[str, Any]:
     out = io.StringIO()
-    assert run_ctl(str(node.data_dir(0)), ("CHECK", zone), out, output="json") == 0, out.getvalue()
+    status = run_ctl(str(node.data_dir(0)), ("CHECK", zone), out, output="json", world=WORLD)
+    assert status == 0, out.getvalue()
     return json.loads(out.getvalue())
 
 
