@@ -79,7 +79,6 @@ class Effects(Struct):
     history: HistoryRow | None = None
     next_zone_id: int = 0
     zones: list[ZoneChange] = field(default_factory=list)
-    new_rows: Sequence[tuple[bytes, bytes]] = ()  # PENDING: always empty; delete with its readers
     retired: dict[WireName, int] = field(default_factory=dict)
     dead: dict[int, DeadZone | None] = field(default_factory=dict)
     sources: list[SourceChange] = field(default_factory=list)

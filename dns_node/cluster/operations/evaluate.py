@@ -6,8 +6,6 @@ octets, whose order differs between processes.
 """
 
 from collections.abc import Callable
-from traceback import walk_tb
-from types import FrameType
 
 import msgspec
 from msgspec.structs import replace
@@ -39,8 +37,6 @@ from dns_node.cluster.operations.staging import RunStaged, StageRows
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.store.rows import StoreSnapshot
 
-PURE = ("dns_node.cluster.operations.", "dns_node.wire.", "dns_node.dns.zone.")
-READS_THE_STORE = "dns_node.store.lmdb_snapshot"
 TOO_OLD = Rejected((
     "the operation is too old: its outcome, if it had one, is no longer remembered. Look at the "
     "zone, then try again.",
@@ -66,24 +62,6 @@ def evaluate(snapshot: StoreSnapshot, command: Command) -> tuple[Outcome, Effect
         return Rejected((str(error),)), Effects()
     except FAULTS:
         return BAD_VALUES, Effects()
-
-
-def describe_value_fault(error: Exception) -> str:  # PENDING: move to replication/incoming.py
-    """Return "<exception type> in <function>" if the evaluation code (the modules in `PURE`) raised
-    *error* because of a command's values. Return '' if the cause is corrupt data in the store, or
-    if the error comes from other code."""
-    frames = [frame for frame, _ in walk_tb(error.__traceback__)]
-    is_pure = any(str(frame.f_globals.get("__name__")).startswith(PURE) for frame in frames)
-    if not isinstance(error, FAULTS) or not is_pure or _is_damage(frames):
-        return ""
-    return f"{type(error).__name__} in {frames[-1].f_code.co_name}"
-
-
-def _is_damage(frames: list[FrameType]) -> bool:
-    """Return whether the traceback *frames* point to corrupt data in the store. An error while
-    composing a lookup key does not count, because keys are built from the command's own values."""
-    is_reading = any(frame.f_globals.get("__name__") == READS_THE_STORE for frame in frames)
-    return is_reading and not any(frame.f_code.co_name.startswith("compose_") for frame in frames)
 
 
 def _evaluate(store: StoreSnapshot, command: Command) -> tuple[Outcome, Effects]:

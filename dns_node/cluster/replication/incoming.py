@@ -1,11 +1,13 @@
 """Dispatches frames from other members, after checking that the sender's role permits them."""
 
 from collections.abc import Callable
+from traceback import walk_tb
+from types import FrameType
 
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.codec import CodecError
-from dns_node.cluster.operations.evaluate import describe_value_fault
+from dns_node.cluster.operations.guarded_snapshot import FAULTS
 from dns_node.cluster.replication import storage_health
 from dns_node.cluster.replication.deadline_clock import DeadlineClock
 from dns_node.cluster.replication.memory import have_diverged, parse_reminder
@@ -30,6 +32,8 @@ from dns_node.cluster.replication.round_trips import RoundTrips
 RECEIVING = "receiving"
 """The kind of a frame that tells a peer that its data is still arriving."""
 RECEIVING_EVERY_S = 0.25
+PURE = ("dns_node.cluster.operations.", "dns_node.wire.", "dns_node.dns.zone.")
+READS_THE_STORE = "dns_node.store.lmdb_snapshot"
 
 
 class Incoming:
@@ -107,7 +111,7 @@ class Incoming:
             self._take_body(node, envelope)
         except Exception as error:
             # The peer sent invalid values; this node's own state is intact.
-            if fault := describe_value_fault(error):
+            if fault := _describe_value_fault(error):
                 raise CodecError(f"invalid values in a {envelope.kind} frame ({fault})") from error
             raise
         return envelope.kind in ("memory", storage_health.KIND)  # They may affect who leads.
@@ -216,3 +220,21 @@ class Incoming:
 
     def _role(self, node: str) -> str:
         return self._permissions.members.get(node, ("", ""))[1]
+
+
+def _describe_value_fault(error: Exception) -> str:
+    """Return "<exception type> in <function>" if the evaluation code (the modules in `PURE`) raised
+    *error* because of a command's values. Return '' if the cause is corrupt data in the store, or
+    if the error comes from other code."""
+    frames = [frame for frame, _ in walk_tb(error.__traceback__)]
+    is_pure = any(str(frame.f_globals.get("__name__")).startswith(PURE) for frame in frames)
+    if not isinstance(error, FAULTS) or not is_pure or _is_damage(frames):
+        return ""
+    return f"{type(error).__name__} in {frames[-1].f_code.co_name}"
+
+
+def _is_damage(frames: list[FrameType]) -> bool:
+    """Return whether the traceback *frames* point to corrupt data in the store. An error while
+    composing a lookup key does not count, because keys are built from the command's own values."""
+    is_reading = any(frame.f_globals.get("__name__") == READS_THE_STORE for frame in frames)
+    return is_reading and not any(frame.f_code.co_name.startswith("compose_") for frame in frames)

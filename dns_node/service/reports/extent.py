@@ -241,7 +241,7 @@ class ZoneContents:
 
     def __init__(self, snapshot: LmdbSnapshot, effects: Effects | None):
         effects = effects or Effects()
-        self._snapshot, self._effects = snapshot, effects
+        self._snapshot = snapshot
         self._headers = {new.header.zone_id: new.header for new in effects.zones if new.header}
         self._changes = {new.rows.zone_id: new.rows for new in effects.zones if new.rows}
 
