@@ -13,8 +13,6 @@ PACKAGE = Path(__file__).resolve().parents[1] / "dns_node"
 
 EXEMPT = {
     "__main__.py": "the entry point of the command line",
-    "cli/health_check.py": "a plain DNS client",
-    "cli/query/": "a plain DNS client",
     "interfaces/console/line_editor.py": "serves a real terminal",
     "system/helper_process.py": "part of the real world",
     "system/monotonic_reactor.py": "part of the real world",

@@ -19,10 +19,11 @@ from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.printable import counted, say, say_report
 from dns_node.features.configuration.acceptance import accept_configuration
+from dns_node.system.world import World
 from dns_node.transports.certificate import certificate_warnings
 
 
-def check_command(words: list[str]) -> int:
+def check_command(words: list[str], world: World) -> int:
     """Check a configuration file; return the exit status."""
     parser = new_parser(
         "dns-node check",

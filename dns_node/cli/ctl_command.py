@@ -42,7 +42,7 @@ class CommandLine(NamedTuple):
     """The verb and its arguments."""
 
 
-def run(world: World, arguments: list[str]) -> int:
+def run(arguments: list[str], world: World) -> int:
     """Run ``dns-node ctl`` with *arguments*; return the exit status."""
     parser = _parser()
     command = sort_arguments(arguments)

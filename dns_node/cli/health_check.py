@@ -8,7 +8,6 @@ imports nothing heavy, because it runs every few seconds.
 import io
 import os
 import sys
-import time
 from contextlib import suppress
 from typing import Final
 
@@ -18,6 +17,7 @@ from dns_node.interfaces.console.ctl import DONE, REFUSED, ask_node
 from dns_node.interfaces.console.node_selection import AmbiguousNodeError, select_data_dir
 from dns_node.system.local_addresses import location, reachable_here
 from dns_node.system.running_nodes import listening
+from dns_node.system.world import World
 from dns_node.transports.dns_client import Stream, ask_udp
 from dns_node.wire.codes import SERVFAIL
 from dns_node.wire.health_probe import PROBE
@@ -30,7 +30,7 @@ UDP answers are rate limited."""
 REPLY_S: Final = 2.0
 
 
-def health_command(words: list[str]) -> int:
+def health_command(words: list[str], world: World) -> int:
     """Run ``dns-node health``; return the exit status."""
     parser = new_parser(
         "dns-node health",
@@ -40,13 +40,13 @@ def health_command(words: list[str]) -> int:
     )
     add_node_options(parser)
     try:
-        return run(select_data_dir(parser.parse_args(words)))
+        return run(select_data_dir(parser.parse_args(words)), world)
     except AmbiguousNodeError as error:
         say(error, sys.stderr)
         return EXIT_UNHEALTHY
 
 
-def run(data_dir: str) -> int:
+def run(data_dir: str, world: World) -> int:
     """Print whether the node that uses *data_dir* answers DNS; return the exit status."""
     try:
         places = listening(data_dir)
@@ -56,14 +56,17 @@ def run(data_dir: str) -> int:
     if not places:
         text = io.StringIO()
         request = {"line": "STATUS", "cwd": os.getcwd(), "output": "text"}
-        if ask_node(data_dir, request, text) in (DONE, REFUSED):  # refused: it has alarms
+        if ask_node(data_dir, request, text, world=world) in (
+            DONE,
+            REFUSED,
+        ):  # refused: it has alarms
             say("The node runs; it does not answer DNS.")
             return EXIT_HEALTHY
         say(text.getvalue().rstrip(), sys.stderr)
         return EXIT_UNHEALTHY
     for host, port in places:
         for local in reachable_here([(host, port)]):
-            if any(answers(*local, transport) for transport in TRIES):
+            if any(answers(*local, transport, world) for transport in TRIES):
                 say(f"DNS is answered at {location(host, port)}.")
                 return EXIT_HEALTHY
     where = ", ".join(location(host, port) for host, port in places)
@@ -71,17 +74,17 @@ def run(data_dir: str) -> int:
     return EXIT_UNHEALTHY
 
 
-def answers(host: str, port: int, transport: str) -> bool:
+def answers(host: str, port: int, transport: str, world: World) -> bool:
     """Return whether a nameserver answers at *host* and *port*. SERVFAIL counts as a failure: a
     node returns it if it can't read its store."""
-    query = os.urandom(2) + PROBE
+    query = world.rng.randbytes(2) + PROBE
     # Only probes from the loopback address stay out of the query log.
     source = next(iter(reachable_here([("::1" if ":" in host else "127.0.0.1", 0)])), None)
     with suppress(OSError):
         if transport == "udp":
-            reply = ask_udp((host, port), [query], REPLY_S, source=source).get(0)
+            reply = ask_udp((host, port), [query], REPLY_S, source=source, world=world).get(0)
         else:
-            with Stream((host, port), REPLY_S, source=source) as stream:
-                reply = stream.ask(query, time.monotonic() + REPLY_S)
+            with Stream((host, port), REPLY_S, source=source, world=world) as stream:
+                reply = stream.ask(query, world.clock.monotonic() + REPLY_S)
         return reply is not None and reply[3] & 15 != SERVFAIL
     return False

@@ -4,7 +4,7 @@ from dns_node.config.option_parser import new_parser
 from dns_node.system.world import World
 
 
-def resolver_command(world: World, words: list[str]) -> int:
+def resolver_command(words: list[str], world: World) -> int:
     """Run only a resolver; return the exit status."""
     parser = new_parser(
         "dns-node resolver",

@@ -267,9 +267,8 @@ def run(world: World, path: str) -> int:
     """Run a resolver with the scenario file *path* until SIGTERM; return the exit status."""
     scenario = read_scenario(path)
     settings = settings_of(scenario)
-    reactor = world.install_reactor()
     # Scenarios let time pass by setting the clock, and the timers must follow.
-    reactor.seconds = world.clock.time
+    reactor = world.install_reactor(is_monotonic=False)
     listen, port = scenario.get("listen") or "127.0.0.1", scenario.get("port") or DNS_PORT
     # The program writes no files, but if it leaves a core dump, it should be here.
     if os.path.isdir(scratch := str(scenario.get("dir") or "")):

@@ -20,6 +20,7 @@ from dns_node.diagnostics.printable import say
 from dns_node.interfaces.console.ctl import completions
 from dns_node.interfaces.console.node_selection import AmbiguousNodeError, select_data_dir
 from dns_node.system.running_nodes import running_nodes
+from dns_node.system.world import World
 
 BASH = r"""# Completion of dns-node for bash; in ~/.bashrc: source <(dns-node completion bash)
 _dns_node() {
@@ -69,11 +70,11 @@ _FIRST_WORDS = {
 _OPTION = re.compile(r"(?<![\w-])(?:--?|\+)[a-z][a-z-]*=?")
 
 
-def run(words: Sequence[str]) -> int:
+def run(words: Sequence[str], world: World) -> int:
     """Print the script for a shell, or the candidates for a command line; return the status."""
     match words:
         case ["words", *typed]:
-            if found := candidates(typed or [""]):
+            if found := candidates(typed or [""], world):
                 say("\n".join(found))
             return 0
         case [shell] if shell in SCRIPTS:
@@ -85,12 +86,12 @@ def run(words: Sequence[str]) -> int:
     return 0 if is_help else EXIT_USAGE
 
 
-def candidates(typed: Sequence[str]) -> list[str]:
+def candidates(typed: Sequence[str], world: World) -> list[str]:
     """Return the candidates for the last of the words *typed* after ``dns-node``."""
     *before, word = _rejoin(typed)
     # bash replaces only the part of the word that follows the last = or colon.
     kept = len(word) - (0 if typed[-1] in ("=", ":") else len(typed[-1]))
-    return [one[kept:] for one in _whole_words(before, word) if one[kept:]]
+    return [one[kept:] for one in _whole_words(before, word, world) if one[kept:]]
 
 
 def _rejoin(typed: Sequence[str]) -> list[str]:
@@ -104,7 +105,7 @@ def _rejoin(typed: Sequence[str]) -> list[str]:
     return words
 
 
-def _whole_words(before: Sequence[str], word: str) -> list[str]:
+def _whole_words(before: Sequence[str], word: str, world: World) -> list[str]:
     name = before[0] if before and before[0] in COMMANDS else ""
     previous = before[-1] if before else ""
     if previous in ("-n", "--node"):
@@ -115,9 +116,9 @@ def _whole_words(before: Sequence[str], word: str) -> list[str]:
         return []
     rest = sort_arguments(before[bool(name) :]).words
     if name == "ctl":
-        return _ctl_words(_node_options(before), rest, word)
+        return _ctl_words(_node_options(before), rest, word, world)
     if word.startswith(("-", "+")):
-        return _matching(word, _options(name))
+        return _matching(word, _options(name, world))
     if not before:
         return _matching(word, filter(None, COMMANDS))
     return [] if rest else _matching(word, _FIRST_WORDS.get(name, ()))
@@ -147,18 +148,18 @@ def _node_ids(config: str | None) -> Iterable[str]:
         return ()
 
 
-def _ctl_words(options: Namespace, words: Sequence[str], word: str) -> list[str]:
+def _ctl_words(options: Namespace, words: Sequence[str], word: str, world: World) -> list[str]:
     if not word.startswith("-") or "--" in words:
-        return _console_words(options, [*words, word])
-    of_verb = _console_words(options, [*words, word]) if words else VERB_OPTIONS
+        return _console_words(options, [*words, word], world)
+    of_verb = _console_words(options, [*words, word], world) if words else VERB_OPTIONS
     return _matching(word, (*of_verb, *OWN_OPTIONS, "--dry-run", "--force", "--help"))
 
 
-def _console_words(options: Namespace, line: Sequence[str]) -> list[str]:
+def _console_words(options: Namespace, line: Sequence[str], world: World) -> list[str]:
     """Return the completions that the running node offers for the console command *line*. If it
     offers none or is not running, complete only the command name."""
     with contextlib.suppress(DnsNodeError, AmbiguousNodeError):
-        if found := completions(select_data_dir(options), " ".join(line)):
+        if found := completions(select_data_dir(options), " ".join(line), world=world):
             return [one.rstrip() for one in found]
     if len(line) > 1:
         return []
@@ -168,10 +169,10 @@ def _console_words(options: Namespace, line: Sequence[str]) -> list[str]:
     return _matching(line[0].upper(), verb_table(FEATURES).names_at("ctl"))
 
 
-def _options(subcommand: str) -> list[str]:
+def _options(subcommand: str, world: World) -> list[str]:
     """Return the options in the help text of *subcommand*."""
     # Wide enough that no option is broken at a hyphen.
     os.environ["COLUMNS"] = "1000"
     with contextlib.redirect_stdout(io.StringIO()) as text, contextlib.suppress(SystemExit):
-        run_subcommand(subcommand, ["--help"])
+        run_subcommand(world, subcommand, ["--help"])
     return _OPTION.findall(text.getvalue().partition("\nsubcommands:")[0])

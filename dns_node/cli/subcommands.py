@@ -21,7 +21,8 @@ COMMANDS: Final = {
     "query": ("dns_node.cli.query.run", "run"),
     "completion": ("dns_node.cli.shell_completion", "run"),
 }
-"""The module and the function of each subcommand; '' is ``dns-node`` itself."""
+"""The module and the function of each subcommand; '' is ``dns-node`` itself. A function takes the
+arguments and the world, and returns the exit status."""
 
 
 def run_subcommand(world: World, name: str, words: list[str]) -> int:
@@ -29,8 +30,4 @@ def run_subcommand(world: World, name: str, words: list[str]) -> int:
     module, function = COMMANDS[name]
     with without_collection():
         run = getattr(import_module(module), function)
-    if "world" in run.__code__.co_varnames[1:2]:
-        return run(words, world)
-    return int(
-        run(world, words) if run.__code__.co_varnames[0] == "world" else run(words)
-    )  # PENDING
+    return int(run(words, world))

@@ -4,6 +4,7 @@ import os
 import sys
 from argparse import ArgumentParser
 from dataclasses import replace
+from random import Random
 
 from dns_node.cluster.members.join_options import (
     JOIN,
@@ -82,7 +83,7 @@ def node_parser() -> ArgumentParser:
     return parser
 
 
-def read_launch(words: list[str]) -> Launch:
+def read_launch(words: list[str], rng: Random) -> Launch:
     """Return the startup configuration for the command line *words*. Raises InputError."""
     parser, given = node_parser(), find_join()
     parser.set_defaults(join=given and given.member)
@@ -99,20 +100,21 @@ def read_launch(words: list[str]) -> Launch:
             found_or_join=tuple(os.path.abspath(path) for path in options.found_or_join),
             raft_loc=options.raft_loc,
             query_loc=tuple(options.query_loc),
-        )
+        ),
+        rng,
     )
     token = given.token if given is not None and given.member == options.join else ""
     return with_token(check_alone(prepare(arguments)), options.token_file, token)
 
 
-def describe_node(words: list[str], files: PrivateFiles) -> SupervisedNode:
+def describe_node(words: list[str], files: PrivateFiles, rng: Random) -> SupervisedNode:
     """Read the configuration for the command line *words*. Return what the supervisor may know, and
     write the rest into *files*. Raises InputError."""
     environment = dict(os.environ)
     if "DNS_NODE_INHERITED" in environment and (unknown := drop_unknown(os.environ)):
         # The previous release accepted these variables; don't stop a serving node over them.
         say(f"{unknown}\nThis is ignored now, but the next start will fail.", sys.stderr)
-    launch = read_launch(words)
+    launch = read_launch(words, rng)
     files.fill(words, environment, private_parts(launch))
     node, settings = launch.node, launch.settings
     return SupervisedNode(

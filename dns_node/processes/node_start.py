@@ -17,7 +17,7 @@ from dns_node.system.private_variables import private_variables
 from dns_node.system.world import World
 
 
-def run_command(world: World, words: list[str]) -> int:
+def run_command(words: list[str], world: World) -> int:
     """Run a node until it stops; return the exit status."""
     variables = _hide_private_variables(may_exec=words == sys.argv[1:])
     if not sys.flags.safe_path:
@@ -32,7 +32,7 @@ def run_command(world: World, words: list[str]) -> int:
 
     def describe() -> bytes:
         os.environ.update(json.loads(read_memory_file(variables)))
-        return msgspec.json.encode(describe_node(words, files))
+        return msgspec.json.encode(describe_node(words, files, world.rng))
 
     with open(variables, "rb"), reporting_failed_start():
         node_parser().parse_args(words)  # This exits for --help and for mistakes.

@@ -51,7 +51,7 @@ def _try(world: World, words: list[str], environment: dict[str, str], passes_fil
     for name in environment.keys() & {JOIN.variable, TOKEN.variable}:
         os.environ[name] = environment[name]
     drop_unknown(os.environ)
-    launch = read_launch(words)
+    launch = read_launch(words, world.rng)
     accept_configuration(launch.settings, successor=launch.node)
     data_dir = launch.node.data_dir
     if not _is_locked_by_parent(data_dir):

@@ -23,8 +23,7 @@ class Slices:
     """Divides long work into time slices of about *slice_s* (default `SLICE_S`). Await `rest` after
     each small step."""
 
-    def __init__(self, reactor: Any = None, slice_s: float | None = None) -> None:  # PENDING
-        reactor = reactor or _pending_reactor()  # PENDING
+    def __init__(self, reactor: Any, slice_s: float | None = None) -> None:
         self._reactor, self._seconds = reactor, reactor.seconds
         self._slice_s = SLICE_S if slice_s is None else slice_s
         self._end_s = self._seconds() + self._slice_s
@@ -37,13 +36,6 @@ class Slices:
         self._end_s = self._seconds() + self._slice_s
 
 
-def _pending_reactor() -> Any:  # PENDING
-    from twisted.internet import reactor
-    from twisted.internet.task import Clock
-
-    return reactor if getattr(reactor, "running", False) else Clock()
-
-
 def is_long(value: object) -> bool:
     """Return whether *value*, a part of a JSON request, is too long to be parsed in one step."""
     try:
@@ -52,11 +44,9 @@ def is_long(value: object) -> bool:
         return True  # The parser reports what is wrong.
 
 
-async def run_step(step: Callable[[], Result], reactor: Any = None, *, is_slow: bool) -> Result:
+async def run_step(step: Callable[[], Result], reactor: Any, *, is_slow: bool) -> Result:
     """Return the result of *step*. It runs in a thread if it *is_slow*, so it must use neither
     the reactor nor a snapshot."""
-    if is_slow and reactor is None:  # PENDING
-        is_slow = hasattr(reactor := _pending_reactor(), "running")  # PENDING
     return await run_in_pool(reactor, step) if is_slow else step()
 
 

@@ -25,7 +25,7 @@ from dns_node.store.private_files import new_file
 from dns_node.store.reader import LmdbReader
 from dns_node.store.schema import check_schema
 from dns_node.system.process import exit_reason, has_crashed, init_helper, run_helper
-from dns_node.system.world import PENDING, Clock, World
+from dns_node.system.world import Clock, World
 
 FINDINGS_MAX: Final = 10_000
 NICENESS: Final = 10
@@ -44,7 +44,7 @@ class AuditProcess:
         self,
         path: Path,
         *,
-        world: World = PENDING,
+        world: World,
         copy_to: Path | None = None,
         is_paced: bool = False,
     ):
@@ -75,7 +75,7 @@ class AuditProcess:
         self._process.kill()
 
 
-def audit_directory(data_directory: Path, world: World = PENDING) -> list[Finding]:
+def audit_directory(data_directory: Path, world: World) -> list[Finding]:
     """Audit the current store of *data_directory*, if there is one. Raises StoreError."""
     if (current := current_generation(data_directory)) is None:
         return []

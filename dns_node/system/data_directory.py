@@ -12,7 +12,7 @@ from dns_node.config.image import is_in_docker
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.system.privileges import User, acting_as
 from dns_node.system.running_nodes import LOCK_NAME
-from dns_node.system.world import PENDING, Clock
+from dns_node.system.world import Clock
 
 LOCK_WAIT_S = 3.0
 """Timeout for acquiring the lock. The children of a supervisor that was just killed hold it until
@@ -99,7 +99,7 @@ def check_writable(path: str) -> None:
         raise _problem(path, "cannot be written to", error) from None
 
 
-def lock(path: str, *, clock: Clock = PENDING.clock) -> int:
+def lock(path: str, *, clock: Clock) -> int:
     """Lock the data directory, write this process's id into the lock file (see `note`), and return
     the file's descriptor.
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from dns_node.system.world import PENDING, Clock
+from dns_node.system.world import Clock
 
 FRESH_S: Final = 30.0
 """A process whose resident size has not changed is measured again only after this time."""
@@ -31,7 +31,7 @@ class MemoryUse:
     """Measures processes through *proc*. Results are cached, because the kernel visits every mapped
     page for a measurement, including those of a large store."""
 
-    def __init__(self, proc: Path = Path("/proc"), *, clock: Clock = PENDING.clock):
+    def __init__(self, proc: Path = Path("/proc"), *, clock: Clock):
         self._proc, self._clock = proc, clock
         self._known: dict[int, _Measurement] = {}
 

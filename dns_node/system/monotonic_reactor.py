@@ -17,9 +17,9 @@ class MonotonicReactor(EPollReactor):
     seconds = staticmethod(time.monotonic)
 
 
-def install_reactor() -> Any:
+def install_reactor(*, is_monotonic: bool) -> Any:
     """Return a new reactor, which is also the one that Twisted's own modules use by default.
     Raises ReactorAlreadyInstalledError if something has imported `twisted.internet.reactor`."""
-    reactor = MonotonicReactor()
+    reactor = MonotonicReactor() if is_monotonic else EPollReactor()
     installReactor(reactor)
     return reactor

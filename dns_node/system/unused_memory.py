@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
-from dns_node.system.world import PENDING, Clock
+from dns_node.system.world import Clock
 
 INTERVAL_MIN_S: Final = 10.0
 """Minimum time between two periodic collections, and between two trims of the heap."""
@@ -68,7 +68,6 @@ class MemoryReclaimer:
     Objects that `gc.freeze` has excluded are never visited."""
 
     def __init__(self, clock: Clock):
-        clock = PENDING.clock if callable(clock) else clock  # PENDING: pass world.clock
         self._collection = _PacedTask(self._collect_all, COLLECTION_SHARE, clock)
         self._trim = _PacedTask(_trim_heap, TRIM_SHARE, clock)
         self._young_collections = 0  # `gc.get_count` lacks this number in some releases of 3.14.

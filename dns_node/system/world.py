@@ -59,11 +59,12 @@ class World:
     rng: random.Random = random.SystemRandom()
     """Unpredictable, and so fit for secrets."""
 
-    def install_reactor(self) -> Any:
-        """Create the reactor of this process. Call this once, before anything needs a reactor."""
+    def install_reactor(self, *, is_monotonic: bool = True) -> Any:
+        """Create the reactor of this process. Call this once, before anything needs a reactor.
+        Unless it *is_monotonic*, its timers follow the Unix time."""
         from dns_node.system.monotonic_reactor import install_reactor
 
-        return install_reactor()
+        return install_reactor(is_monotonic=is_monotonic)
 
     def run_async(self, main: Coroutine[Any, Any, _Result]) -> _Result:
         """Run *main* in a new event loop of asyncio."""
@@ -142,6 +143,3 @@ class World:
         from dns_node.system.forking import start_child
 
         return start_child(command, *arguments, **options)
-
-
-PENDING = World()

@@ -17,7 +17,7 @@ import dns.rcode
 from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import WireError
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transfers.certificate import start_tls
 from dns_node.transfers.parts import BadTransfer, Part, read_parts
 from dns_node.transports.dns_client import ClosedError, DeadlineError, Stream
@@ -83,7 +83,7 @@ def fetch_soa(
     key: TsigKey | None = None,
     limits: TransferLimits = TransferLimits(),  # noqa: B008 (it is immutable)
     *,
-    world: World = PENDING,
+    world: World,
 ) -> SoaReply:
     """Query *primary* for the SOA record of the zone at *apex*. Raises TransferError if the query
     fails or the reply has no such record."""
@@ -114,7 +114,7 @@ def transfer(
     soa: Record | None = None,
     limits: TransferLimits = TransferLimits(),  # noqa: B008 (it is immutable)
     *,
-    world: World = PENDING,
+    world: World,
 ) -> Iterator[Part]:
     """Transfer the zone from *primary*, yielding parts as they arrive (see `parts.read_parts`).
 

@@ -8,14 +8,12 @@ import math
 import socket
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, Self
+from typing import Final, Self
 
 from dns_node.system.local_addresses import socket_address
+from dns_node.system.world import Clock, World
 from dns_node.transports.framing import frame, take_message
 from dns_node.wire.codes import HEADER_SIZE_OCTETS
-
-if TYPE_CHECKING:
-    from dns_node.system.world import Clock, World
 
 _READ_OCTETS: Final = 1 << 17
 
@@ -67,14 +65,13 @@ def ask_udp(
     *,
     tries: int = 1,
     source: Endpoint | None = None,
-    world: "World | None" = None,  # PENDING
+    world: World,
 ) -> dict[int, bytes]:
     """Send *queries* at once from a new socket, and return the replies by the index of their query.
 
     Each of the *tries* sends the unanswered queries and waits up to *timeout_s*.  Datagrams that
     answer no query are ignored.  Raises OSError, but not for missing replies.
     """
-    world = world or _pending()  # PENDING
     waiting, replies = dict(enumerate(queries)), {}
     family = socket.AF_INET6 if ":" in server[0] else socket.AF_INET
     with world.new_socket(family, socket.SOCK_DGRAM) as link:
@@ -106,9 +103,8 @@ class Stream:
         *,
         source: Endpoint | None = None,
         start_tls: Callable[[socket.socket], socket.socket] | None = None,
-        world: "World | None" = None,  # PENDING
+        world: World,
     ):
-        world = world or _pending()  # PENDING
         self._buffer, self._clock = bytearray(), world.clock
         self._socket = world.connect(server, timeout_s, source)
         try:
@@ -151,14 +147,8 @@ class Stream:
         return message
 
 
-def _pending() -> "World":  # PENDING
-    from dns_node.system.world import PENDING
-
-    return PENDING
-
-
 def _receive(
-    link: socket.socket, clock: "Clock", deadline_s: float, silence_s: float = math.inf
+    link: socket.socket, clock: Clock, deadline_s: float, silence_s: float = math.inf
 ) -> bytes:
     left_s = deadline_s - clock.monotonic()
     if left_s <= 0:

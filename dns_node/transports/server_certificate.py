@@ -25,7 +25,6 @@ from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.http_section import Http
 from dns_node.store.file_repair import read_from_disk, replace_damaged
 from dns_node.store.private_files import save_file
-from dns_node.system.world import PENDING
 from dns_node.transports.certificate import FILE_NAME, find_own_certificate
 
 PROTOCOLS: Final = [b"h2", b"http/1.1"]
@@ -69,7 +68,7 @@ class ServerCertificate:
         names: list[str],
         settings: Callable[[], Section],
         *,
-        rng: Random = PENDING.rng,
+        rng: Random,
     ):
         self._data_dir, self._settings = data_dir, settings
         self_signed = Path(data_dir) / FILE_NAME

@@ -2,7 +2,6 @@
 
 import sys
 import threading
-import time
 from collections.abc import Sequence
 from typing import Final
 
@@ -27,6 +26,7 @@ from dns_node.cli.query.presentation import (
 from dns_node.cli.query.statistics import ReplyStatistics, summary
 from dns_node.cli.query.trace import Tracer
 from dns_node.diagnostics.printable import printable, say
+from dns_node.system.world import World
 
 OK: Final = 0
 ERROR_RCODE: Final = 1
@@ -34,7 +34,7 @@ NO_REPLY: Final = 2
 USAGE: Final = 64
 
 
-def run(words: Sequence[str]) -> int:
+def run(words: Sequence[str], world: World) -> int:
     """Run the command line; return the exit status."""
     try:
         options = parse_words(words)
@@ -46,12 +46,12 @@ def run(words: Sequence[str]) -> int:
         return USAGE
     try:
         if options.is_trace:
-            return _trace(options)
+            return _trace(options, world)
         address = resolve_host(options.host, options.server_port)
         where = f"{address[0]} port {address[1]}"
         if options.count:
-            return _benchmark(options, address, where)
-        return _ask_once(options, address, where)
+            return _benchmark(options, address, where, world)
+        return _ask_once(options, address, where, world)
     except (NoReply, Unreadable) as error:
         say(f"dns-node query: {error}", sys.stderr)
         return NO_REPLY
@@ -59,8 +59,8 @@ def run(words: Sequence[str]) -> int:
         return 130
 
 
-def _trace(options: QueryOptions) -> int:
-    tracer = Tracer(options)
+def _trace(options: QueryOptions, world: World) -> int:
+    tracer = Tracer(options, world)
     for line in tracer.lines():
         say(printable(line))
     if tracer.rcode is None:
@@ -68,9 +68,9 @@ def _trace(options: QueryOptions) -> int:
     return OK if tracer.rcode == dns.rcode.NOERROR else ERROR_RCODE
 
 
-def _ask_once(options: QueryOptions, address: tuple[str, int], where: str) -> int:
+def _ask_once(options: QueryOptions, address: tuple[str, int], where: str, world: World) -> int:
     try:
-        replied = ask_once(address, query_octets(options), options)
+        replied = ask_once(address, query_octets(options, world.rng), options, world)
     except NoReply as error:
         raise NoReply(f"{where} over {options.transport.upper()}: {error}") from None
     message = parse_reply(replied.octets)
@@ -83,21 +83,21 @@ def _ask_once(options: QueryOptions, address: tuple[str, int], where: str) -> in
     return OK if message.rcode() == dns.rcode.NOERROR else ERROR_RCODE
 
 
-def _benchmark(options: QueryOptions, address: tuple[str, int], where: str) -> int:
+def _benchmark(options: QueryOptions, address: tuple[str, int], where: str, world: World) -> int:
     """Send the query `options.count` times, `options.parallel` at once; print the statistics and
     return the exit status."""
-    query, lock = query_octets(options), threading.Lock()
+    query, lock = query_octets(options, world.rng), threading.Lock()
     left, tally = [options.count], ReplyStatistics()
 
     def work() -> None:
-        exchange = ServerExchange(address, options)
+        exchange = ServerExchange(address, options, world)
         while True:
             with lock:
                 if not left[0]:
                     break
                 left[0] -= 1
             try:
-                replied = exchange.ask(with_new_id(query))
+                replied = exchange.ask(with_new_id(query, world.rng))
                 reason = ""
             except NoReply as error:
                 reason = str(error)
@@ -108,16 +108,13 @@ def _benchmark(options: QueryOptions, address: tuple[str, int], where: str) -> i
                     tally.note_reply(replied.octets[3] & 15, replied.took_s)
         exchange.close()
 
-    started_s = time.perf_counter()
+    started_s = world.clock.monotonic()
     threads = [
-        threading.Thread(target=work, daemon=True)
-        for _ in range(min(options.parallel, options.count))
+        world.start_thread("queries", work) for _ in range(min(options.parallel, options.count))
     ]
-    for thread in threads:
-        thread.start()
     for thread in threads:
         thread.join()
     over = f"{where} over {options.transport.upper()}, {len(threads)} at a time"
     say(f"{options.name} {options.rdtype.name} at {over}")
-    say("\n".join(summary(tally, time.perf_counter() - started_s)))
+    say("\n".join(summary(tally, world.clock.monotonic() - started_s)))
     return tally.exit_status

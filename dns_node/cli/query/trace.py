@@ -14,6 +14,7 @@ from dns_node.cli.query.exchange import NoReply, ServerExchange, ask_once, query
 from dns_node.cli.query.options import DNS_PORT, QueryOptions
 from dns_node.cli.query.presentation import Unreadable, parse_reply, records
 from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
+from dns_node.system.world import World
 
 STEPS_MAX: Final = 30
 SERVERS_MAX: Final = 13
@@ -28,8 +29,8 @@ FindServers = Callable[[], Servers]
 class Tracer:
     """Follows the delegations from the root for the question in *options*, like ``dig +trace``."""
 
-    def __init__(self, options: QueryOptions):
-        self._options = options
+    def __init__(self, options: QueryOptions, world: World):
+        self._options, self._world = options, world
         self._port = options.port or DNS_PORT
         self.rcode: int | None = None
         """The response code of the last reply, None when there was none."""
@@ -140,18 +141,20 @@ class Tracer:
         options = self._options
         wanted = replace(options, name=name, rdtype=rdtype, is_trace=False, is_rd=True)
         address = (options.host, options.port or DNS_PORT)
+        query = query_octets(wanted, self._world.rng)
         try:
-            return parse_reply(ServerExchange(address, wanted).ask(query_octets(wanted)).octets)
+            return parse_reply(ServerExchange(address, wanted, self._world).ask(query).octets)
         except (NoReply, Unreadable):
             return None
 
     def _ask_any(self, servers: Servers, name: dns.name.Name) -> "_StepResult":
-        query = query_octets(replace(self._options, name=name))
+        query = query_octets(replace(self._options, name=name), self._world.rng)
         notes = []
         for server, address in servers[:SERVERS_MAX]:
             where = f"{server} ({address})"
             try:
-                replied = ask_once((address, self._port), with_new_id(query), self._options)
+                query = with_new_id(query, self._world.rng)
+                replied = ask_once((address, self._port), query, self._options, self._world)
                 message = parse_reply(replied.octets)
             except (NoReply, Unreadable) as error:
                 notes.append(f"  {where}: {error}")

@@ -16,7 +16,6 @@ from dns_node.config.image import image_name
 from dns_node.config.launch import UNNAMED, Arguments, JoinOptions, Launch, prepare
 from dns_node.config.secret_input import SecretSpec, find_secret, read_secret
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.system.world import PENDING
 
 TOKEN: Final = SecretSpec("join token", "--token-file", "DNS_NODE_JOIN_TOKEN")
 JOIN: Final = SecretSpec("address of a cluster", "--join", "DNS_NODE_JOIN")
@@ -33,7 +32,7 @@ def find_join() -> JoinOptions | None:
     return JoinOptions(member, token) if member else None
 
 
-def with_name(arguments: Arguments, rng: Random = PENDING.rng) -> Arguments:
+def with_name(arguments: Arguments, rng: Random) -> Arguments:
     """Return *arguments* with the node id filled in.
 
     A node that joins without an id becomes an edge; its id is generated once and kept in its data

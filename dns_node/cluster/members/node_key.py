@@ -37,8 +37,6 @@ from dns_node.store.private_files import save_file
 
 FILE_NAME = "node.key"
 _FILE_OCTETS_MAX = 512
-_CURVE_ORDER = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551
-"""The order of the group of P-256 (SEC 2 section 2.4.2)."""
 
 
 @implementer(IOpenSSLClientConnectionCreator, IOpenSSLServerConnectionCreator)
@@ -139,7 +137,8 @@ def _make_key(data_directory: Path, path: Path, rng: Random) -> NodeKey:
     if (data_directory / "journal" / "data.mdb").exists():
         what = "is missing, but there is a journal beside it."
         raise InputError([Problem(str(path), what, LOST_IDENTITY_HINT)])
-    key = NodeKey(ec.derive_private_key(rng.randrange(1, _CURVE_ORDER), ec.SECP256R1()))
+    curve = ec.SECP256R1()
+    key = NodeKey(ec.derive_private_key(rng.randrange(1, curve.group_order), curve))
     save_file(path, key.pem)
     return key
 

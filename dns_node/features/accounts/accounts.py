@@ -27,7 +27,6 @@ from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options,
 from dns_node.service.requests.resources import Resource
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import OF_PROVIDER, AccountRow
-from dns_node.system.world import PENDING
 from dns_node.wire.account_names import display_name, is_mail_address
 from dns_node.wire.key_names import is_key_text
 
@@ -101,7 +100,7 @@ async def make_account(
     resets_totp: bool = False,
     options: Options = NO_OPTIONS,
     *,
-    rng: Random = PENDING.rng,
+    rng: Random,
     is_new: bool = False,
 ) -> NewAccount | Answer:
     """Create the account *name*, or replace its *rules*. With *is_new*, it must not exist yet.

@@ -22,7 +22,6 @@ from dns_node.features.accounts import accounts, actions
 from dns_node.features.accounts.accounts import ADMINISTRATOR, NewAccount
 from dns_node.features.accounts.actions import AccountActions
 from dns_node.features.accounts.links import LINK_S, LINK_S_MAX, LinkOptions, Links
-from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.passwords import SALT_OCTETS, hash_password
 from dns_node.features.accounts.tsig_keys import MD5
 from dns_node.service.access.rule_warnings import find_rule_warnings
@@ -400,12 +399,7 @@ def _render_deleted(deleted: actions.AccountDeleted, call: Call) -> Iterator[str
 
 
 async def import_account(
-    api: NodeApi,
-    logins: Logins,  # PENDING: unused
-    actor: Actor,
-    name: str,
-    password: str,
-    rules: tuple[str, ...],
+    api: NodeApi, actor: Actor, name: str, password: str, rules: tuple[str, ...]
 ) -> VerbReply:
     """Create the account *name* with a password carried over from another product, which is exempt
     from the minimum length. Refuse if the account exists with different rules."""

@@ -62,7 +62,7 @@ from dns_node.store.rows import Keyring, Member
 from dns_node.store.writer import StoreWriter
 from dns_node.system import data_directory
 from dns_node.system.privileges import acting_as, service_user
-from dns_node.system.world import PENDING, Clock, World
+from dns_node.system.world import Clock, World
 
 BUT_SIGNED = "but secondary zones and zones that were signed elsewhere keep theirs"
 NOT_CONFIRMED = "Nothing was done. Repeat the command with --yes to proceed."
@@ -96,7 +96,7 @@ def restore(
     as_of: str | None,
     keys: Mapping[str, bytes] | None,
     *,
-    world: World = PENDING,
+    world: World,
 ) -> list[str]:
     """Start a new cluster in the empty or missing data directory of *place*, with the contents of
     the backup *file* at the revision or time *as_of*; return a report.

@@ -13,7 +13,7 @@ from dns_node.config.cached_settings import (
     parse_cached_settings,
 )
 from dns_node.store import write_behind
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 SMALL_OCTETS_MAX: Final = 4096
 """A copy of this size is as cheap to rewrite as to extend."""
@@ -22,7 +22,7 @@ SMALL_OCTETS_MAX: Final = 4096
 class CacheWriter:
     """Writes the files of `config.cached_settings` in *data_dir*."""
 
-    def __init__(self, data_dir: str, world: World = PENDING):
+    def __init__(self, data_dir: str, world: World):
         self._directory, self._world = Path(data_dir), world
         self._saved: Mapping[str, str] = {}
         self._checksum = 0

@@ -42,7 +42,7 @@ from dns_node.service.requests.request import Edits
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.system.threads import run_in_pool
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -96,11 +96,9 @@ class Loader:
         readings: FileReadings | None = None,
         make_template: MakeTemplate = lambda _, apex: template(apex),
         *,
-        world: World = PENDING,
-        reactor: Any = None,  # PENDING
+        world: World,
+        reactor: Any,
     ):
-        if reactor is None:  # PENDING
-            from twisted.internet import reactor  # PENDING
         self._world, self._reactor = world, reactor
         self._discard = discard
         self._readings = readings = readings or FileReadings()

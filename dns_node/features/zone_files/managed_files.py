@@ -43,7 +43,7 @@ from dns_node.service.requests.rights import find_forbidden_import
 from dns_node.service.requests.zone_templates import file_template
 from dns_node.store.reader import LmdbReader
 from dns_node.system.threads import run_in_pool
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -75,11 +75,9 @@ class ManagedFiles:
         reread: Callable[[], Sequence[str]] = lambda: (),
         data_dir: str | None = None,
         *,
-        world: World = PENDING,
-        reactor: Any = None,  # PENDING
+        world: World,
+        reactor: Any,
     ):
-        if reactor is None:  # PENDING
-            from twisted.internet import reactor  # PENDING
         self._world, self._reactor = world, reactor
         self._data_dir = Path(data_dir or settings().node(node_id).data_dir)
         self._node_id, self._store, self._settings = node_id, store, settings

@@ -266,7 +266,7 @@ async def reply_to_load(
     subject: str,
     options: Options = NO_OPTIONS,
     *,
-    reactor: Any = None,  # PENDING
+    reactor: Any,
 ) -> VerbReply:
     """Return the reply to LOAD or RELOAD: warnings and problems, then one answer for each change.
 

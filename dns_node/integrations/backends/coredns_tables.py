@@ -29,7 +29,7 @@ from dns_node.integrations.backends.target import (
     TargetError,
 )
 from dns_node.integrations.backends.zone_copy import ZoneCopy, checksum_of
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transports.client_tls import client_context
 
 _WAIT_S: Final = 10
@@ -44,9 +44,7 @@ class CorednsTables(Target):
 
     zones_at_once = 100
 
-    def __init__(
-        self, backend: BackendSection, password: str, cluster: str, *, world: World = PENDING
-    ):
+    def __init__(self, backend: BackendSection, password: str, cluster: str, *, world: World):
         self._backend, self._password, self._cluster = backend, password, cluster
         self._world = world
         self._connection: Any = None

@@ -8,7 +8,7 @@ import dns.flags
 import dns.message
 import dns.rdatatype
 
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transports.dns_client import Endpoint, ask_udp, resolve_address
 from dns_node.transports.source_addresses import Sources, bind_address
 
@@ -22,7 +22,7 @@ def ask_serials(
     zones: Iterable[str],
     sources: Sources | None = None,
     *,
-    world: World = PENDING,
+    world: World,
 ) -> dict[str, int | None]:
     """Return the serials of *zones* by name, with None for a zone for which the server is not
     authoritative. Zones without an answer within a second are left out. The source addresses in

@@ -20,7 +20,7 @@ from dns_node.integrations.backends.software import (
 from dns_node.integrations.backends.target import Inspection, Target, TargetError
 from dns_node.integrations.backends.zone_copy import ZoneCopy
 from dns_node.integrations.backends.zone_directory import ZoneDirectory
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transports.source_addresses import Sources
 
 COMMAND_S: Final = 60
@@ -42,7 +42,7 @@ class ZoneFileServer(Target):
 
     def __init__(
         self, backend: BackendSection, directory: Path, command: Sequence[str], cluster: str,
-        sources: Sources | None = None, *, world: World = PENDING,
+        sources: Sources | None = None, *, world: World,
     ):  # fmt: skip
         self._sources, self._world = sources, world
         self._host, self._port = backend.host, port_of(backend)

@@ -163,7 +163,7 @@ async def _set_addresses(call: Call, owner: WireName, addresses: Sequence[Addres
         for version, rrtype in ((4, A), (6, AAAA))
         if (rdatas := [each.packed for each in addresses if each.version == version])
     )
-    done = await _carry_out(owner, partial(store.change, call.actor, Edits(operations)))
+    done = await _carry_out(call, owner, partial(store.change, call.actor, Edits(operations)))
     return done.has_changed
 
 
@@ -189,7 +189,7 @@ async def _set_prefix(
 
     await store.verify_reads(call.actor)  # A read set can't record the search for hosts.
     change = partial(store.change_as_planned, call.actor, (), plan)
-    done = await _carry_out(owner, change, renumbering_reason(owner, prefix))
+    done = await _carry_out(call, owner, change, renumbering_reason(owner, prefix))
     return done.has_changed
 
 
@@ -200,12 +200,15 @@ def _find_zone(snapshot: LmdbSnapshot, owner: WireName) -> tuple[WireName, ZoneH
 
 
 async def _carry_out(
-    owner: WireName, change: Callable[[Options], Awaitable[Answer]], reason: str = INTERFACE
+    call: Call,
+    owner: WireName,
+    change: Callable[[Options], Awaitable[Answer]],
+    reason: str = INTERFACE,
 ) -> Done:
     """Make the *change* of *owner*, and return when all nodes serve it. Raises DynDnsError."""
     host = plain(owner)
     options = Options(wait="all", reason=reason, must_be_served=True, is_refresh=True)
-    answer = await change_with_retries(change, options)
+    answer = await change_with_retries(change, options, call.api.reactor)
     if isinstance(answer, Unknown):
         raise DynDnsError(TRY_LATER, f"It is not known whether {host} was changed: {answer.why}")
     if isinstance(answer, Refused):

@@ -189,7 +189,7 @@ async def _make(call: Call, names: Sequence[Name]) -> list[str]:
 async def _change(call: Call, names: Sequence[Name]) -> Answer:
     options = Options(wait="all", reason=REASON)
     return await change_with_retries(
-        partial(call.api.store.change, call.actor, _edits(names)), options
+        partial(call.api.store.change, call.actor, _edits(names)), options, call.api.reactor
     )
 
 

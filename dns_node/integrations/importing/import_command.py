@@ -48,7 +48,7 @@ EXIT_NOT_VERIFIED: Final = 2
 """Exit status with ``--strict`` if nothing differs, but something could not be compared."""
 
 
-def import_command(world: World, words: list[str]) -> int:
+def import_command(words: list[str], world: World) -> int:
     """Run ``dns-node import``; returns the exit status."""
     options = _parse_options(words)
     launch = prepare(member_arguments(with_running_node(options)))

@@ -13,7 +13,7 @@ from dns_node.integrations.importing.model.configuration import (
 )
 from dns_node.integrations.importing.powerdns.lua_records import without_lua
 from dns_node.integrations.importing.source import Source
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transfers.catalog import CatalogError, read_members
 from dns_node.transfers.client import Primary, TransferError, transfer
 from dns_node.transfers.parts import BadTransfer
@@ -29,7 +29,7 @@ def open_server(
     catalogs: Iterable[str],
     names: Iterable[str],
     *,
-    world: World = PENDING,
+    world: World,
 ) -> Source:
     """Return a source that transfers zones from the server *primary*: the zones in *names*, and the
     members of the catalog zones in *catalogs*. Raises InputError if a catalog can't be transferred

@@ -21,7 +21,7 @@ _NAME_OF_BIND: Final = re.compile(r"K(.+)\.\+\d{3}\+\d{5}\.\w+")
 """Matches BIND's key file names, such as ``Kexample.com.+013+31718.private``."""
 
 
-def import_keys(world: World, words: list[str]) -> int:
+def import_keys(words: list[str], world: World) -> int:
     """Run ``dns-node import-keys``; returns the exit status, as ``ctl`` does."""
     parser = new_parser(
         "dns-node import-keys",

@@ -186,7 +186,7 @@ async def make(
     """Commit one atomic change, and wait until all reachable nodes serve it, because clients read
     back their writes immediately. Raises ActionError on failure."""
     change = partial(call.api.store.change, call.actor, Edits(tuple(operations), conditions))
-    return answered(await change_with_retries(change, options_of(call)))
+    return answered(await change_with_retries(change, options_of(call), call.api.reactor))
 
 
 async def make_planned(
@@ -207,7 +207,7 @@ async def make_planned(
 
     change = partial(store.change_as_planned, call.actor, (resource, *others), planning)
     try:
-        return answered(await change_with_retries(change, options_of(call)))
+        return answered(await change_with_retries(change, options_of(call), call.api.reactor))
     except InputError as error:
         raise ActionError(Code.INVALID, *error.problems) from None
 

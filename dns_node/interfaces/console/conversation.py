@@ -47,7 +47,7 @@ class Conversation:
     working_dir: str = ""
     lines: int = 0
     """Number of lines received so far, including blank lines."""
-    progress: Progress = field(default_factory=Progress)
+    progress: Progress = field(init=False)
     """Progress of the most recent line."""
     interface: str = ""
     """The interface whose verbs are available, if it is not the actor's."""
@@ -62,6 +62,9 @@ class Conversation:
     """Set if the client can send files that the node can't open."""
     started: StartedLines | None = None
     """The unanswered lines whose changes are already in progress."""
+
+    def __post_init__(self) -> None:
+        self.progress = Progress(self.api.clock.monotonic)
 
     def interrupt(self) -> None:
         """Stop the `started` lines, as far as that is still possible."""

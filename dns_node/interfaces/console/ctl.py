@@ -46,7 +46,7 @@ from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.interfaces.console.shell_question import confirm_in_shell, is_typed_command
 from dns_node.system.unix_socket import path_to_connect
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 if TYPE_CHECKING:
     from dns_node.interfaces.console.line_reader import LineReader
@@ -94,7 +94,7 @@ def run_ctl(
     output: str = "text",
     options: Sequence[str] = (),
     *,
-    world: World = PENDING,
+    world: World,
 ) -> int:
     """Run the command in *words*, print the reply to *out*, and return the exit status: 0 done, 1
     refused, 2 outcome unknown, 3 no node is running on *data_dir* (reported on *err*).
@@ -305,7 +305,7 @@ def _read_standard_input(world: World) -> Iterator[_Line]:
         raise _UnreadableError(f"cannot read standard input: {error.strerror}.") from None
 
 
-def ask_node(data_dir: str, request: dict[str, Any], out: TextIO, *, world: World = PENDING) -> int:
+def ask_node(data_dir: str, request: dict[str, Any], out: TextIO, *, world: World) -> int:
     """Send one *request*, which may hold secrets, and print the reply to *out*; return the exit
     status as `run_ctl` does."""
     try:
@@ -347,9 +347,7 @@ def _describe_connect_error(data_dir: str, error: OSError) -> str:
     )
 
 
-def completions(
-    data_dir: str, line: str, interface: str = "ctl", *, world: World = PENDING
-) -> list[str]:
+def completions(data_dir: str, line: str, interface: str = "ctl", *, world: World) -> list[str]:
     """Return the completions that the node on *data_dir* offers for the last word of *line*,
     including their trailing space. Empty if no node answers."""
     found = []

@@ -19,7 +19,6 @@ from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import user_name
 from dns_node.dns.zone.contents import DisabledRRset
 from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
-from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.verbs import import_account
 from dns_node.features.records.disabled_records import add_disabled
 from dns_node.features.records.imported_notes import plan_notes
@@ -163,6 +162,7 @@ class ControlProtocol(LineOnlyReceiver):
             self.transport.write(f"{json.dumps(progress)}\n".encode())
 
         telling = LoopingCall(tell)
+        telling.clock = self._interface.reactor
         telling.start(self._interface.progress_every_s, now=False)
         try:
             yield
@@ -174,7 +174,7 @@ class ControlProtocol(LineOnlyReceiver):
         reactor."""
         if reply.is_stale:
             self._send_notice(STALE)
-        slices, last = Slices(), reply.lines[-LINES_AT_ONCE:]
+        slices, last = Slices(self._interface.reactor), reply.lines[-LINES_AT_ONCE:]
         for start in range(0, len(reply.lines) - len(last), LINES_AT_ONCE):
             await slices.rest()
             end = min(start + LINES_AT_ONCE, len(reply.lines) - len(last))
@@ -215,8 +215,8 @@ async def _read_request(session: Session, raw: bytes) -> dict[str, Any] | VerbRe
         if "account" in request:
             name, password = str(request["account"]), str(request["password"])
             rules = tuple(request["rules"])
-            talk, logins = session.talk, session.talk.features.get(Logins)
-            return await import_account(talk.api, logins, talk.actor, name, password, rules)
+            talk = session.talk
+            return await import_account(talk.api, talk.actor, name, password, rules)
         if "notes" in request:
             notes = msgspec.convert(request["notes"], dict[str, str])
             return await _add_notes(session.talk, notes, bool(request["replace"]))

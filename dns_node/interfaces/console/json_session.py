@@ -43,15 +43,16 @@ class JsonSession(Session):
 
     async def run(self, request: Request) -> VerbReply:
         """Run the command *request* and return its result as JSON."""
+        reactor = self.talk.api.reactor
         try:
             document = await self._document(request)
         except ActionError as error:
             is_unknown = error.code is Code.UNAVAILABLE and request.verb.asks_workers
-            return await _refusal(error, UNKNOWN if is_unknown else None)
+            return await _refusal(error, reactor, UNKNOWN if is_unknown else None)
         if document is None:
             return VerbReply()
         is_well = not getattr(document, "problems", ()) and getattr(document, "healthy", True)
-        return VerbReply(await _compose(document), DONE if is_well else REFUSED)
+        return VerbReply(await _compose(document, reactor), DONE if is_well else REFUSED)
 
     async def _document(self, request: Request) -> msgspec.Struct | None:
         """Return the result of *request* as a document, or None if there is nothing to print."""
@@ -69,21 +70,21 @@ class JsonSession(Session):
 
     async def explain(self, line: str, error: Exception) -> VerbReply:
         """Return the RFC 9457 problem document for a *line* that failed with *error*."""
-        return await _refusal(from_exception(error))
+        return await _refusal(from_exception(error), self.talk.api.reactor)
 
 
-async def _refusal(error: ActionError, exit_status: int | None = None) -> VerbReply:
+async def _refusal(error: ActionError, reactor: Any, exit_status: int | None = None) -> VerbReply:
     if exit_status is None:
         exit_status = _EXIT_STATUSES.get(error.code, REFUSED)
-    return VerbReply(await _compose(problem_document(error)), exit_status)
+    return VerbReply(await _compose(problem_document(error), reactor), exit_status)
 
 
-async def _compose(document: msgspec.Struct) -> tuple[str, ...]:
+async def _compose(document: msgspec.Struct, reactor: Any) -> tuple[str, ...]:
     """Return the JSON text of *document*, with a line for each item of its lists.
 
     It is ASCII: names and records may contain characters that would control a terminal.
     """
-    lines, slices = ["{"], Slices()
+    lines, slices = ["{"], Slices(reactor)
     fields = msgspec.structs.asdict(document).items()
     for number, (name, value) in enumerate(each for each in fields if each[1] is not msgspec.UNSET):
         lines[-1] += f"{', ' if number else ''}{json.dumps(name)}: "

@@ -36,7 +36,8 @@ async def with_local_times(reply: VerbReply, call: Call) -> VerbReply:
         return reply
     lines = _converted(reply.lines, time_zone)
     is_slow = sum(map(len, reply.lines)) > SHORT_INPUT_MAX
-    return structs.replace(reply, lines=await run_step(lambda: tuple(lines), is_slow=is_slow))
+    converted = await run_step(lambda: tuple(lines), call.api.reactor, is_slow=is_slow)
+    return structs.replace(reply, lines=converted)
 
 
 def _converted(lines: Iterable[str], time_zone: tzinfo) -> Iterator[str]:

@@ -15,7 +15,7 @@ from dns_node.interfaces.console.continued_lines import (
     first_whole_lines,
     join_record,
 )
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 READ_OCTETS: Final = 65_536
 _MARKS: Final = (
@@ -91,7 +91,7 @@ def _choose_decoder(head: bytes) -> codecs.IncrementalDecoder:
 class ScriptReader:
     """An iterator over the lines that arrive on *descriptor*; see `ScriptDecoder`."""
 
-    def __init__(self, descriptor: int, characters_max: int, *, world: World = PENDING):
+    def __init__(self, descriptor: int, characters_max: int, *, world: World):
         self._descriptor, self._world = descriptor, world
         self._decoder = ScriptDecoder(characters_max)
         self._lines: deque[str] = deque()

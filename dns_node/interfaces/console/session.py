@@ -95,7 +95,7 @@ class Session:
     async def start(self, lines: Sequence[str]) -> int:
         """Start the changes of the first *lines* together, as far as they are changes of records.
         Return how many lines the caller must now pass to `handle`, at least one. Never raises."""
-        talk, slices = self.talk, Slices()
+        talk, slices = self.talk, Slices(self.talk.api.reactor)
         if len(lines) == 1 or talk.transaction is not None or talk.failed_line is not None:
             return 1
         talk.started = started = StartedLines(talk.api.store.new_pipeline())
@@ -123,7 +123,7 @@ class Session:
         """
         self.talk.working_dir = working_dir
         self.talk.lines += 1
-        self.talk.progress = Progress()
+        self.talk.progress = Progress(self.talk.api.clock.monotonic)
         try:
             reply = await self._answer(line, arguments)
         except Exception as error:
@@ -133,7 +133,7 @@ class Session:
         if self.talk.terminal is None:
             reply = fold_details(reply)
         lines: list[str] = []
-        slices = Slices()
+        slices = Slices(self.talk.api.reactor)
         for shown in self.lay_out(reply.lines):
             lines.append(shown)
             if len(lines) % LINES_AT_ONCE == 0:
@@ -357,7 +357,7 @@ class Session:
             most = f"at most {octets_max} octets are allowed."
             raise bad_line(f"line {self.talk.lines} is too long; {most}")
         parse = partial(self.table.parse, line, arguments)
-        return await run_step(parse, is_slow=size_octets > SHORT_INPUT_MAX)
+        return await run_step(parse, self.talk.api.reactor, is_slow=size_octets > SHORT_INPUT_MAX)
 
     async def _run(self, request: Request) -> VerbReply:
         verb, interface = request.verb, self.talk.interface or self.talk.actor.interface
@@ -547,7 +547,7 @@ async def _render(result: Any, request: Request, call: Call) -> VerbReply:
         return result
     if isinstance(result, Done | Refused | Unknown):
         return reply_to(result, _subject(request), request.options)
-    lines, slices = [], Slices()
+    lines, slices = [], Slices(call.api.reactor)
     for line in result:
         await slices.rest()
         lines.append(line)

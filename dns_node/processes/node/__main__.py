@@ -272,7 +272,9 @@ class NodeProcess:
             raise StoreError(rescue.alarm())  # The workers can't open it either.
         self._member.replica.failure = "the store is damaged; the log of the node has the remedy."
         if (interval_s := sd_notify.watchdog_interval_s()) is not None:
-            LoopingCall(sd_notify.notify, "WATCHDOG=1").start(interval_s)
+            watchdog = LoopingCall(sd_notify.notify, "WATCHDOG=1")
+            watchdog.clock = self._reactor
+            watchdog.start(interval_s)
         self._open_listeners()
         await rescue.run()
         self._restart(EXIT_REPAIRED)
@@ -482,7 +484,7 @@ class NodeProcess:
     async def _print_report(self, report: LoadReport) -> None:
         if report == LoadReport():
             return
-        lines = (await reply_to_load(report, "zone files")).lines
+        lines = (await reply_to_load(report, "zone files", reactor=self._reactor)).lines
         if report.loaded > LOADED_SHOWN_MAX:
             lines = tuple(line for line in lines if not isinstance(line, OkLine))
             lines += (f"OK {counted(report.loaded, 'zone')} loaded from files; see ZONE list",)

@@ -18,7 +18,6 @@ from dns_node.system.memory_file import create_memory_file
 from dns_node.system.pipe import Pair, make_pair
 from dns_node.system.restart_backoff import RestartBackoff
 from dns_node.system.sockets import WorkerSockets
-from dns_node.system.world import PENDING
 
 
 @dataclass(slots=True)
@@ -114,7 +113,7 @@ class WorkerSlot:
         os.close(self.counters)
 
 
-def make_block(workers: int, *, rng: Random = PENDING.rng) -> int:
+def make_block(workers: int, *, rng: Random) -> int:
     """Create the shared memory in which a node's processes keep limits and cookie secrets, sized
     for *workers* workers (see `block_layout`). Return its file descriptor."""
     descriptor = create_memory_file("dns-node-limits")

@@ -27,7 +27,7 @@ from dns_node.resolver.cache.rrset_entry import RRsetEntry
 from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.settings import ResolverSettings, digest_form
 from dns_node.store.private_files import make_directory, new_file, open_private, sync_directory
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 
 FOLDER: Final = "resolver"
 
@@ -50,7 +50,7 @@ class ResolverFiles:
         clock: Any,
         report: Report,
         *,
-        world: World = PENDING,
+        world: World,
     ):
         self._world = world
         self._folder = data_directory / FOLDER

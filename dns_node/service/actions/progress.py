@@ -4,8 +4,6 @@ import contextlib
 from collections.abc import Callable
 from typing import Final, TextIO
 
-from dns_node.system.world import PENDING
-
 SHOWN_EVERY_S: Final = 1.0
 
 
@@ -13,7 +11,7 @@ class Progress:
     """Progress of work that starts now: *done* units out of *total*, which is None if unknown.
     *seconds* is a monotonic clock."""
 
-    def __init__(self, seconds: Callable[[], float] = PENDING.clock.monotonic):
+    def __init__(self, seconds: Callable[[], float]):
         self._seconds, self.began_s = seconds, seconds()
         self.done = 0
         self.total: int | None = None

@@ -15,11 +15,9 @@ PAUSE_S: Final = 0.25
 _Result = TypeVar("_Result", bound=Answer | None)
 
 
-async def retrying(attempt: Callable[[], Awaitable[_Result]], reactor: Any = None) -> _Result:
+async def retrying(attempt: Callable[[], Awaitable[_Result]], reactor: Any) -> _Result:
     """Call *attempt* and return its result. While the result is an unknown outcome or a temporary
     refusal, call it again, for up to `TIMEOUT_S`."""
-    if reactor is None:  # PENDING
-        from twisted.internet import reactor  # PENDING
     end_s = reactor.seconds() + TIMEOUT_S
     while True:
         found = await attempt()
@@ -30,7 +28,7 @@ async def retrying(attempt: Callable[[], Awaitable[_Result]], reactor: Any = Non
 
 
 async def change_with_retries(
-    change: Callable[[Options], Awaitable[Answer]], options: Options, reactor: Any = None
+    change: Callable[[Options], Awaitable[Answer]], options: Options, reactor: Any
 ) -> Answer:
     """Call *change*, retrying temporary failures. Retries reuse the operation id, so the change is
     applied at most once."""

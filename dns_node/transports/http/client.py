@@ -27,7 +27,7 @@ from urllib.request import (
 
 from dns_node import __version__
 from dns_node.system.threads import run_in_thread
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transports.client_tls import client_context
 from dns_node.transports.host_lookup import FallbackResolver, look_up_host
 
@@ -66,7 +66,7 @@ def fetch(
     headers: Mapping[str, str],
     body: bytes | None = None,
     *,
-    world: World = PENDING,
+    world: World,
     method: str | None = None,
     timeout_s: float,
     size_octets_max: int,

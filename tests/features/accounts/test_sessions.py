@@ -19,11 +19,6 @@ from tests.system_clock import YEAR_S
 PASSWORD = "correct horse battery"
 
 
-async def at_once(function, *arguments):  # PENDING: delete when nobody imports it
-    """Do in this thread what the node does in another."""
-    return function(*arguments)
-
-
 class Browser:
     """Sends the cookie that it was given, as a page of *origin* does."""
 

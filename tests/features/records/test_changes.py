@@ -131,10 +131,6 @@ def test_the_document_says_which_replies_can_be_stale(client, path, is_marked):
 
 
 def test_nothing_that_is_stored_of_a_request_depends_on_its_password(client):
-    async def at_once(function, *arguments):
-        return function(*arguments)
-
-    client.node.logins.in_thread = at_once
     commands = client.node.replica.commands
     body = {"rules": ["allow read"], "token": False, "password": "correct horse battery"}
     client.ask("PUT", "/v1/accounts/anna", body, idempotency_key="k")

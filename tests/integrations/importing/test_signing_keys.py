@@ -9,4 +9,4 @@ from tests.worlds import WORLD
 
 def test_a_key_of_another_zone_is_refused_by_the_name_of_its_file():
     with pytest.raises(InputError, match=r"is a key of example\.com, not of example\.org"):
-        import_keys(WORLD, ["example.org", "keys/Kexample.com.+013+31718.private"])
+        import_keys(["example.org", "keys/Kexample.com.+013+31718.private"], WORLD)

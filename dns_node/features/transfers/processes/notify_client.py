@@ -7,7 +7,7 @@ from typing import Final
 import dns.rcode
 
 from dns_node.diagnostics.errors import WireError
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transfers.notify_schedule import Task, TaskResult
 from dns_node.transports.source_addresses import Sources, bind_address, is_always_reachable
 from dns_node.wire import tsig
@@ -28,7 +28,7 @@ _Place = tuple[str, int]
 class NotifyClient(asyncio.DatagramProtocol):
     """A UDP client with one socket for each source address and IP version."""
 
-    def __init__(self, *, world: World = PENDING):
+    def __init__(self, *, world: World):
         self._clock, self._rng = world.clock, world.rng
         self.sources = Sources()
         self._sockets: dict[tuple[str, bool], asyncio.DatagramTransport] = {}

@@ -10,7 +10,7 @@ from typing import Final
 from dns_node.config.address import Address
 from dns_node.integrations.importing.verify.answers import STREAM_S
 from dns_node.integrations.importing.verify.local_clients import Client
-from dns_node.system.world import PENDING, World
+from dns_node.system.world import World
 from dns_node.transports.dns_client import Stream
 from dns_node.wire import tsig
 from dns_node.wire.codes import NO_CLASS, NOTAUTH, NOTIMP, REFUSED, UPDATE, YXDOMAIN
@@ -51,7 +51,7 @@ class Probe:
             return False
         return True if rcode == YXDOMAIN else None
 
-    def is_refused_later(self, server: Address, client: Client, *, world: World = PENDING) -> bool:
+    def is_refused_later(self, server: Address, client: Client, *, world: World) -> bool:
         """Return whether *server* refuses once the prerequisites hold. Older releases of BIND check
         rights only then, as in RFC 2136 section 3.3. A record outside of the zone makes this
         request invalid (section 3.4.1.3)."""
