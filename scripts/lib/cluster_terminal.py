@@ -15,6 +15,7 @@ from dns_node.diagnostics.printable import say as say_lines
 from dns_node.interfaces.console.ctl import SENT_CHARACTERS_MAX
 from dns_node.interfaces.console.line_reader import STILL_RUNNING, Completer, open_reader
 from dns_node.interfaces.console.script_reader import ScriptReader
+from dns_node.system.world import World
 
 _INFO = r"\d{4}-\S+ info [\w.]+: "
 _SETTING = re.compile(rf"{_INFO}(set for the cluster: .*)")
@@ -96,7 +97,7 @@ class Terminal:
     def lines(self, prompt: Callable[[], str]) -> Iterator[str]:
         """Yield the lines that are typed, up to the end of the input."""
         if self._reader is None:
-            yield from ScriptReader(sys.stdin.fileno(), SENT_CHARACTERS_MAX)
+            yield from ScriptReader(sys.stdin.fileno(), SENT_CHARACTERS_MAX, world=World())
             return
         while True:
             try:

@@ -41,6 +41,7 @@ from dns_node.interfaces.console.transaction_lines import (
 from dns_node.interfaces.console.verb_table import verb_table
 from dns_node.processes.node.features import FEATURES
 from dns_node.system.running_nodes import listening, running_nodes
+from dns_node.system.world import World
 from scripts.lib.cluster_terminal import OutputFilter, Terminal, labelled
 from scripts.lib.sample_zones import find_conflicts, find_sample
 
@@ -255,7 +256,7 @@ class RunningCluster:
         first, blank, rest = line.replace("\t", " ").partition(" ")
         if not blank or first not in self.nodes:
             first, rest = self._in_transaction or self._default, line
-        found = completions(self._settings.node(first).data_dir, rest, "console")
+        found = completions(self._settings.node(first).data_dir, rest, "console", world=World())
         return found if blank else [f"{one} " for one in self.nodes if one.startswith(line)] + found
 
     def run(self) -> str:

@@ -5,6 +5,7 @@ import pytest
 from dns_node.interfaces.console.node_selection import select_data_dir
 from dns_node.processes.command_line import node_parser, read_launch
 from tests.end_to_end.cluster import ROOT
+from tests.worlds import WORLD
 
 JOIN = "192.0.2.1:4321/" + "0" * 64
 
@@ -29,6 +30,6 @@ def test_the_node_and_ctl_agree_on_the_data(tmp_path, monkeypatch, variables, fo
     for name, value in (image | variables).items():
         monkeypatch.setenv(f"DNS_NODE_{name}", value)
     selected = select_data_dir(node_parser().parse_args([]), [])
-    node = read_launch([]).node
+    node = read_launch([], WORLD.rng).node
     assert node.data_dir == selected == str(tmp_path / folder)
     assert node.role == role

@@ -21,6 +21,7 @@ from dns_node.config.stored_json import GrowingListDecoder, compose_value
 from dns_node.diagnostics.errors import InputError
 from dns_node.features.settings.cache_writer import CacheWriter
 from tests.file_damage import damaged
+from tests.worlds import WORLD
 
 EDITS = st.lists(
     st.tuples(st.integers(0, 150), st.integers(0, 3), st.lists(st.integers(0, 120), max_size=3)),
@@ -72,7 +73,7 @@ def test_a_known_entry_still_needs_its_schema():
 
 
 def test_the_cached_settings_follow_every_change_and_survive_a_cut_line(tmp_path):
-    writer = CacheWriter(str(tmp_path))
+    writer = CacheWriter(str(tmp_path), WORLD)
     for count in range(600, 640):
         shared = {"list": compose_value(list(range(count))), f"key{count % 3}": "true"}
         writer.save(shared)
@@ -86,7 +87,7 @@ def test_the_cached_settings_follow_every_change_and_survive_a_cut_line(tmp_path
 
 @pytest.mark.parametrize(("name", "step"), [(FILE_NAME, 101), (CHANGES_NAME, 1)])
 def test_damage_to_the_cached_settings_gives_no_value_that_was_never_set(tmp_path, name, step):
-    writer, values = CacheWriter(str(tmp_path)), ['["10.0.0.0/8"]', '["10.1.0.0/16"]']
+    writer, values = CacheWriter(str(tmp_path), WORLD), ['["10.0.0.0/8"]', '["10.1.0.0/16"]']
     for value in values:
         writer.save({"access.query": value, "long": json.dumps("x" * 5000)})
     for octets in damaged((tmp_path / name).read_bytes(), step):

@@ -21,6 +21,7 @@ from tests.chaos.cleanup import Cleanup
 from tests.chaos.network import Network, run
 from tests.end_to_end.cluster import ROOT
 from tests.end_to_end.processes import NodeProcess
+from tests.worlds import WORLD
 
 USER = 65532
 IMAGE = {
@@ -207,7 +208,7 @@ def _become(root: Path, words: list[str]) -> list[str]:
 
 def ctl(data_dir: Path, line: str) -> bool:
     """Return whether the node at *data_dir* did what *line* says."""
-    return run_ctl(str(data_dir), [line], io.StringIO(), io.StringIO()) == 0
+    return run_ctl(str(data_dir), [line], io.StringIO(), io.StringIO(), world=WORLD) == 0
 
 
 def node_settings(project: dict[str, Any]) -> dict[str, dict[str, Any]]:

@@ -17,6 +17,7 @@ from dns_node.interfaces.console.ctl import run_ctl
 from tests.deploy.containers import Containers, ctl, node_settings, read_project
 from tests.end_to_end.dns_client import NOT_YET
 from tests.end_to_end.waiting import eventually
+from tests.worlds import WORLD
 
 FILE = Path(__file__).resolve().parents[2] / "deploy" / "docker" / "compose.yaml"
 PROFILES = {"standalone", "distributed", "hybrid", "ha"}
@@ -103,7 +104,7 @@ def check_that_the_cluster_decides_who_may_ask(containers, data_dir, servers):
 def members(data_dir):
     """Return the list of members that the node at *data_dir* has."""
     out = io.StringIO()
-    run_ctl(str(data_dir), ["MEMBERS"], out, io.StringIO())
+    run_ctl(str(data_dir), ["MEMBERS"], out, io.StringIO(), world=WORLD)
     return out.getvalue()
 
 

@@ -14,13 +14,14 @@ from tests.deploy.containers import IMAGE, Containers, ctl
 from tests.end_to_end.cluster import ROOT
 from tests.end_to_end.dns_client import NOT_YET
 from tests.end_to_end.waiting import eventually
+from tests.worlds import WORLD
 
 NAMES = ["first", "voter", "edge"]
 
 
 def reply_to(data_dir, line):
     out = io.StringIO()
-    run_ctl(str(data_dir), [line], out, out)
+    run_ctl(str(data_dir), [line], out, out, world=WORLD)
     return out.getvalue()
 
 

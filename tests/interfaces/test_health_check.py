@@ -56,7 +56,7 @@ def health(directory: Path, *places: tuple[str, int]) -> int:
     lock = os.open(directory / data_directory.LOCK_NAME, os.O_RDWR)
     data_directory.note(lock, places)
     os.close(lock)
-    return health_check.run(str(directory))
+    return health_check.run(str(directory), WORLD)
 
 
 @pytest.mark.parametrize(
@@ -82,5 +82,5 @@ def test_one_address_that_answers_is_enough(directory: Path) -> None:
 
 
 def test_without_a_node_it_is_not_healthy(tmp_path: Path) -> None:
-    assert health_check.run(str(tmp_path)) == 1
-    assert health_check.run(str(tmp_path / "never")) == 1
+    assert health_check.run(str(tmp_path), WORLD) == 1
+    assert health_check.run(str(tmp_path / "never"), WORLD) == 1

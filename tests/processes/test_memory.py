@@ -14,6 +14,7 @@ from dns_node.system.memory_use import MemoryUse
 from dns_node.system.out_of_memory import REPORT, OomKills
 from dns_node.system.restart_backoff import STABLE_S, RestartBackoff
 from tests.processes.supervisor.conftest import ROOT, eventually
+from tests.worlds import WORLD
 
 KILLED_HELPER = """
 import itertools
@@ -40,13 +41,13 @@ def test_descendants_count_and_shared_memory_counts_once(tmp_path, is_old_kernel
             (tmp_path / pid).mkdir()
             for name in ("stat", "statm", "smaps"):
                 (tmp_path / pid / name).symlink_to(f"/proc/{pid}/{name}")
-        use = MemoryUse(tmp_path if is_old_kernel else Path("/proc"))
+        use = MemoryUse(tmp_path if is_old_kernel else Path("/proc"), clock=WORLD.clock)
         assert 96 << 20 < use.of_trees([parent.pid]) < 112 << 20
 
 
 def test_a_process_that_hides_its_mappings_counts_with_its_anonymous_memory(tmp_path):
     (tmp_path / "5").mkdir()
-    use = MemoryUse(tmp_path)
+    use = MemoryUse(tmp_path, clock=WORLD.clock)
     for pages in (300, 900):
         (tmp_path / "5/statm").write_text(f"9000 {pages + 100} 100 1 0 1 0\n")
         assert use.of_trees([5, 6]) == pages * mmap.PAGESIZE

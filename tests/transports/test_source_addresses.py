@@ -94,7 +94,7 @@ def transfer(port, sources):
 
 def notify(port, sources):
     async def run():
-        asker = NotifyClient()
+        asker = NotifyClient(world=WORLD)
         asker.sources = sources
         result = await asker.ask(Task("notify", Secondary(PEER, port, b""), APEX, 7), {})
         asker.stop()
@@ -104,7 +104,7 @@ def notify(port, sources):
 
 
 def check_backend(port, sources):
-    return ask_serials(PEER, port, ["example.com."], sources) == {"example.com.": 7}
+    return ask_serials(PEER, port, ["example.com."], sources, world=WORLD) == {"example.com.": 7}
 
 
 REQUESTS = pytest.mark.parametrize("send", [transfer, notify, check_backend])

@@ -16,6 +16,7 @@ from dns_node.integrations.backends.coredns_tables import CorednsTables
 from dns_node.integrations.backends.target import Target
 from dns_node.integrations.backends.zone_copy import RecordText, ZoneCopy
 from dns_node.integrations.backends.zone_file_server import ZoneFileServer
+from dns_node.system.world import World
 from scripts.benchmarks import machine
 from scripts.benchmarks.measure import build, measure_dns
 from tests.end_to_end.test_backends import ZONES, Site
@@ -80,11 +81,13 @@ def main(parser: argparse.ArgumentParser, arguments: list[str]) -> None:
             try:
                 section = section_of(server.backend())
                 if isinstance(server, MariaDb):
-                    target: Target = CorednsTables(section, PASSWORD, "bench")
+                    target: Target = CorednsTables(section, PASSWORD, "bench", world=World())
                 else:
                     server.start()
                     folder_of = server.included.parent
-                    target = ZoneFileServer(section, folder_of, server.control, "bench")
+                    target = ZoneFileServer(
+                        section, folder_of, server.control, "bench", world=World()
+                    )
                 found = measure(target, zones)
             finally:
                 server.stop()

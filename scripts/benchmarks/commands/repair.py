@@ -11,6 +11,7 @@ from pathlib import Path
 
 from dns_node.store.audit_process import AuditProcess
 from dns_node.store.generation import current_generation, generation_path
+from dns_node.system.world import World
 from scripts.benchmarks import machine
 from scripts.benchmarks.real_cluster import (
     NODES,
@@ -29,7 +30,7 @@ WAIT_S = 600
 
 def _measure_audit(store: Path) -> list[tuple[str, str]]:
     before, began_s = os.times(), time.perf_counter()
-    assert not AuditProcess(store, is_paced=True).wait()
+    assert not AuditProcess(store, world=World(), is_paced=True).wait()
     after, elapsed_s = os.times(), time.perf_counter() - began_s
     processor_s = after.children_user - before.children_user
     processor_s += after.children_system - before.children_system

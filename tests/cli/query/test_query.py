@@ -20,6 +20,7 @@ from tests.dns.answer.dict_view import zone_from_text
 from tests.dns.answer.example_zones import EXAMPLE
 from tests.end_to_end.ports import free_ports
 from tests.transports.worker_process import WorkerProcess, fill
+from tests.worlds import WORLD
 
 ROOT = Path(__file__).resolve().parents[3]
 A_RECORD = ("www.example.", 60, "A", "192.0.2.1")
@@ -44,7 +45,7 @@ def ask(capsys):
     from dns_node.cli.query.run import run
 
     def ask_it(*words):
-        status = run([str(word) for word in words])
+        status = run([str(word) for word in words], WORLD)
         seen = capsys.readouterr()
         return status, seen.out, seen.err
 

@@ -30,8 +30,15 @@ class BlockListTest(FileCase):
         """Upload *text* as the list *name*; return the status and the JSON of the reply."""
         node = self.node
         await deferLater(reactor, 0)
-        made = await make_account(node.store, ME, "tester", ["allow all"], bytes(24))
-        files = ManagedFiles("0", node.store, lambda: node.settings, node.alarms)
+        made = await make_account(node.store, ME, "tester", ["allow all"], bytes(24), rng=node.rng)
+        files = ManagedFiles(
+            "0",
+            node.store,
+            lambda: node.settings,
+            node.alarms,
+            world=node.world,
+            reactor=node.reactor,
+        )
         headers["authorization"] = f"Bearer {made.token}"
         target = f"/v1/block-lists/{name}{options}"
         file = BytesIO(text.encode())

@@ -108,6 +108,7 @@ def supervisor(folder: Path) -> None:
     from dns_node.diagnostics.errors import InputError
     from dns_node.processes.supervisor.private_files import PrivateFiles
     from dns_node.processes.supervisor.supervisor import SupervisedNode, run
+    from dns_node.system.world import World
 
     options = json.loads((folder / "options.json").read_text())
     options["addresses"] = tuple((host, port) for host, port in options["addresses"])
@@ -131,7 +132,7 @@ def supervisor(folder: Path) -> None:
         worker_command=command("worker"), **options,
     )  # fmt: skip
     try:
-        status = run(launch, files)
+        status = run(World(), launch, files)
     except InputError as error:
         print(error, file=sys.stderr)
         status = 1

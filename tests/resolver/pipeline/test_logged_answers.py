@@ -14,6 +14,7 @@ from tests.needs import need
 from tests.resolver.pipeline.clients import ask
 from tests.resolver.pipeline.upstream import Upstream, forward
 from tests.transports.worker_process import DEADLINE_S, WorkerProcess, fill
+from tests.worlds import WORLD
 
 ZONE = """
 @       SOA   . . 1 2 3 4 60
@@ -80,7 +81,7 @@ def test_a_line_has_the_answer_and_its_source(start, tmp_path):
 
 def test_only_probes_from_the_loopback_address_are_neither_logged_nor_counted(start, tmp_path):
     with start() as worker:
-        assert answers("127.0.0.1", worker.port, "udp") and answers("127.0.0.1", worker.port, "tcp")
+        assert all(answers("127.0.0.1", worker.port, each, WORLD) for each in ("udp", "tcp"))
         for talk in (dns.query.udp, dns.query.tcp):
             probe = dns.message.from_wire(b"id" + PROBE)
             talk(probe, "127.0.0.1", DEADLINE_S, worker.port, source="127.0.0.2")
