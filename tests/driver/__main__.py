@@ -3,6 +3,7 @@
 import argparse
 import json
 import sys
+import time
 
 from tests.driver.run import DAY_S, Plan, draw, play, shorten
 
@@ -17,14 +18,15 @@ options = parser.parse_args()
 has_failed = False
 plans = [Plan(**json.loads(each)) for each in options.play]
 for plan in (*plans, *(draw(seed, options.steps) for seed in options.seeds)):
-    outcome = play(plan)
+    began_s, outcome = time.monotonic(), play(plan)
+    took_s = time.monotonic() - began_s
     if outcome.rule and options.shorten:
         plan, outcome = shorten(plan, outcome)
         print(f"--play '{json.dumps(vars(plan))}'")
     if options.verbose:
         print(*outcome.transcript, sep="\n")
     verdict = f"step {outcome.taken} breaks {outcome.rule!r}: {outcome.details}"
-    days = f"{outcome.simulated_s / DAY_S:.1f} days, fingerprint {outcome.fingerprint % 2**32:08x}"
+    days = f"{outcome.simulated_s / DAY_S:.1f} days in {took_s:.0f} s, fingerprint {outcome.fingerprint % 2**32:08x}"
     print(f"seed {plan.seed}: {days}: {verdict if outcome.rule else 'passed'}", flush=True)
     has_failed |= bool(outcome.rule)
 sys.exit(has_failed)

@@ -46,7 +46,7 @@ def find_internal_error(site: Site) -> str:
 
 def list_zones(site: Site) -> dict[str, dict]:
     """Return the zones of the cluster, by name."""
-    return {each["name"]: each for each in site.document(0, "ZONE list limit=10000")["zones"]}
+    return {each["name"]: each for each in site.document(0, "ZONE list")["zones"]}
 
 
 def _setting(site: Site, name: str) -> str:

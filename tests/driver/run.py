@@ -1,5 +1,6 @@
 """Draws a sequence of steps, and plays it on a new cluster."""
 
+import traceback
 from dataclasses import dataclass, field, replace
 from functools import partial
 from random import Random
@@ -195,8 +196,10 @@ def _play(fields: dict) -> dict:
                 outcome.transcript.append(f"{running.now_s - UPTIME_S:.3f} {each}")
                 run.take(*each)
             run.finish()
-        except ViolationError as violation:
-            outcome.rule, outcome.details = violation.args
+        except Exception as error:
+            is_verdict = isinstance(error, ViolationError)
+            found = error.args if is_verdict else ("the driver can go on", traceback.format_exc())
+            outcome.rule, outcome.details = found
             for n, process in run.site.cluster.processes.items():
                 outcome.transcript += (f"log {n}: {line}" for line in process.err.since()[-15:])
         outcome.fingerprint, outcome.simulated_s = running.fingerprint, running.now_s - UPTIME_S
