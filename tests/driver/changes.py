@@ -6,9 +6,8 @@ from contextlib import suppress
 import dns.rcode
 import dns.update
 
-from tests.driver import requests
 from tests.driver.promises import Script
-from tests.driver.requests import LAST_REVISION, ZONES
+from tests.driver.requests import LAST_REVISION, ZONES, Requests
 from tests.driver.site import CATALOG, SECONDARY
 from tests.driver.step import NODE, step
 from tests.end_to_end import dns_client
@@ -16,7 +15,7 @@ from tests.simulator.namespace import FOLDER
 from tests.simulator.running import world
 
 HOSTS = tuple(f"{host}.{zone}" for host in ("www", "home") for zone in ZONES)
-ADDRESSES = "10.0.0.1", "10.0.0.2", "10.0.0.3"
+ADDRESSES = "10.0.0.1", "10.0.0.2"
 TTLS_S = 60, 3600, 86_400
 COUNTS = 20, 400, 1200
 INTERFACES = "ctl", "http", "update", "update"
@@ -27,15 +26,11 @@ HEAD = "@ SOA ns1.example.net. h 1 1d 1h 52w 60\n@ NS ns1.example.net.\n"
 DONE, REFUSED, UNKNOWN, NO_NODE = range(4)
 
 
-@step(
-    8,
-    NODE,
-    HOSTS,
-    lambda rng: rng.choices(ADDRESSES, k=rng.choice((1, 3))),
-    TTLS_S,
-    INTERFACES,
-    UPDATE_IDS,
-)
+def _draw_addresses(rng):
+    return rng.choices(ADDRESSES, k=rng.choice((1, 4)))
+
+
+@step(15, NODE, HOSTS, _draw_addresses, TTLS_S, INTERFACES, UPDATE_IDS)
 def set_addresses(run, n, name, addresses, ttl_s, interface, update_id):
     """Give *name* each of the *addresses* in turn."""
     for address in addresses:
@@ -67,7 +62,7 @@ def _outcome_of(status):
     return {2: DONE, 3: REFUSED, 4: REFUSED}.get(status // 100, UNKNOWN)
 
 
-@step(20, NODE, lambda rng: requests.draw_line(rng, requests.draw_form(rng)))
+@step(100, NODE, Requests.line)
 def say(run, n, line):
     """Type any line."""
     answer = run.site.say(n, line)
@@ -75,7 +70,7 @@ def say(run, n, line):
         run.note_drawn(n, line, answer.out, is_decided=answer.status == DONE)
 
 
-@step(15, NODE, lambda rng: requests.draw_request(rng, rng.choice(requests.routes())))
+@step(70, NODE, Requests.request)
 def send(run, n, request):
     """Send any HTTP request."""
     revision = (run.site.document(n, "STATUS") or {}).get("revision", 0)
@@ -104,7 +99,7 @@ def write_zone_file(ttl_s, address):
 @step(3, TTLS_S, ADDRESSES)
 def edit_file(run, ttl_s, address):
     """Edit the followed file, and reload it."""
-    run.check_at_rest()
+    run.end_faults()
     write_zone_file(ttl_s, address)
     answer = run.site.say(0, "RELOAD")
     for zone in run.file_zones:
@@ -187,7 +182,7 @@ def rest(run):
     run.check_at_rest()
 
 
-@step(3, (2, 30, 30, 240, 1000))
+@step(3, (2, 2, 30, 30, 30, 240, 1000))
 def wait_hours(run, hours):
     """Let a long time pass without faults."""
     run.check_at_rest()

@@ -25,7 +25,7 @@ WORDS = {
     "domain-sets/name": ("regional",),
     "members/id|leader/id": ("0", "1", "2"),
     "revision": (LAST_REVISION,),
-    "zone": ZONES,
+    "zone": (ZONES[0], *ZONES),
     "view": ("kids",),
     "device": ("Tablet",),
     "type": ("A", "A", "A", "ANY", "TXT"),
@@ -38,40 +38,52 @@ WORDS = {
 }
 """Likely values of a text, by the end of its path in the request. Any other text is a name."""
 NUMBERS = 1, 60, 600, 86_400
+FAVOURED_SHARE = 0.7
+
+
+def _by_feature(kind: type) -> list[tuple[str, object]]:
+    return [(each.name, found) for each in FEATURES for found, _, _ in declarations([each], kind)]
 
 
 @cache
-def routes() -> list[Action]:
+def routes() -> list[tuple[str, Action]]:
     """Return the actions that have a route, except the one whose reply never ends."""
-    found = (each for each, _, _ in declarations(FEATURES, Action))
-    return [each for each in found if each.route not in ("", "GET /v1/events")]
+    return [each for each in _by_feature(Action) if each[1].route not in ("", "GET /v1/events")]
 
 
 @cache
-def forms() -> list[Form]:
+def forms() -> list[tuple[str, Form]]:
     """Return the forms of console verbs. Those without an example are other spellings."""
-    return [each for each, _, _ in declarations(FEATURES, Form) if each.examples]
+    return [each for each in _by_feature(Form) if each[1].examples]
 
 
-def topics() -> list[str]:
-    """Return the names of the verbs that change something."""
-    return sorted({each.verb.spelling for each in forms() if each.is_write})
+class Requests(Random):
+    """A generator that favours the changes of three features, so that these meet."""
 
+    def __init__(self, seed: int):
+        super().__init__(seed)
+        writes = [(feature, form) for feature, form in forms() if form.is_write]
+        features = [feature for feature, _ in self.sample(writes, 3)]
+        self._forms = [each for each in writes if each[0] in features]
+        changes = [each for each in routes() if not each[1].route.startswith("GET")]
+        self._routes = [each for each in changes if each[0] in features] or changes
 
-def draw_form(rng: Random) -> Form:
-    """Return a form; mostly one that changes something, of one of the verbs in `rng.topics`."""
-    favoured = [each for each in forms() if each.is_write and each.verb.spelling in rng.topics]
-    return rng.choice(favoured if rng.random() < 0.7 else forms())
+    def _choose(self, favoured: list, all_: list):
+        return self.choice(favoured if self.random() < FAVOURED_SHARE else all_)[1]
 
+    def line(self) -> str:
+        """Return a variation of an example of a console verb."""
+        form = self._choose(self._forms, forms())
+        line = self.choice(form.examples).replace(ZONES[0], self.choice((ZONES[0], *ZONES)))
+        if self.random() < 0.5:
+            line = re.sub(r" (view=kids|device=Tablet alone)", "", line)
+        if "force" in form.change_options and self.random() < 0.1:
+            line += " force"
+        return line
 
-def draw_line(rng: Random, form: Form) -> str:
-    """Return a variation of one of the examples of *form*."""
-    line = rng.choice(form.examples).replace("example.com", rng.choice((ZONES[0], *ZONES)))
-    if rng.random() < 0.5:
-        line = re.sub(r" (view=kids|device=Tablet alone)", "", line)
-    if "force" in form.change_options and rng.random() < 0.2:
-        line += " force"
-    return line
+    def request(self) -> tuple[str, str, object]:
+        """Return the method, target and body of an HTTP request."""
+        return draw_request(self, self._choose(self._routes, routes()))
 
 
 def draw_request(rng: Random, action: Action) -> tuple[str, str, object]:
@@ -85,7 +97,7 @@ def draw_request(rng: Random, action: Action) -> tuple[str, str, object]:
     target = re.sub(r"\{(\w+)\}", lambda match: _draw_text(rng, match[1]), target)
     place, body = path.rpartition("/")[2], action.options.get("body")
     if query := action.options.get("query"):
-        options = _draw(rng, types.type_info(query), place, optional_share=0.1)
+        options = _draw(rng, types.type_info(query), place, optional_share=0.05)
         texts = {key: str(v).lower() if isinstance(v, bool) else v for key, v in options.items()}
         target += f"?{urlencode(texts, doseq=True)}" * bool(texts)
     return method, target, body and _draw(rng, types.type_info(body), place)
@@ -96,7 +108,7 @@ def _draw_text(rng: Random, place: str) -> str:
     return rng.choice(sorted(next(fitting, NAMES)))
 
 
-def _draw(rng: Random, kind: types.Type, place: str, optional_share: float = 0.25) -> object:
+def _draw(rng: Random, kind: types.Type, place: str, optional_share: float = 0.3) -> object:
     match kind:
         case types.Metadata():
             return _draw(rng, kind.type, place)

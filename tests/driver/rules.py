@@ -1,5 +1,6 @@
 """The rules about the cluster at rest. Each function describes a violation, or returns ''."""
 
+import json
 import re
 
 import dns.message
@@ -10,8 +11,9 @@ from tests.driver.site import CATALOG, SECONDARY, Site, make_cluster
 from tests.end_to_end import dns_client
 from tests.simulator.namespace import FOLDER
 
-ABOUT_OTHER_SERVERS = re.compile(r"policy|acme|pool|backend|alias|zone check")
-"""The subjects of alarms about servers that drawn requests name, and that don't exist here."""
+CAUSED_BY_REQUESTS = "acme", "alias", "ineffective settings", "policy", "pool", "zone check"
+"""How the subjects of alarms begin that a drawn request may cause for good, for example by naming
+a server that does not exist."""
 
 
 def find_disagreement(site: Site) -> str:
@@ -26,12 +28,15 @@ def find_disagreement(site: Site) -> str:
 def find_alarms(site: Site) -> str:
     """No alarm is left, and a node without one says that it is healthy."""
     for n in site.nodes:
-        if not (state := site.document(n, "STATUS")):
-            return f"node {n} does not answer"
-        if left := [each for each in state["alarms"] if not ABOUT_OTHER_SERVERS.search(each)]:
-            return f"node {n}: {left[0]}"
-        if not state["alarms"] and not state["healthy"]:
-            return f"node {n} is not healthy, and has no alarm"
+        status, text = site.send(n, "GET", "/v1/alarms")
+        if status != 200:
+            return f"node {n} does not list its alarms: {text}"
+        alarms = json.loads(text)["alarms"]
+        for each in alarms:
+            if not each["subject"].startswith(CAUSED_BY_REQUESTS):
+                return f"node {n}: {each['subject']}: {each['text']}"
+        if not alarms and not (state := site.document(n, "STATUS"))["healthy"]:
+            return f"node {n} is not healthy: {state['alarms']}"
     return ""
 
 

@@ -1,14 +1,16 @@
 """Draws a sequence of steps, and plays it on a new cluster."""
 
+import os
 import traceback
 from dataclasses import dataclass, field, replace
 from functools import partial
-from random import Random
+from math import inf
+from pathlib import Path
 
-from tests.driver import changes, faults, requests, rules  # noqa: F401  # They declare the steps.
+from tests.driver import changes, faults, rules  # noqa: F401  # They declare the steps.
 from tests.driver.caches import Caches
 from tests.driver.promises import SERVED, Promises
-from tests.driver.requests import ZONES
+from tests.driver.requests import ZONES, Requests
 from tests.driver.site import DISK_OCTETS, START_S, Site
 from tests.driver.step import KINDS, NODE
 from tests.driver.violation import ViolationError, check
@@ -21,6 +23,15 @@ SPREAD_S = 90
 """The time within which a change reaches catalogs, secondary servers and secondary zones."""
 AWAKE_S = 12
 """While a long time passes, the cluster runs for this long after each jump."""
+OPENING = (
+    f"DNSSEC {ZONES[0]} on separate",
+    "VIEW add kids 192.0.2.0/24",
+    "DEVICE add Tablet 192.0.2.20",
+    "ROUTE add @regional 192.0.2.53",
+)
+"""Creates some of the things that the examples of the verbs refer to."""
+FAULTY_STEPS = 12
+"""Faults end this often, or most requests would only wait for their time-outs."""
 LARGE_EVERY = 4
 """Every seed that is a multiple of this has large steps."""
 
@@ -47,17 +58,17 @@ class Outcome:
     transcript: list[str] = field(default_factory=list)
 
 
-def draw(seed: int, count: int) -> Plan:
+def draw(seed: int) -> Plan:
     """Return a random plan. Each seed leaves out some kinds of steps and favours others, because
     faults hide in long runs of a few features."""
-    rng = Random(seed)
-    is_large = seed % LARGE_EVERY == 0
+    rng, is_large = Requests(seed), seed % LARGE_EVERY == 0
     kinds = [each for each in KINDS.values() if is_large or not each.is_large]
-    weights = [each.weight * (1 + 2 * each.is_large) * rng.choice((0, 1, 1, 4)) for each in kinds]
-    rng.topics = rng.sample(requests.topics(), 4)
-    steps = [each.draw(rng) for each in rng.choices(kinds, weights, k=count)]
+    limit = 3 if is_large else inf
+    weights = [min(each.weight, limit) * (5 if each.is_large else 1) for each in kinds]
+    weights = [each * rng.choice((0, 1, 1, 3)) for each in weights]
+    steps = [each.draw(rng) for each in rng.choices(kinds, weights, k=25 if is_large else 200)]
     file_zones = ["shop.example", *["parked.example"] * (rng.random() < 0.1)]
-    return Plan(seed, rng.choice((1, 3)), file_zones, steps)
+    return Plan(seed, rng.choice((1, 1, 3)), file_zones, steps)
 
 
 class Run:
@@ -77,21 +88,24 @@ class Run:
     def begin(self) -> None:
         """Start the cluster, and give it its first zones."""
         site, file = self.site, str(FOLDER / "followed.zone")
+        os.chdir(FOLDER)  # The examples name the next file.
+        Path("example.com.zone").write_text(f"$TTL 600\n{changes.HEAD}www A 192.0.2.1\n")
         changes.write_zone_file(DAY_S, self.file_address)
         files = [{"file": file, "origin": zone} for zone in self.file_zones]
         site.cluster.config["nodes"]["0"]["zone_files"] = files
         site.cluster.write_config()
-        self._end_faults()
+        self.end_faults()
         site.token = site.cluster.done_with_keys(0, "ACCOUNT add driver administrator").lines[0]
         for zone in (*ZONES[:2], changes.SCRIPTED):
             site.cluster.done(0, f"ZONE add {zone}")
             site.cluster.done(0, f"ADD: www.{zone} {DAY_S} A 10.0.0.7")
-        site.cluster.done(0, f"DNSSEC {ZONES[0]} on separate")
+        for line in OPENING:
+            site.cluster.done(0, line)
         self.check_at_rest()
 
     def begin_again(self) -> None:
         """Go on with a cluster that `restore` or `recover` has made."""
-        self._end_faults()
+        self.end_faults()
         self.site.say(0, "SETTINGS quiet false")
         self.disturbed_zones |= {*self.file_zones}
         for zone in ZONES:
@@ -118,7 +132,8 @@ class Run:
         problem = rules.find_internal_error(self.site)
         check(not problem, "there is no internal error", problem)
 
-    def _end_faults(self) -> None:
+    def end_faults(self) -> None:
+        """Repair the machines, and wait for the cluster."""
         site = self.site
         simulation().cancel_after_turns()
         for process in simulation().processes():
@@ -140,7 +155,7 @@ class Run:
     def check_at_rest(self) -> None:
         """End the faults of the cluster, but not those of other servers, and check the rules."""
         site = self.site
-        self._end_faults()
+        self.end_faults()
         site.wait_until(self.promises.find_broken, SERVED, START_S)
         site.wait_until(self.promises.find_dropped_lines, "no piped line is dropped", START_S)
         self.promises.settle()
@@ -177,8 +192,10 @@ class Run:
         for primary in site.primaries:
             primary.is_down = False
         if rules.find_alarms(site):
+            world().clock.sleep(60)
+        if rules.find_alarms(site):
             self.pass_time(2 * DAY_S)
-        site.wait_until(partial(rules.find_alarms, site), "every alarm ends", START_S)
+        site.wait_until(partial(rules.find_alarms, site), "every alarm ends", AWAKE_S)
         self.check_at_rest()
         problem = rules.find_export_difference(site, list(self.promises.addresses))
         check(not problem, "an export gives the same answers", problem)
@@ -195,6 +212,8 @@ def _play(fields: dict) -> dict:
                 outcome.taken += 1
                 outcome.transcript.append(f"{running.now_s - UPTIME_S:.3f} {each}")
                 run.take(*each)
+                if outcome.taken % FAULTY_STEPS == 0:
+                    run.end_faults()
             run.finish()
         except Exception as error:
             is_verdict = isinstance(error, ViolationError)
