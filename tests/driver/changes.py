@@ -19,8 +19,6 @@ ADDRESSES = "10.0.0.1", "10.0.0.2"
 TTLS_S = 60, 3600, 86_400
 COUNTS = 20, 400, 1200
 INTERFACES = "ctl", "http", "update", "update"
-UPDATE_IDS = 1, 2
-"""Real clients repeat an id too, but only after hundreds of messages."""
 SCRIPTED = "script.example"
 HEAD = "@ SOA ns1.example.net. h 1 1d 1h 52w 60\n@ NS ns1.example.net.\n"
 DONE, REFUSED, UNKNOWN, NO_NODE = range(4)
@@ -30,10 +28,12 @@ def _draw_addresses(rng):
     return rng.choices(ADDRESSES, k=rng.choice((1, 4)))
 
 
-@step(15, NODE, HOSTS, _draw_addresses, TTLS_S, INTERFACES, UPDATE_IDS)
-def set_addresses(run, n, name, addresses, ttl_s, interface, update_id):
-    """Give *name* each of the *addresses* in turn."""
+@step(15, NODE, HOSTS, _draw_addresses, TTLS_S, INTERFACES, (1, 1, 1, 1, 1, 0))
+def set_addresses(run, n, name, addresses, ttl_s, interface, id_step):
+    """Give *name* each of the *addresses* in turn. An *id_step* of 0 repeats the id of the last
+    UPDATE, which real clients do too, but only after hundreds of messages."""
     for address in addresses:
+        run.update_id = update_id = run.update_id + id_step
         outcome, reply = _replace(run.site, n, name, address, ttl_s, interface, update_id)
         if outcome == DONE:
             run.promises.note_done(n, name, address, reply)
@@ -111,6 +111,7 @@ def edit_file(run, ttl_s, address):
         ):
             run.promises.note_done(0, f"edited.{zone}", address, answer.out)
     run.file_address = address
+    run.check_promises()
 
 
 @step(1, NODE)

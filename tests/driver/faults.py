@@ -24,7 +24,7 @@ def crash(run, n, which, turns):
     simulation().after_turns(turns, kill)
 
 
-@step(2, NODE, KINDS_OF_PROCESS[1:], TURNS, (3, 20, 70))
+@step(4, NODE, KINDS_OF_PROCESS[1:], TURNS, (3, 20, 70))
 def stall(run, n, which, turns, seconds):
     """Give a process, or the whole node, no processor time."""
 

@@ -33,7 +33,8 @@ OPENING = (
 FAULTY_STEPS = 12
 """Faults end this often, or most requests would only wait for their time-outs."""
 LARGE_EVERY = 4
-"""Every seed that is a multiple of this has large steps."""
+"""Every seed that is a multiple of this has few steps, with hundreds of zones."""
+LARGE_OPENINGS = ("load_zones", "serve_secondary", "rest"), (*["follow_primary"] * 3, "rest")
 
 
 @dataclass
@@ -63,11 +64,13 @@ def draw(seed: int) -> Plan:
     faults hide in long runs of a few features."""
     rng, is_large = Requests(seed), seed % LARGE_EVERY == 0
     kinds = [each for each in KINDS.values() if is_large or not each.is_large]
-    limit = 3 if is_large else inf
-    weights = [min(each.weight, limit) * (5 if each.is_large else 1) for each in kinds]
+    limit = 4 if is_large else inf
+    weights = [min(each.weight, limit) * (2 if each.is_large else 1) for each in kinds]
     weights = [each * rng.choice((0, 1, 1, 3)) for each in weights]
-    steps = [each.draw(rng) for each in rng.choices(kinds, weights, k=25 if is_large else 200)]
-    file_zones = ["shop.example", *["parked.example"] * (rng.random() < 0.1)]
+    first = [KINDS[name] for name in rng.choice(LARGE_OPENINGS)] if is_large else []
+    drawn = rng.choices(kinds, weights, k=15 if is_large else 200)
+    steps = [each.draw(rng) for each in (*first, *drawn)]
+    file_zones = ["shop.example", *["parked.example"] * (rng.random() < 0.05)]
     return Plan(seed, rng.choice((1, 1, 3)), file_zones, steps)
 
 
@@ -80,6 +83,7 @@ class Run:
         self.file_zones, self.file_address = plan.file_zones, changes.ADDRESSES[0]
         self.disturbed_zones: set[str] = set()
         """The zones that drawn requests may have taken from their file."""
+        self.update_id = 0
         self.loaded = 0
         """The number of zones that `load_zones` has loaded."""
         self.backed_up: dict[str, str] | None = None
@@ -101,6 +105,7 @@ class Run:
             site.cluster.done(0, f"ADD: www.{zone} {DAY_S} A 10.0.0.7")
         for line in OPENING:
             site.cluster.done(0, line)
+        self.promises.addresses = {f"edited.{zone}": self.file_address for zone in self.file_zones}
         self.check_at_rest()
 
     def begin_again(self) -> None:
@@ -152,12 +157,16 @@ class Run:
             site.start(n)
         return rules.find_disagreement(site)
 
+    def check_promises(self) -> None:
+        """End the faults, and check that what got OK is served."""
+        self.end_faults()
+        self.site.wait_until(self.promises.find_broken, SERVED, AWAKE_S)
+
     def check_at_rest(self) -> None:
         """End the faults of the cluster, but not those of other servers, and check the rules."""
         site = self.site
-        self.end_faults()
-        site.wait_until(self.promises.find_broken, SERVED, START_S)
-        site.wait_until(self.promises.find_dropped_lines, "no piped line is dropped", START_S)
+        self.check_promises()
+        site.wait_until(self.promises.find_dropped_lines, "no piped line is dropped", 60)
         self.promises.settle()
         for rule, find_problem in {
             "copies are complete": rules.find_stale_copy,
