@@ -78,7 +78,7 @@ class Caches:
     def look(self) -> None:
         """Ask all running nodes."""
         for zone, n in product(ZONES, filter(self._site.is_up, self._site.nodes)):
-            questions = [(zone, "DNSKEY"), (zone, "SOA"), (f"www.{zone}", "A"), (zone, "CDS")]
+            questions = [(zone, "DNSKEY"), (zone, "SOA"), (f"home.{zone}", "A"), (zone, "CDS")]
             replies = [self._site.ask(n, *each, want_dnssec=True) for each in questions]
             if None in replies:
                 continue

@@ -6,6 +6,7 @@ from contextlib import suppress
 import dns.rcode
 import dns.update
 
+from dns_node.interfaces.console.ctl import completions
 from tests.driver.promises import Script
 from tests.driver.requests import LAST_REVISION, ZONES, Requests
 from tests.driver.site import CATALOG, SECONDARY
@@ -62,9 +63,12 @@ def _outcome_of(status):
     return {2: DONE, 3: REFUSED, 4: REFUSED}.get(status // 100, UNKNOWN)
 
 
-@step(100, NODE, Requests.line)
-def say(run, n, line):
-    """Type any line."""
+@step(100, NODE, Requests.line, lambda rng: rng.randrange(-300, 100))
+def say(run, n, line, choice):
+    """Type any line. Unless *choice* is negative, it selects one more word by completion."""
+    data_dir = str(run.site.cluster.data_dir(n))
+    if choice >= 0 and (words := completions(data_dir, f"{line} ", world=world())):
+        line += f" {words[choice % len(words)]}"
     answer = run.site.say(n, line)
     if answer.status in (DONE, UNKNOWN):
         run.note_drawn(n, line, answer.out, is_decided=answer.status == DONE)

@@ -121,6 +121,6 @@ def find_export_difference(site: Site, own_names: list[str]) -> str:
             dns_client.exchange(each.ports[0], query, timeout_s=30) for each in (site.cluster, copy)
         ]
         old, new = ((dns_client.rcode_text(each), dns_client.values(each)) for each in replies)
-        if old != new and "warning" not in said:
+        if old != new:
             return f"{name} has {old}, and {new} after the import"
     return ""

@@ -102,7 +102,8 @@ class Run:
         site.token = site.cluster.done_with_keys(0, "ACCOUNT add driver administrator").lines[0]
         for zone in (*ZONES[:2], changes.SCRIPTED):
             site.cluster.done(0, f"ZONE add {zone}")
-            site.cluster.done(0, f"ADD: www.{zone} {DAY_S} A 10.0.0.7")
+            for host in "www", "home":
+                site.cluster.done(0, f"ADD: {host}.{zone} {DAY_S} A 10.0.0.7")
         for line in OPENING:
             site.cluster.done(0, line)
         self.promises.addresses = {f"edited.{zone}": self.file_address for zone in self.file_zones}

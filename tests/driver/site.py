@@ -160,6 +160,7 @@ class Site:
         """Return the status and the text of an HTTP reply; status 0 if there is none."""
         status, text = 0, ""
         headers = {"Authorization": f"Bearer {self.token}"}
+        headers["Content-Type"] = "text/dns" if isinstance(body, str) else "application/json"
         octets = body if body is None or isinstance(body, str) else json.dumps(body)
         with suppress(OSError, http.client.HTTPException):
             connection = connect(self.cluster.ports[n] + 100, timeout_s=120)
