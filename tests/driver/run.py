@@ -2,6 +2,7 @@
 
 import os
 import traceback
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from math import inf
@@ -30,6 +31,7 @@ OPENING = (
     "ROUTE add @regional 192.0.2.53",
 )
 """Creates some of the things that the examples of the verbs refer to."""
+FILE_ZONES = ("shop.example",)
 FAULTY_STEPS = 12
 """Faults end this often, or most requests would only wait for their time-outs."""
 LARGE_EVERY = 4
@@ -41,10 +43,10 @@ LARGE_OPENINGS = ("load_zones", "serve_secondary", "rest"), (*["follow_primary"]
 class Plan:
     """A cluster, whose node 0 follows one file for all *file_zones*, and the *steps* to take."""
 
-    seed: int
-    nodes: int
-    file_zones: list[str]
     steps: list[list]
+    seed: int = 0
+    nodes: int = 1
+    file_zones: Sequence[str] = FILE_ZONES
 
 
 @dataclass
@@ -70,8 +72,8 @@ def draw(seed: int) -> Plan:
     first = [KINDS[name] for name in rng.choice(LARGE_OPENINGS)] if is_large else []
     drawn = rng.choices(kinds, weights, k=15 if is_large else 200)
     steps = [each.draw(rng) for each in (*first, *drawn)]
-    file_zones = ["shop.example", *["parked.example"] * (rng.random() < 0.05)]
-    return Plan(seed, rng.choice((1, 1, 3)), file_zones, steps)
+    file_zones = [*FILE_ZONES, *["parked.example"] * (rng.random() < 0.05)]
+    return Plan(steps, seed, rng.choice((1, 1, 3)), file_zones)
 
 
 class Run:
@@ -229,8 +231,9 @@ def _play(fields: dict) -> dict:
             is_verdict = isinstance(error, ViolationError)
             found = error.args if is_verdict else ("the driver can go on", traceback.format_exc())
             outcome.rule, outcome.details = found
+            world().clock.sleep(1)  # The last log lines are still on their way.
             for n, process in run.site.cluster.processes.items():
-                outcome.transcript += (f"log {n}: {line}" for line in process.err.since()[-15:])
+                outcome.transcript += (f"log {n}: {line}" for line in process.err.since()[-30:])
         outcome.fingerprint, outcome.simulated_s = running.fingerprint, running.now_s - UPTIME_S
     return vars(outcome)
 

@@ -1,0 +1,73 @@
+"""The faults that the driver finds and that are not fixed yet.
+
+A run ends at its first violation, so random plans avoid the steps that lead to these. When you fix
+one, move its plan to `FIXED` in test_driver.py.
+"""
+
+import json
+import re
+from dataclasses import dataclass, replace
+
+from tests.driver.promises import SERVED
+from tests.driver.run import FILE_ZONES, Plan
+
+
+@dataclass
+class KnownFault:
+    """The *plan* breaks the *rule*. *trigger* matches the JSON of the steps to avoid."""
+
+    rule: str
+    plan: Plan
+    trigger: str = "^$"
+
+
+KNOWN_FAULTS = {
+    "a restart of the node process skips piped lines": KnownFault(
+        "no piped line is dropped",
+        Plan([["crash", 0, "node", 40], ["pipe", 0, 300], ["sleep", 20]]),
+        '"pipe"',
+    ),
+    "the console ignores its input once its output is closed": KnownFault(
+        "no piped line is dropped", Plan([["close_output", 0], ["pipe", 0, 300]]), '"pipe"'
+    ),
+    "an UPDATE that equals an earlier one is swallowed": KnownFault(
+        SERVED,
+        Plan(
+            [["set_addresses", 0, "www.example.com", ["10.0.0.1", "10.0.0.2"] * 2, 60, "update", 0]]
+        ),
+        r'"update", 0\]',
+    ),
+    "a new $TTL in a zone file brings back a replaced address": KnownFault(
+        SERVED,
+        Plan(
+            [
+                ["set_addresses", 0, "home.shop.example", ["10.0.0.2"], 60, "ctl", 1],
+                ["edit_file", 60, "10.0.0.1"],
+            ]
+        ),
+        '"edit_file", (?!86400)',
+    ),
+    "a file that is listed for several zones is loaded only for the first": KnownFault(
+        SERVED, Plan([], file_zones=(*FILE_ZONES, "parked.example"))
+    ),
+    "the output of SETTINGS lacks the members of domain sets": KnownFault(
+        "an export gives the same answers",
+        Plan([["say", 0, "ROUTE include @regional example.net", -1]]),
+        "ROUTE include|/domain-sets/",
+    ),
+    "the alarm about a disk that went back in time never ends": KnownFault(
+        "every alarm ends", Plan([["roll_back_disk", 1]], nodes=3), '"roll_back_disk"'
+    ),
+    "the last of many secondary zones are never refreshed": KnownFault(
+        "copies are complete",
+        Plan([["follow_primary", 0, 0, 1200, 10]]),
+        r'"follow_primary".* 10\]',
+    ),
+}
+
+
+def avoid_known_faults(plan: Plan) -> Plan:
+    """Return *plan* without what leads to a known fault."""
+    trigger = re.compile("|".join(each.trigger for each in KNOWN_FAULTS.values()))
+    steps = [each for each in plan.steps if not trigger.search(json.dumps(each))]
+    return replace(plan, steps=steps, file_zones=FILE_ZONES)
