@@ -20,7 +20,7 @@ from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.nodes import ZoneFile
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import InputError, NeedsForce, Problem
+from dns_node.diagnostics.errors import InputError, NeedsForce, Problem, StoreError
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
@@ -148,7 +148,7 @@ class ManagedFiles:
         sending server becomes the zone's owner, and a zone with another owner is not changed. The
         edits *beside* are applied in the same change, by *submit* if that is given. With
         *view_name*, only that view is changed, not the base zone. *note_progress* receives the
-        progress for a large zone. Raises StoreError while the store is closed.
+        progress for a large zone. Raises StoreError while the store is closed or the disk is full.
         """
         with self._store.snapshot() as snapshot:
             forbidden = find_forbidden_import(
@@ -355,9 +355,13 @@ def _without_path(problem: Problem, path: str) -> Problem:
 
 
 def _write(path: Path, text: str | BinaryIO) -> None:
-    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    if isinstance(text, str):
-        path.write_text(text, encoding="utf-8")
-        return
-    with path.open("wb") as file:
-        shutil.copyfileobj(text, file)
+    try:
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        with path.open("wb") as file:
+            if isinstance(text, str):
+                file.write(text.encode())
+            else:
+                shutil.copyfileobj(text, file)
+    except OSError as error:
+        what = f"This node can't save the file: {error.strerror}. Nothing was changed."
+        raise StoreError(what) from error
