@@ -198,6 +198,10 @@ class ZoneTransfer:
     def add(self, rows: Sequence[tuple[bytes, bytes]]) -> bytes: ...
     def finish(self) -> bytes: ...
 
+def replace_clock(monotonic: Callable[[], float], tick_after: Callable[[float, int], None]) -> None:
+    """Use these functions instead of the kernel's clock and timers. *tick_after(delay_s,
+    descriptor)* must add one to that eventfd after the delay."""
+
 def compose_digested(apex_key: bytes, rows: Sequence[tuple[bytes, bytes]]) -> bytes: ...
 def read_doh_requests(
     octets: bytes,

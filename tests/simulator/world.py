@@ -11,6 +11,7 @@ from select import POLLIN
 
 from twisted.internet.main import installReactor
 
+from dns_node.native_module import find_module
 from dns_node.system.world import World
 from tests.simulator import threads
 from tests.simulator.child import Child, Kernel, Program
@@ -75,7 +76,16 @@ class SimulatedWorld(World):
         self._reactor = Reactor(self._scheduler)
         self._reactor.cut_off(self._cut_ports)
         installReactor(self._reactor)
+        if native := find_module():
+            native.replace_clock(self.clock.monotonic, self._tick_after)
         return self._reactor
+
+    def _tick_after(self, delay_s, descriptor):
+        def tick(copy):
+            os.eventfd_write(copy, 1)
+            os.close(copy)
+
+        self._reactor.callLater(delay_s, tick, os.dup(descriptor))
 
     def run_async(self, main):
         with asyncio.Runner(loop_factory=partial(EventLoop, self._scheduler)) as runner:

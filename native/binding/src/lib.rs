@@ -2,6 +2,7 @@
 #![forbid(unsafe_code)]
 
 mod cache;
+mod clock;
 mod core;
 mod digest;
 mod doh;
@@ -46,6 +47,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<records::ZoneRecords>()?;
     module.add_class::<signing::EcdsaKey>()?;
     module.add_class::<transfer::ZoneTransfer>()?;
+    module.add_function(wrap_pyfunction!(clock::replace_clock, module)?)?;
     module.add_function(wrap_pyfunction!(digest::compose_digested, module)?)?;
     module.add_function(wrap_pyfunction!(doh::read_doh_requests, module)?)?;
     module.add_function(wrap_pyfunction!(doh::compose_doh_responses, module)?)?;

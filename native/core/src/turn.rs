@@ -3,12 +3,11 @@
 
 use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::rc::Rc;
-use std::time::Instant;
 
 use crate::ahead::Ahead;
 use crate::cached_reply::{ClientQuery, Found, Key};
 use crate::client::Client;
-use crate::clock::Now;
+use crate::clock::{self, Now};
 use crate::config::RateLimit;
 use crate::cookies::{answer_cookie, COOKIES_SIZE_OCTETS};
 use crate::counters::{uncounted_queries, Counter, Tally};
@@ -332,7 +331,7 @@ impl<'a> Turn<'a> {
         let excess = match admitted.transpose() {
             Ok(admitted) => {
                 let (query, back) = (query.to_vec(), ReplyPath::Datagram(ReturnAddress::default()));
-                let (client, since, is_uncounted) = (*client, Instant::now(), self.is_uncounted);
+                let (client, since, is_uncounted) = (*client, clock::now(), self.is_uncounted);
                 let waiter = Waiter { client, query, back, facts, admitted, since, is_uncounted };
                 self.miss = Some((TaskKey::new(&key), scope.clone(), asker, waiter));
                 return Decision::Wait;

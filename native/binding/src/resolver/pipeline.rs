@@ -3,7 +3,7 @@
 use std::os::fd::{IntoRawFd, RawFd};
 use std::rc::Rc;
 
-use dns_node_core::clock::Now;
+use dns_node_core::clock::{self, Now};
 use dns_node_core::resolver::fallback::Fallback;
 use dns_node_core::resolver::iterator::resolution_state::{Purpose, ResolutionState};
 use dns_node_core::resolver::pipeline::questions::Questions;
@@ -129,7 +129,7 @@ fn take_work<'py>(
     }
     for flight in work.flights {
         let (ask, client) = (ask_to_python(py, &flight.ask, now_s)?, flight.ask.client.clone());
-        let age_s = flight.sent.elapsed().as_secs_f64();
+        let age_s = clock::elapsed(flight.sent).as_secs_f64();
         let descriptor = flight.socket.map(IntoRawFd::into_raw_fd);
         flights.push((flight.id, ask, client, age_s, descriptor, flight.near_misses));
     }
@@ -153,7 +153,7 @@ fn fallback_to_python<'py>(
     let handover = handover_to_python(py, state, reason.label(), now_s)?;
     let (mut waiters, mut tickets) = (Vec::new(), Vec::new());
     for waiter in &task.waiters {
-        let (query, waited_s) = (&waiter.query[..], waiter.since.elapsed().as_secs_f64());
+        let (query, waited_s) = (&waiter.query[..], clock::elapsed(waiter.since).as_secs_f64());
         match &waiter.back {
             ReplyPath::Datagram(back) => {
                 let datagram = Told::new(py, false).punt(query, &back.sender(), back.source())?;

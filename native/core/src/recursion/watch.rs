@@ -10,6 +10,8 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::ptr;
 use std::time::{Duration, Instant};
 
+use crate::clock;
+
 /// Sockets that one call tells of.
 pub const EVENTS_MAX: usize = 64;
 
@@ -36,7 +38,11 @@ impl Watch {
         let (epoll, clock) = unsafe {
             let epoll = owned(libc::epoll_create1(libc::EPOLL_CLOEXEC))?;
             let flags = libc::TFD_CLOEXEC | libc::TFD_NONBLOCK;
-            (epoll, owned(libc::timerfd_create(libc::CLOCK_MONOTONIC, flags))?)
+            let timer = match clock::REPLACEMENT.get() {
+                None => libc::timerfd_create(libc::CLOCK_MONOTONIC, flags),
+                Some(_) => libc::eventfd(0, libc::EFD_CLOEXEC | libc::EFD_NONBLOCK),
+            };
+            (epoll, owned(timer)?)
         };
         let events = Box::new([libc::epoll_event { events: 0, u64: 0 }; EVENTS_MAX]);
         // SAFETY: as above.
@@ -105,7 +111,10 @@ impl Watch {
         }
         self.due = Some(due);
         // A delay of zero would stop the clock.
-        let delay = due.saturating_duration_since(Instant::now()).max(Duration::from_micros(1));
+        let delay = due.saturating_duration_since(clock::now()).max(Duration::from_micros(1));
+        if let Some(replacement) = clock::REPLACEMENT.get() {
+            return replacement.tick_after(delay, self.clock.as_raw_fd());
+        }
         let times = libc::itimerspec {
             it_interval: libc::timespec { tv_sec: 0, tv_nsec: 0 },
             it_value: libc::timespec {

@@ -1,10 +1,10 @@
 //! The steps of a query that neither the zones nor the message cache can answer.
 
 use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::cached_reply::{CachedReply, PREFETCH};
-use crate::clock::Now;
+use crate::clock::{self, Now};
 use crate::counters::{uncounted_queries, Counter};
 use crate::decision::Decision;
 use crate::name::Owner;
@@ -46,9 +46,9 @@ impl Server {
         let Some(mut questions) = self.questions.take_if(|questions| questions.has_ready()) else {
             return;
         };
-        let (began, is_readable) = (Instant::now(), self.renew().is_ok());
+        let (began, is_readable) = (clock::now(), self.renew().is_ok());
         let outcome = catch_unwind(AssertUnwindSafe(|| {
-            while questions.has_ready() && began.elapsed() < SLICE {
+            while questions.has_ready() && clock::elapsed(began) < SLICE {
                 self.run_question(&mut questions, is_readable, now, witness);
             }
         }));
@@ -89,7 +89,7 @@ impl Server {
                 self.count_answer(&task, &answered, now);
                 let (source, server) = (source_of(&task), task.resolution.state.upstream.take());
                 for waiter in &task.waiters {
-                    let (upstream, waited) = (server.as_deref(), waiter.since.elapsed());
+                    let (upstream, waited) = (server.as_deref(), clock::elapsed(waiter.since));
                     let provenance = Provenance { source, upstream, waited };
                     self.release(waiter);
                     self.reply_to(waiter, &mut reply, provenance, now, witness);

@@ -4,6 +4,7 @@
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use crate::clock;
 use crate::resolver::iterator::resolution_state::ResolutionState;
 use crate::resolver::upstreams::datagrams::Datagrams;
 
@@ -21,7 +22,7 @@ pub(super) struct Outstanding {
 
 impl Outstanding {
     pub fn new(state: Rc<ResolutionState>) -> Self {
-        let began = Instant::now();
+        let began = clock::now();
         Outstanding {
             clocks: (state.began_s, began),
             state,
@@ -34,12 +35,12 @@ impl Outstanding {
     /// Record the Unix time with which the resolution has just run. Timers count from there, so that
     /// a step of the clock does not delay them.
     pub fn set_time(&mut self, now_s: f64) {
-        self.clocks = (now_s, Instant::now());
+        self.clocks = (now_s, clock::now());
     }
 
     /// Return the current time as the resolution counts it.
     pub fn now_s(&self) -> f64 {
-        self.clocks.0 + self.clocks.1.elapsed().as_secs_f64()
+        self.clocks.0 + clock::elapsed(self.clocks.1).as_secs_f64()
     }
 
     /// Return the moment at which `now_s` has passed *time_s*.

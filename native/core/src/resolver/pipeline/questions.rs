@@ -9,6 +9,7 @@ use std::task::Poll;
 use std::time::{Duration, Instant};
 
 use crate::cached_reply::Key;
+use crate::clock;
 use crate::counters::{Counter, Tally};
 use crate::recursion::watch::{Watch, CLOCK};
 use crate::resolver::fallback::Fallback;
@@ -169,7 +170,7 @@ impl Questions {
             self.watch.wind_up(due);
         }
         if self.datagrams.waits_for_others() {
-            self.watch.wind_up(Instant::now() + CLAIMS_CHECK);
+            self.watch.wind_up(clock::now() + CLAIMS_CHECK);
         }
     }
 
@@ -307,7 +308,7 @@ impl Questions {
         let mut timeouts = 0;
         if has_ticked {
             self.watch.hear_clock();
-            let due: Vec<_> = self.timers.range(..(Instant::now(), 0)).map(|&(_, id)| id).collect();
+            let due: Vec<_> = self.timers.range(..(clock::now(), 0)).map(|&(_, id)| id).collect();
             due.into_iter().for_each(|id| self.on_timer(id, &mut timeouts));
         }
         timeouts
@@ -339,7 +340,7 @@ impl Questions {
             queries.forget(id, number, &mut self.datagrams);
             *timeouts += 1;
         }
-        let is_late = now_s >= state.deadline_s() || queries.began.elapsed() >= self.age_max;
+        let is_late = now_s >= state.deadline_s() || clock::elapsed(queries.began) >= self.age_max;
         if is_late && self.tasks.contains_key(&id) {
             self.fall_back(id, Fallback::Timeout);
         } else if state.wake(now_s) {

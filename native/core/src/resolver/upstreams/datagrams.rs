@@ -11,6 +11,7 @@ use std::os::fd::AsRawFd;
 use std::rc::Rc;
 use std::time::Instant;
 
+use crate::clock;
 use crate::recursion::watch::{bind_udp, Watch};
 use crate::resolver::question::Question;
 use crate::resolver::upstreams::message::is_reply;
@@ -183,7 +184,7 @@ impl Datagrams {
                 self.joined += 1;
             }
             Sender::Own(claim) => {
-                let sent = Instant::now();
+                let sent = clock::now();
                 let socket = ask.server.address().filter(|_| is_udp).map(|address| {
                     let socket = connect(address, rng)?;
                     watch.add(socket.as_raw_fd(), id)?;
@@ -210,7 +211,7 @@ impl Datagrams {
             return None;
         }
         let flight = self.flights.remove(&id)?;
-        let (claim, rtt_s) = (flight.claim, flight.sent.elapsed().as_secs_f64());
+        let (claim, rtt_s) = (flight.claim, clock::elapsed(flight.sent).as_secs_f64());
         let received = match read.map(|size| &self.buffer[..size]) {
             Ok(reply) if is_reply(&flight.ask.query, reply) => {
                 Received::Reply(reply.to_vec(), rtt_s)
@@ -228,7 +229,7 @@ impl Datagrams {
     /// End a relayed query. Python has checked that the reply matches it.
     pub fn receive_relayed(&mut self, (id, reply): Relayed) -> Option<(Waiting, Received)> {
         let flight = self.flights.remove(&id)?;
-        let rtt_s = flight.sent.elapsed().as_secs_f64();
+        let rtt_s = clock::elapsed(flight.sent).as_secs_f64();
         self.release(flight.claim, reply.as_deref().unwrap_or_default(), rtt_s);
         Some((self.end(id), reply.map_or(Received::Failure, |reply| Received::Reply(reply, rtt_s))))
     }
