@@ -37,9 +37,10 @@ class Promises:
         self.scripts: list[Script] = []
 
     def note_done(self, n: int, name: str, address: str, reply: str = "") -> None:
-        """Note that node *n* has given *name* only *address*, unless its *reply* warns."""
+        """Note that node *n* has given *name* only *address*, unless its *reply* warns, or says
+        that there was nothing to do."""
         self.addresses.pop(name, None)
-        if "warning" not in reply and not self._is_suspended:
+        if not re.search("warning|exists already", reply) and not self._is_suspended:
             self.addresses[name] = address
             problem = self._find_broken(n, name, may_be_silent=True)
             check(not problem, SERVED, problem)

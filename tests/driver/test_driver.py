@@ -1,0 +1,72 @@
+"""The general rules hold when features and faults are mixed at random."""
+
+import json
+from random import Random
+
+import pytest
+
+from tests.driver.known_faults import KNOWN_FAULTS, avoid_known_faults
+from tests.driver.requests import draw_request, routes
+from tests.driver.run import Plan, draw, play
+from tests.driver.violation import ViolationError
+
+pytestmark = pytest.mark.needs("namespaces")
+
+FIXED = {
+    "a zone file is uploaded to a full disk": Plan(
+        [
+            ["fill_disk", 0, 0],
+            ["sleep", 0.01],
+            ["send", 0, ["PUT", "/v1/zones/example.com/file", "@ 60 NS ns1.example.net.\n"]],
+        ]
+    ),
+}
+"""The faults that the driver has found."""
+
+
+def assert_rules_hold(plan: Plan) -> None:
+    outcome = play(plan)
+    replay = f"python -m tests.driver --shorten --verbose --play '{json.dumps(vars(plan))}'"
+    assert not outcome.rule, f"{replay}\nstep {outcome.taken}: {outcome.details}"
+
+
+def test_a_request_can_be_drawn_for_each_action() -> None:
+    for _, action in routes():
+        method, target, body = draw_request(Random(1), action)
+        assert action.route.startswith(method) and "{" not in target
+        assert (body is None) == (action.options.get("body") is None)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", [2, 9, 10, 15])
+def test_the_rules_hold_after_random_steps(seed: int) -> None:
+    assert_rules_hold(avoid_known_faults(draw(seed)))
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(16, 60))
+def test_the_rules_hold_after_many_random_steps(seed: int) -> None:
+    assert_rules_hold(avoid_known_faults(draw(seed)))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", FIXED)
+def test_a_fixed_fault_does_not_return(name: str) -> None:
+    assert_rules_hold(FIXED[name])
+
+
+@pytest.mark.long
+@pytest.mark.xfail(raises=ViolationError, strict=True, reason="a known fault")
+@pytest.mark.parametrize("name", KNOWN_FAULTS)
+def test_a_known_fault_is_fixed(name: str) -> None:
+    outcome = play(KNOWN_FAULTS[name].plan)
+    if outcome.rule == KNOWN_FAULTS[name].rule:
+        raise ViolationError(outcome.rule, outcome.details)
+    assert not outcome.rule, outcome.details
+
+
+@pytest.mark.long
+def test_a_seed_replays_the_same_run() -> None:
+    steps = avoid_known_faults(draw(14)).steps[:30]
+    first, again, other = (play(Plan(steps, seed, nodes=3)) for seed in (1, 1, 2))
+    assert first.fingerprint == again.fingerprint != other.fingerprint
