@@ -24,7 +24,7 @@ class KnownFault:
 KNOWN_FAULTS = {
     "a restart of the node process skips piped lines": KnownFault(
         "no piped line is dropped",
-        Plan([["pipe", 0, 300], ["sleep", 0.01], ["crash", 0, "node", 0], ["sleep", 20]]),
+        Plan([["pipe", 0, 300], ["crash", 0, "node", 15], ["sleep", 20]] * 4),
         '"pipe"',
     ),
     "the console ignores its input once its output is closed": KnownFault(

@@ -111,6 +111,7 @@ def find_export_difference(site: Site, own_names: list[str]) -> str:
     for zone in filter(lambda each: site.serial(0, each), (*ZONES, "lab.example.com")):
         (file := FOLDER / f"{zone}.export").write_text(site.cluster.say(0, f"EXPORT {zone}").out)
         lines.insert(0, f"LOAD {file} force")
+    site.transcript += (f"    copy> {line[:200]}" for line in lines)
     status, said = site.run_script(copy, 0, lines)
     if status:
         return f"the import fails: {said[-500:]}"
