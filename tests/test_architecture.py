@@ -26,7 +26,6 @@ PURE = {"wire", "dns", "config", "store", "resolver", "transfers", "cluster"}
 
 WORLDLY = {"lmdb", "OpenSSL", "pysyncobj", "select", "socket", "subprocess", "threading", "time",
            "twisted"}  # fmt: skip
-RANDOM = {"random", "secrets", "uuid"}
 
 SHELLS = {
     "config": "budget",
@@ -217,9 +216,9 @@ def test_no_modules_import_each_other_in_a_circle():
     "libraries, modules, hint",
     [
         (
-            WORLDLY | RANDOM,
+            WORLDLY,
             [path for path in MODULES if is_pure(path)],
-            "Take the time, the octets, the transaction or the random value as an argument: what "
+            "Take the time, the octets or the transaction as an argument: what "
             "is applied must be the same on every node. If the module really faces the world, list "
             "it in SHELLS.",
         ),

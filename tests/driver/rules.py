@@ -108,15 +108,17 @@ def find_export_difference(site: Site, own_names: list[str]) -> str:
     copy.start_all(zones=False)
     exported = site.cluster.say(0, "SETTINGS").lines
     lines = [line for line in exported if not re.match(r"SETTINGS (transfers|members|quiet)", line)]
-    for zone in filter(lambda each: site.serial(0, each), (*ZONES, "lab.example.com")):
-        (file := FOLDER / f"{zone}.export").write_text(site.cluster.say(0, f"EXPORT {zone}").out)
+    asked = *own_names, *(name for name in NAMES if not name.endswith(ZONES))
+    enclosing = [zone for zone in list_zones(site) if any(f"{n}.".endswith(zone) for n in asked)]
+    for zone in filter(lambda each: site.serial(0, each), enclosing):
+        (file := FOLDER / f"{zone}export").write_text(site.cluster.say(0, f"EXPORT {zone}").out)
         lines.insert(0, f"LOAD {file} force")
     site.transcript += (f"    copy> {line[:200]}" for line in lines)
     status, said = site.run_script(copy, 0, lines)
     if status:
         return f"the import fails: {said[-500:]}"
     site.cluster.say(0, "FLUSH all")
-    for name in (*own_names, *(name for name in NAMES if not name.endswith(ZONES))):
+    for name in asked:
         query = dns.message.make_query(name, "A", id=0)
         replies = [
             dns_client.exchange(each.ports[0], query, timeout_s=30) for each in (site.cluster, copy)

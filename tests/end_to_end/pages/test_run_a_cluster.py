@@ -19,7 +19,7 @@ pytestmark = MARKS
         "reference/upgrading-before-1.0.md",
         "development/releasing.md",
         "development/mutation.md",
-        "development/simulation.md",
+        "development/replication-simulation.md",
     ),
 )
 def test_what_the_manual_says_works(session: tuple[str, ...]) -> None:

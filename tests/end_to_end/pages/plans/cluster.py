@@ -195,6 +195,12 @@ PLANS = {
         checked={"./scripts/mutate": Check("it needs the package index", "check_script")},
     ),
     "development/simulation.md": Plan(
+        left_out={
+            "import pytest": "tests/end_to_end/test_simulated_time.py has it",
+            ".venv/bin/python -m tests.driver": "tests/driver/test_driver.py has it",
+        },
+    ),
+    "development/replication-simulation.md": Plan(
         before={"scripts/simulate": "go_to_a_checkout"},
         own_words={"--seeds 10000": "--seeds 2", "--seeds 1000": "--seeds 1"},
         checked={
