@@ -16,6 +16,8 @@ from tests.simulator.running import world
 
 RESEND_S, SENDS_MAX = 5, 5
 """How a primary repeats a NOTIFY that gets no reply."""
+RETRY_S = 30
+"""When a secondary asks again if it gets no serial."""
 
 
 def rrset(name, rrtype, *values, ttl_s=3600):
@@ -181,10 +183,14 @@ class Secondary(Server):
         self._has_news.set()
 
     def _refresh(self):
-        while self._has_news.wait():
+        failed = {}
+        while True:
+            self._has_news.wait(RETRY_S if failed else None)
             world().clock.sleep(0.1)
             self._has_news.clear()
-            zones, self._notified = self._notified, {}
+            zones, failed, self._notified = failed | self._notified, {}, {}
             for zone in zones:
-                if (serial := self._find_serial(zone)) is not None:
+                if (serial := self._find_serial(zone)) is None:
+                    failed[zone] = True
+                else:
                     self.serials[zone] = serial
