@@ -1,13 +1,14 @@
 """Steps that break something. Most faults begin after some turns of the simulation, and so in the
 middle of a later step."""
 
+import os
 import shutil
 import signal
 
 from tests.driver.site import PROCESSES
 from tests.driver.step import NODE, step
 from tests.simulator.namespace import FOLDER, mount_disk
-from tests.simulator.running import simulation
+from tests.simulator.running import simulation, world
 
 TURNS = 0, 3, 6, 10, 15, 25, 40, 100, 300
 KINDS_OF_PROCESS = "node", "node", *PROCESSES
@@ -149,5 +150,7 @@ def recover(run):
     run.site.stop(0)
     for n in run.site.nodes[1:]:
         run.site.erase(n)
+    for path in run.site.cluster.data_dir(0).rglob("*"):
+        os.utime(path, (world().clock.time(),) * 2)  # They tell when the node stopped.
     run.site.command(0, "recover", "--force-new-cluster", "--yes")
     run.begin_again()
