@@ -15,6 +15,9 @@ class Socket(socket.socket):
     def __init__(self, scheduler: Scheduler, family=-1, kind=-1, fileno=None):
         super().__init__(family, kind, fileno=fileno)
         self._scheduler = scheduler
+        if self.type == socket.SOCK_STREAM and self.family != socket.AF_UNIX:
+            # Nagle's algorithm waits for real timers.
+            self.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
     def _await(self, event):
         timeout_s = self.gettimeout()
