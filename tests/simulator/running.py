@@ -49,7 +49,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def simulated_module(request: pytest.FixtureRequest, no_thread_stays) -> Iterator[None]:
     """Run a marked module in a simulation."""
     if request.node.get_closest_marker("simulated"):
-        with simulating(request.config.getoption("seed")):
+        with simulating(request.config.getoption("seed")), pytest.MonkeyPatch.context() as patch:
+            patch.setattr("dns.message.time", world().clock)  # Its TSIG code accepts no clock.
             yield
     else:
         yield
