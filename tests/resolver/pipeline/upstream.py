@@ -1,10 +1,8 @@
 """A server for resolvers under test: says what it is told to when it is told to, and counts."""
 
 import contextlib
-import select
 import socket
 import threading
-import time
 
 import dns.flags
 import dns.message
@@ -13,6 +11,7 @@ import dns.rrset
 import msgspec
 
 from dns_node.resolver.from_config import read
+from tests.simulator.running import world
 
 SOA = "example. 60 SOA . . 1 2 3 4 60"
 
@@ -63,9 +62,9 @@ class Upstream:
         self.ignored_types = set()
         self.in_flight = self.in_flight_max = 0
         self._lock = threading.Lock()
-        self._udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self._udp = world().new_socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._udp.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 21)
-        self._tcp = socket.socket()
+        self._tcp = world().new_socket()
         for _ in range(20):
             self._udp.bind(("127.0.0.1", 0))
             self.port = self._udp.getsockname()[1]
@@ -73,7 +72,7 @@ class Upstream:
                 self._tcp.bind(("127.0.0.1", self.port))
                 break
             self._udp.close()
-            self._udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+            self._udp = world().new_socket(socket.AF_INET, socket.SOCK_DGRAM)
         self._tcp.listen(64)
         self._is_over = False
         self._waiting = []
@@ -98,8 +97,7 @@ class Upstream:
         self._udp.close()
 
     def _start(self, run, *args):
-        self._threads.append(threading.Thread(target=run, args=args))
-        self._threads[-1].start()
+        self._threads.append(world().start_thread("upstream", lambda: run(*args)))
 
     def reply_to(self, query, is_tcp=False):
         """Return the reply to a parsed query."""
@@ -133,8 +131,9 @@ class Upstream:
     def _serve(self):
         self._udp.setblocking(False)
         while not self._is_over:
-            due_s = self._waiting[0][0] - time.monotonic() if self._waiting else 0.05
-            select.select([self._udp], [], [], max(0.0, min(0.05, due_s)))
+            due_s = self._waiting[0][0] - world().clock.monotonic() if self._waiting else 0.05
+            wait_s = 0.005 if self.holds else max(0.0, min(0.05, due_s))
+            world().await_input([self._udp.fileno()], wait_s)
             with contextlib.suppress(BlockingIOError):
                 while True:
                     octets, peer = self._udp.recvfrom(4096)
@@ -145,8 +144,14 @@ class Upstream:
                     self.to_lose = max(0, self.to_lose - 1)
                     if self.delay_s is not None and not is_ignored:
                         reply = self.reply_to(query).to_wire()
-                        self._waiting.append((time.monotonic() + self.delay_s, reply, peer))
-            while not self.holds and self._waiting and self._waiting[0][0] <= time.monotonic():
+                        self._waiting.append(
+                            (world().clock.monotonic() + self.delay_s, reply, peer)
+                        )
+            while (
+                not self.holds
+                and self._waiting
+                and self._waiting[0][0] <= world().clock.monotonic()
+            ):
                 _, reply, peer = self._waiting.pop(0)
                 self.in_flight -= 1
                 with contextlib.suppress(OSError):
@@ -169,6 +174,6 @@ class Upstream:
                 while len(buffer) >= 2 and len(buffer) >= 2 + (size := buffer[0] << 8 | buffer[1]):
                     query = self._take(buffer[2 : 2 + size], peer[1], True)
                     buffer = buffer[2 + size :]
-                    time.sleep(self.delay_s or 0)
+                    world().clock.sleep(self.delay_s or 0)
                     reply = self.reply_to(query, True).to_wire()
                     connection.sendall(len(reply).to_bytes(2, "big") + reply)
