@@ -79,10 +79,10 @@ class _Node:
         ]}}  # fmt: skip
 
 
-def write_week(directories: Sequence[Path]) -> None:
+def write_week(directories: Sequence[Path], now_s: float | None = None) -> None:
     """Write the history of the week up to now into each data directory.  The last node was away
     for a day, and last night an upstream server failed for an hour."""
-    asyncio.run(_write(directories, time.time()))
+    asyncio.run(_write(directories, now_s or time.time()))
 
 
 async def _write(directories: Sequence[Path], end_s: float) -> None:
