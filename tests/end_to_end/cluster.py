@@ -11,6 +11,7 @@ import signal
 import subprocess
 import sys
 from collections import defaultdict
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -53,6 +54,36 @@ class CtlAnswer:
     def lines(self) -> list[str]:
         """The lines of standard output."""
         return self.out.splitlines()
+
+
+def start_node(words: list[str], folder: Path, **variables: str) -> NodeProcess:
+    """Start a node that is in no configuration file."""
+    if simulation():
+        return SimulatedNodeProcess(Machine(), words, folder, environment(**variables))
+    return NodeProcess([*PROGRAM, *words], folder, environment(**variables))
+
+
+def run_program(
+    words: Iterable[object],
+    folder: Path,
+    machine: Machine | None = None,
+    text: str = "",
+    deadline_s: float = 60.0,
+    **variables: str,
+) -> CtlAnswer:
+    """Run `dns-node` with *words* in *folder*, with *text* as its input."""
+    words, where = [*map(str, words)], environment(**variables)
+    if running := simulation():
+        child = running.run_program(machine or Machine(), words, folder, where)
+    else:
+        pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+        child = subprocess.Popen([*PROGRAM, *words], cwd=folder, env=where, **pipes)
+    with child:
+        try:
+            out, err = child.communicate(text.encode(), deadline_s)
+        finally:
+            child.kill()
+    return CtlAnswer(child.returncode, out.decode(), err.decode())
 
 
 class Cluster:
@@ -228,21 +259,9 @@ class Cluster:
         self, n: int, command: str, *words: object, text: str = "", deadline_s: float = 60.0
     ) -> CtlAnswer:
         """Run a subcommand of `dns-node` for node *n*, with *text* as its input."""
-        options, words = ("-n", str(n), "-c", str(self.config_file)), [*map(str, words)]
+        options = "-n", n, "-c", self.config_file
         words = (command, *options, *words) if command == "ctl" else (command, *words, *options)
-        if running := simulation():
-            child = running.run_program(self.machines[n], words, self.folder, environment())
-        else:
-            pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
-            child = subprocess.Popen(
-                [*PROGRAM, *words], cwd=self.folder, env=environment(), **pipes
-            )
-        with child:
-            try:
-                out, err = child.communicate(text.encode(), deadline_s)
-            finally:
-                child.kill()
-        return CtlAnswer(child.returncode, out.decode(), err.decode())
+        return run_program(words, self.folder, self.machines[n], text, deadline_s)
 
     def say(self, n: int, *words: str) -> CtlAnswer:
         """Like `ctl`, without a process for it: the same code, in this one."""

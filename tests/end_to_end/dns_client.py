@@ -1,9 +1,7 @@
 """Asking a nameserver: one question by dnspython, hundreds at once, or the real dig."""
 
-import selectors
 import socket
 import subprocess
-import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
@@ -139,19 +137,25 @@ class Sources:
         query = dns.message.make_query(name, rrtype)
         octets = query.to_wire()
         tally = Tally()
-        with selectors.DefaultSelector() as selector:
-            for source in self._sockets:
+        waiting = {}
+        for source in self._sockets:
+            try:
+                source.send(octets)
+                waiting[source.fileno()] = source
+            except OSError:
+                tally.unanswered += 1
+        while waiting and (ready := world().await_input(waiting, timeout_s)):
+            for descriptor in ready:
                 try:
-                    source.send(octets)
+                    reply = dns.message.from_wire(waiting[descriptor].recv(65_535))
                 except OSError:
                     tally.unanswered += 1
-                    continue
-                selector.register(source, selectors.EVENT_READ)
-            end = time.monotonic() + timeout_s
-            while selector.get_map() and time.monotonic() < end:
-                for key, _ in selector.select(max(0.0, end - time.monotonic())):
-                    _take_reply(selector, key.fileobj, query, rrtype, tally)
-            tally.unanswered += len(selector.get_map())
+                else:
+                    if reply.id != query.id:
+                        continue  # A late reply of an earlier round.
+                    tally.replies.append((rcode_text(reply), tuple(values(reply, rrtype))))
+                del waiting[descriptor]
+        tally.unanswered += len(waiting)
         return tally
 
     def close(self) -> None:
@@ -164,19 +168,3 @@ class Sources:
 
     def __exit__(self, *_: object) -> None:
         self.close()
-
-
-def _take_reply(selector, source, query, rrtype: str, tally: Tally) -> None:  # type: ignore[no-untyped-def]
-    try:
-        octets = source.recv(65_535)
-    except BlockingIOError:
-        return
-    except OSError:
-        selector.unregister(source)
-        tally.unanswered += 1
-        return
-    if octets[:2] != query.to_wire()[:2]:
-        return  # a late reply of an earlier round
-    reply = dns.message.from_wire(octets)
-    selector.unregister(source)
-    tally.replies.append((rcode_text(reply), tuple(values(reply, rrtype))))

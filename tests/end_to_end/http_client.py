@@ -2,6 +2,9 @@
 
 import http.client
 import json
+import ssl
+from contextlib import closing, suppress
+from pathlib import Path
 from typing import Any
 
 from tests.end_to_end.cluster import Cluster
@@ -15,6 +18,48 @@ def connect(
     connection = http.client.HTTPConnection(host, port)
     connection.sock = world().connect((host, port), timeout_s)
     return connection
+
+
+def fetch(
+    port: int,
+    target: str,
+    method: str = "GET",
+    body: bytes | str | None = None,
+    headers: dict[str, str] | None = None,
+    host: str = "127.0.0.1",
+) -> tuple[int, bytes]:
+    """Return the status and the body of the reply to one request."""
+    with closing(connect(port, host, 60)) as connection:
+        connection.request(method, target, body, headers or {})
+        reply = connection.getresponse()
+        return reply.status, reply.read()
+
+
+class _TlsSocket(ssl.SSLSocket):
+    """Waits for input through the world."""
+
+    def do_handshake(self) -> None:
+        self._complete(super().do_handshake)
+
+    def read(self, *arguments):
+        return self._complete(super().read, *arguments)
+
+    def _complete(self, call, *arguments):
+        self.setblocking(False)
+        while True:
+            with suppress(ssl.SSLWantReadError):
+                return call(*arguments)
+            if not world().await_input([self.fileno()], 20):
+                raise TimeoutError
+
+
+def connect_tls(port: int, certificate: Path, protocol: str) -> ssl.SSLSocket:
+    """Return a connection to localhost, which must have the *certificate*."""
+    context = ssl.create_default_context(cafile=certificate)
+    context.sslsocket_class = _TlsSocket
+    context.set_alpn_protocols([protocol])
+    plain = world().connect(("127.0.0.1", port), 20)
+    return context.wrap_socket(plain, server_hostname="localhost")
 
 
 class Http:

@@ -1,14 +1,14 @@
 """Writers and DNS clients that go on while something is done to a cluster."""
 
-import threading
 from dataclasses import dataclass, field
+from functools import partial
 
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.dns_client import NOT_YET, ask, rcode_text, values
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import world
 
 WRITERS = 2
-STARVED_MS = 400
 DONE, REFUSED, UNKNOWN, NO_NODE = range(4)
 
 
@@ -27,11 +27,9 @@ class Load:
 
     def begin(self) -> "Load":
         """Start two writers and two DNS clients."""
-        self._stop = threading.Event()
+        self._stop = world().new_event()
         works = [(self._write, n) for n in range(WRITERS)] + [(self._ask, n) for n in range(2)]
-        self._threads = [threading.Thread(target=work, args=(n,)) for work, n in works]
-        for thread in self._threads:
-            thread.start()
+        self._threads = [world().start_thread("load", partial(work, n)) for work, n in works]
         return self
 
     def end(self) -> None:
@@ -97,12 +95,6 @@ def stop_and_start(cluster: Cluster, load: Load, n: int, number: int) -> None:
     eventually(lambda: len(load.acknowledged) > count + 20, 20, "writes without it")
     cluster.restart(n)
     eventually(lambda: has_caught_up(cluster, n), 20, f"node {n} to catch up", 0.1)
-
-
-def is_starved(cluster: Cluster) -> bool:
-    """Whether the machine gave a node no time for so long that any cluster would elect."""
-    reactors = [cluster.status(n)["reactor"] for n in cluster.processes]
-    return max(int(text.split(",")[0].split()[-1]) for text in reactors) > STARVED_MS
 
 
 def check_nothing_lost(cluster: Cluster, load: Load) -> None:

@@ -7,6 +7,8 @@ import threading
 from contextlib import suppress
 from urllib.parse import urlencode
 
+from tests.end_to_end.http_client import fetch
+
 ADMIN = "/CMD_API_DNS_ADMIN"
 
 
@@ -51,13 +53,8 @@ class Panel:
         self, port: int, method: str, target: str, body: bytes | str = b"", **more: str
     ) -> tuple[int, str]:
         """Return status and body of the reply to any request; *more* are further headers."""
-        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
-        try:
-            connection.request(method, target, body, self._headers | more)
-            reply = connection.getresponse()
-            return reply.status, reply.read().decode()
-        finally:
-            connection.close()
+        status, reply = fetch(port, target, method, body, self._headers | more)
+        return status, reply.decode()
 
     def ask(self, port: int, method: str = "POST", **fields: str) -> str:
         """Return the reply to CMD_API_DNS_ADMIN with *fields* in the address."""

@@ -1,11 +1,11 @@
 """A real PowerDNS server on 127.0.0.1, and requests to its API or to one that is like it."""
 
-import http.client
 import json
 import sqlite3
 from pathlib import Path
 from typing import Any
 
+from tests.end_to_end.http_client import connect
 from tests.end_to_end.ports import free_ports
 from tests.integrations.backends.servers import Server
 
@@ -67,7 +67,7 @@ def ask(
 ) -> tuple[int, str | None, Any]:
     """Return the status, the type and the JSON or text of a reply.  A *body* that is a text is sent
     as it is."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
+    connection = connect(port, timeout_s=30)
     octets = body if body is None or isinstance(body, str) else json.dumps(body)
     try:
         connection.request(method, target, octets, {"X-API-Key": key, **headers})

@@ -115,6 +115,11 @@ class Lines:
         with self._news:
             return self._lines[position:]
 
+    def until_end(self) -> list[str]:
+        """Wait for the end of the pipe, and return all lines."""
+        self._thread.join(10)
+        return self.since()
+
     def wait_for(self, pattern: str, after: int = 0, deadline_s: float = 20.0) -> tuple[int, str]:
         """Return position (after the line) and text of the first line that *pattern* is found in.
 
@@ -223,6 +228,10 @@ class NodeProcess:
     def wait(self, deadline_s: float = 15.0) -> int:
         """Return the exit status; subprocess.TimeoutExpired when it goes on running."""
         return self._popen.wait(deadline_s)
+
+    def output(self) -> str:
+        """Return all that it has printed, once it has ended."""
+        return "\n".join(self.err.until_end() + self.out.until_end())
 
     def left_over(self) -> list[int]:
         """Return the processes of this node that still run."""

@@ -7,10 +7,9 @@ import pytest
 
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
-from tests.end_to_end.load import is_starved
 from tests.end_to_end.waiting import always, eventually
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 REFUSED = 1
 NO_LEADER_S = 4.0
@@ -23,7 +22,6 @@ def members(cluster: Cluster, n: int) -> set[str]:
     return {word for word in words if word.isdigit()}
 
 
-@pytest.mark.slow  # it has to be alone: a node that gets no time loses the lead again
 def test_a_leader_that_is_removed_hands_over_and_says_that_it_was_removed(
     cluster_of: ClusterOf,
 ) -> None:
@@ -42,7 +40,7 @@ def test_a_leader_that_is_removed_hands_over_and_says_that_it_was_removed(
     log.wait_for("leads the cluster", before)
     lines = log.since(before)
     followed = [line for line in lines if "leads" in line or "no longer the leader" in line]
-    assert len(followed) == 1 or is_starved(cluster)
+    assert len(followed) == 1
     cluster.done(rest[1], "ADD:", "after.example.com", "A", "192.0.2.9", "wait=all")
 
     # What it has it goes on answering; changes it refuses.
@@ -55,7 +53,7 @@ def test_a_leader_that_is_removed_hands_over_and_says_that_it_was_removed(
     started.out.wait_for(rf"REMOVED: node {leader} was removed")
     term = int(cluster.status(rest[0])["term"])
     always(lambda: members(cluster, rest[0]) == set(map(str, rest)), 1.0, "two members")
-    assert int(cluster.status(rest[0])["term"]) == term or is_starved(cluster)
+    assert int(cluster.status(rest[0])["term"]) == term
 
 
 def test_an_emptied_node_has_no_vote_under_its_old_id_until_a_leader_binds_it_again(

@@ -1,15 +1,17 @@
 """Three nodes check two web servers, and answer with those that are up."""
 
-import urllib.request
 from collections.abc import Iterator
 
 import pytest
 
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
+from tests.end_to_end.http_client import fetch
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import always
 from tests.end_to_end.web_servers import WebServer
+
+pytestmark = pytest.mark.simulated
 
 NAME = "www.shop.example"
 ONE, TWO = "127.0.0.11", "127.0.0.12"
@@ -50,8 +52,8 @@ def test_members_go_and_come_back_whoever_leads(
     assert servers[1].requests[0] == (f"{NAME}:{servers[0].port}", "/health")
     assert f"{ONE}: connection refused, from " in cluster.done(1, "HISTORY").out
     cluster.processes[2].err.wait_for(f"ALARM: .*{NAME}.*{ONE}")
-    with urllib.request.urlopen(f"http://{ONE}:{port}/metrics") as reply:
-        assert f'pool_member_up{{address="{ONE}",pool="{NAME}."}} 0' in reply.read().decode()
+    metrics = fetch(port, "/metrics", host=ONE)[1].decode()
+    assert f'pool_member_up{{address="{ONE}",pool="{NAME}."}} 0' in metrics
 
     revision = cluster.wait_equal()
     cluster.done(0, "MOVE-LEADER")

@@ -7,7 +7,7 @@ import pytest
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.load import WRITERS, Load, check_nothing_lost, stop_and_start
 
-pytestmark = pytest.mark.soak
+pytestmark = [pytest.mark.simulated, pytest.mark.soak]
 
 
 def test_one_node_after_the_other_restarts_and_no_acknowledged_change_or_dns_answer_is_lost(

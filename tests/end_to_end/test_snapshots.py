@@ -10,11 +10,12 @@ import pytest
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import ask, values
-from tests.end_to_end.load import Load, check_nothing_lost, has_caught_up, is_starved
+from tests.end_to_end.load import Load, check_nothing_lost, has_caught_up
 from tests.end_to_end.waiting import eventually
 from tests.simulation.noise import noise
+from tests.simulator.running import world
 
-pytestmark = pytest.mark.soak
+pytestmark = [pytest.mark.simulated, pytest.mark.soak]
 
 RECORDS = 30_000
 REPLY_S = 2.0
@@ -24,7 +25,7 @@ class Askers:
     """One DNS client per node; it asks on and on, and every question has to be answered."""
 
     def __init__(self, cluster: Cluster):
-        self._cluster, self._over = cluster, threading.Event()
+        self._cluster, self._over = cluster, world().new_event()
         self._threads: list[threading.Thread] = []
         self.answers: dict[int, int] = {}
         self.failed: list[str] = []
@@ -32,8 +33,7 @@ class Askers:
     def ask(self, n: int) -> None:
         """Ask node *n* from here on."""
         self.answers[n] = 0
-        self._threads.append(threading.Thread(target=self._ask, args=(n,)))
-        self._threads[-1].start()
+        self._threads.append(world().start_thread("asker", lambda: self._ask(n)))
 
     def end(self) -> None:
         """Stop."""
@@ -128,5 +128,4 @@ def test_a_laggard_and_an_emptied_node_get_the_store_while_writes_and_answers_go
         askers.end()
         load.end()
     check_nothing_lost(cluster, load)
-    elections = int(cluster.status(leader)["term"]) - term
-    assert elections == 0 or is_starved(cluster)
+    assert int(cluster.status(leader)["term"]) == term

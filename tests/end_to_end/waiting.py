@@ -1,6 +1,7 @@
 """Waiting for a condition with a deadline, instead of sleeping and hoping."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import TypeVar
 
 from tests.simulator.running import world
@@ -51,3 +52,22 @@ def always(ask: Callable[[], object], for_s: float, what: str = "") -> None:
         answer = ask()
         assert answer, f"no longer true: {what or ask!r}; answer: {answer!r}"
         world().clock.sleep(_POLL_S)
+
+
+@contextmanager
+def repeating(pause_s: float, *steps: Callable[[], object]) -> Iterator[None]:
+    """Repeat each step in a thread of its own until the block ends, and then raise any error."""
+    is_over = world().new_event()
+
+    def repeat(step: Callable[[], object]) -> None:
+        while not is_over.wait(pause_s):
+            step()
+
+    with world().new_pool("repeating", len(steps)) as pool:
+        outcomes = [pool.submit(repeat, each) for each in steps]
+        try:
+            yield
+        finally:
+            is_over.set()
+    for each in outcomes:
+        each.result()
