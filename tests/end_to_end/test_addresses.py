@@ -1,21 +1,26 @@
 """Where a node listens: several addresses, wildcards, IPv6."""
 
+import socket
+
 import dns.message
-import dns.query
 import pytest
 
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import NOT_YET, values
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import world
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 def ask(host: str, port: int, tcp: bool = False) -> list[str]:
-    """Return the address of example.com; dnspython takes a UDP reply from *host* only."""
-    query = dns.message.make_query("example.com", "A")
-    via = dns.query.tcp if tcp else dns.query.udp
-    return values(via(query, host, port=port, timeout=2))
+    """Return the address of example.com. The connected socket takes replies from *host* only."""
+    family = socket.AF_INET6 if ":" in host else socket.AF_INET
+    with world().new_socket(family, socket.SOCK_STREAM if tcp else socket.SOCK_DGRAM) as link:
+        link.settimeout(2)
+        link.connect((host, port))
+        link.sendall(dns.message.make_query("example.com", "A").to_wire(prepend_length=tcp))
+        return values(dns.message.from_wire(link.recv(4096)[2 if tcp else 0 :]))
 
 
 def test_on_a_wildcard_address_replies_leave_from_the_address_that_was_asked(

@@ -1,24 +1,20 @@
 """ALIAS records have the addresses of their targets, also in signed zones."""
 
-import json
 from collections.abc import Iterator
 
 import pytest
 
-from tests.end_to_end.clocks import SEAM
-from tests.end_to_end.cluster import ROOT, Cluster
+from tests.end_to_end.cluster import Cluster
+
+pytestmark = pytest.mark.simulated
 
 TIMEOUT_S = 60.0
-PAUSES = {"dns_node.features.aliases.refresh": {"LEAST_S": 5.0}}
-"""Otherwise a target is looked up only every 30 seconds."""
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """Two nodes with a target and an ALIAS at the apex of another zone."""
     cluster = Cluster(tmp_path_factory.mktemp("aliases"), nodes=2)
-    for n in cluster.ports:
-        cluster.variables[n] = {"PYTHONPATH": f"{SEAM}:{ROOT}", "TEST_PAUSES": json.dumps(PAUSES)}
     try:
         cluster.start_all()
         cluster.done(0, "ADD:", "lb.target.example", "1", "A", "192.0.2.1")
@@ -36,7 +32,6 @@ def test_the_apex_has_the_addresses_of_the_target(cluster: Cluster) -> None:
     assert "the addresses of lb.target.example." in cluster.done(0, "HISTORY", "shop.example").out
 
 
-@pytest.mark.slow
 def test_new_addresses_of_the_target_follow_and_the_last_ones_stay(cluster: Cluster) -> None:
     cluster.done(0, "ADD:", "lb.target.example", "AAAA", "2001:db8::1")
     cluster.done(0, "REPLACE:", "lb.target.example", "1", "A", "192.0.2.2")

@@ -2,32 +2,25 @@
 
 import shutil
 import signal
-import subprocess
-import sys
-import threading
 from pathlib import Path
 
 import pytest
 
 from dns_node.cluster.members.membership_driver import DISCOVERY_S
-from tests.end_to_end.cluster import ROOT, Cluster, environment
+from tests.end_to_end.cluster import ROOT, Cluster, run_program
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import NOT_YET
-from tests.end_to_end.waiting import always, eventually
+from tests.end_to_end.waiting import always, eventually, repeating
 from tests.features.backups.places import is_sound
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 def command(cluster: Cluster, *words: str) -> str:
     """Run a subcommand of dns-node; return what it printed, AssertionError unless it worked."""
-    done = subprocess.run(
-        [sys.executable, "-m", "dns_node", *words],
-        cwd=ROOT, env=environment(), timeout=30, capture_output=True, text=True,
-        stdin=subprocess.DEVNULL,
-    )  # fmt: skip
-    assert done.returncode == 0, done
-    return done.stdout
+    done = run_program(words, ROOT)
+    assert done.status == 0, done
+    return done.out
 
 
 def of_node(cluster: Cluster, n: int) -> tuple[str, ...]:
@@ -51,13 +44,6 @@ def serial(cluster: Cluster, n: int) -> int:
     return int(cluster.values(n, "example.com", "SOA")[0].split()[2])
 
 
-def write_on(cluster: Cluster, stopped: threading.Event, outcomes: list[int]) -> None:
-    """Change records at node 1 until *stopped*."""
-    while not stopped.is_set():
-        name = f"w{len(outcomes)}.example.com"
-        outcomes.append(cluster.say(1, "ADD:", name, "A", "192.0.2.1").status)
-
-
 def test_a_running_cluster_is_backed_up_and_restored_as_a_new_one_that_others_join(
     cluster_of: ClusterOf, tmp_path: Path
 ) -> None:
@@ -67,18 +53,16 @@ def test_a_running_cluster_is_backed_up_and_restored_as_a_new_one_that_others_jo
         old.done(i % 2, "ADD:", f"b{i}.example.com", "60", "A", f"192.0.2.{i}", "wait=all")
     revision = old.status(0)["revision"]
     outcomes: list[int] = []
-    stopped = threading.Event()
-    writer = threading.Thread(target=write_on, args=(old, stopped, outcomes))
-    writer.start()
-    try:
+
+    def write() -> None:
+        outcomes.append(old.say(1, f"ADD: w{len(outcomes)}.example.com A 192.0.2.1").status)
+
+    with repeating(0.01, write):
         eventually(lambda: len(outcomes) > 5, 10, "writes")
         file = tmp_path / "backup"
         said = back_up(old, 0, file)
         count = len(outcomes)
         eventually(lambda: len(outcomes) > count, 10, "writes after it")
-    finally:
-        stopped.set()
-        writer.join(20)
     assert set(outcomes) == {0} and "revision" in said
     assert command(old, "backup", "verify", str(file)).endswith("good\n")
     old_uuid = said.split("of cluster ")[1].split(",")[0]

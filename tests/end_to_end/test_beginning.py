@@ -1,12 +1,15 @@
 """Requests in the first seconds of a cluster are carried out, not refused."""
 
-import http.client
-from concurrent.futures import ThreadPoolExecutor
+import pytest
 
 from tests.end_to_end.cluster import Cluster, CtlAnswer
 from tests.end_to_end.conftest import ClusterOf
+from tests.end_to_end.http_client import fetch
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import world
+
+pytestmark = pytest.mark.simulated
 
 NO_NODE = 3
 REQUESTS = (
@@ -31,20 +34,16 @@ def first_answer(cluster: Cluster, n: int, *words: str) -> CtlAnswer:
 
 def may_write(port: int) -> bool:
     """Return what /health/write says at *port*."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=20)
     try:
-        connection.request("GET", "/health/write")
-        return connection.getresponse().status == 200
+        return fetch(port, "/health/write")[0] == 200
     except OSError:
         return False
-    finally:
-        connection.close()
 
 
 def test_a_new_cluster_carries_out_what_is_asked_of_it_first(cluster_of: ClusterOf) -> None:
     (port,) = free_ports(1)
     cluster = cluster_of(node_settings={1: {"http_loc": f"127.0.0.1:{port}"}})
-    with ThreadPoolExecutor(len(REQUESTS)) as threads:
+    with world().new_pool("clients", len(REQUESTS)) as threads:
         for n in cluster.ports:
             cluster.start(n)
         asked = [threads.submit(first_answer, cluster, 1, *words) for words in REQUESTS]

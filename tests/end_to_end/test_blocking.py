@@ -3,27 +3,27 @@
 import gzip
 import json
 import os
-import threading
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from http.server import SimpleHTTPRequestHandler
 from pathlib import Path
 from typing import Any
-from urllib.error import HTTPError
-from urllib.request import Request, urlopen
 
 import dns.message
-import dns.query
 import pytest
 
 from tests.end_to_end.cluster import Cluster
-from tests.end_to_end.dns_client import rcode_text
+from tests.end_to_end.dns_client import exchange, rcode_text
+from tests.end_to_end.http_client import fetch
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.resetting import reset
 from tests.end_to_end.waiting import eventually
+from tests.end_to_end.web_servers import Listener
 from tests.resolver.pipeline.upstream import Upstream
+from tests.simulator.running import world
+
+pytestmark = pytest.mark.simulated
 
 
 class _Quiet(SimpleHTTPRequestHandler):
@@ -49,13 +49,8 @@ class Blocking:
     ) -> tuple[int, dict[str, Any]]:
         """Send a request; return the status of the reply and its JSON."""
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": kind}
-        url = f"http://127.0.0.1:{self.http_port}/v1/{path}"
-        request = Request(url, octets, headers, method=method)
-        try:
-            with urlopen(request, timeout=20) as reply:
-                return reply.status, json.loads(reply.read())
-        except HTTPError as error:
-            return error.code, json.loads(error.read())
+        status, reply = fetch(self.http_port, f"/v1/{path}", method, octets, headers)
+        return status, json.loads(reply)
 
     def follow(self, *lists: str) -> None:
         """Put exactly these lists in force."""
@@ -65,7 +60,7 @@ class Blocking:
     def blocks(self, name: str) -> bool:
         """Return whether a client is told that *name* does not exist."""
         query = dns.message.make_query(name, "A")
-        reply = dns.query.udp(query, "127.0.0.1", 5, self.cluster.ports[0])
+        reply = exchange(self.cluster.ports[0], query, timeout_s=5)
         return rcode_text(reply) == "NXDOMAIN"
 
     def wait_blocked(self, *names: str) -> None:
@@ -104,11 +99,8 @@ def blocking(shared_node: tuple[Cluster, int], tmp_path: Path) -> Iterator[Block
     reset(cluster)
     eventually(lambda: "no policy zones" in cluster.say(0, "POLICY").out, 30, "the lists to go")
     eventually(lambda: "hosts.txt" not in cluster.say(0, "STATUS").out, 30, "their alarms to end")
-    with ThreadingHTTPServer(("127.0.0.1", 0), partial(_Quiet, directory=str(tmp_path))) as web:
-        made = Blocking(cluster, port, web.server_port, tmp_path)
-        threading.Thread(target=web.serve_forever, args=(0.05,), daemon=True).start()
-        yield made
-        web.shutdown()
+    with Listener(partial(_Quiet, directory=str(tmp_path))) as web:
+        yield Blocking(cluster, port, web.server_port, tmp_path)
 
 
 def test_four_lists_of_all_kinds_block_at_once_and_after_a_restart(blocking: Blocking) -> None:
@@ -188,7 +180,7 @@ def test_of_a_list_and_a_zone_that_are_made_at_once_one_stays_whole(blocking: Bl
     for number in range(8):
         name = f"n{number}.test-zone"
         zone = json.dumps({"name": name}).encode()
-        with ThreadPoolExecutor(2) as pool:
+        with world().new_pool("clients", 2) as pool:
             listed = pool.submit(blocking.upload, name, "ads.example")
             made = pool.submit(blocking.send, "POST", "zones", zone)
         assert sorted([listed.result()[0], made.result()[0]]) == [200, 409]
@@ -200,7 +192,7 @@ def test_of_a_list_and_a_zone_that_are_made_at_once_one_stays_whole(blocking: Bl
 
 def test_lists_that_are_uploaded_at_once_are_all_in_force(blocking: Blocking) -> None:
     names = [f"ads{number}.test-zone" for number in range(5)]
-    with ThreadPoolExecutor(len(names)) as pool:
+    with world().new_pool("clients", len(names)) as pool:
         sent = [pool.submit(blocking.upload, f"l{n}.rpz", name) for n, name in enumerate(names)]
     assert [each.result()[0] for each in sent] == [200] * len(names)
     blocking.wait_blocked(*names)
@@ -246,7 +238,7 @@ def test_an_allow_list_with_a_password_beats_a_gzipped_upload(blocking: Blocking
     cluster.done(0, "WHY", "ads.example")
     assert count() == before + 20
     query = dns.message.make_query("ads.example", "A")
-    [soa] = dns.query.udp(query, "127.0.0.1", 5, cluster.ports[0]).authority
+    [soa] = exchange(cluster.ports[0], query, timeout_s=5).authority
     assert (soa.name, soa.ttl) == (query.question[0].name, 10)
     cluster.done(0, "POLICY", "update")
     eventually(lambda: not blocking.blocks("ads.example"), 20, "the list to be updated")

@@ -5,11 +5,13 @@ import signal
 from collections.abc import Iterator
 
 import dns.message
-import dns.query
 import pytest
 
 from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.dns_client import exchange
 from tests.end_to_end.waiting import eventually
+
+pytestmark = pytest.mark.simulated
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +30,7 @@ def test_a_setting_holds_on_all_nodes_but_those_whose_file_has_the_key(
 
     def version(n: int) -> list[str]:
         query = dns.message.make_query("version.bind", "TXT", "CH")
-        reply = dns.query.udp(query, "127.0.0.1", port=cluster.ports[n], timeout=5.0)
+        reply = exchange(cluster.ports[n], query, timeout_s=5.0)
         return [rdata.to_text() for rrset in reply.answer for rdata in rrset]
 
     assert version(0) == ['"dns-node"']

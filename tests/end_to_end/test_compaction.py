@@ -9,6 +9,8 @@ from dns_node.features.storage.compaction import has_room
 from dns_node.store.generation import current_generation, generation_path
 from tests.end_to_end.waiting import eventually
 
+pytestmark = pytest.mark.simulated
+
 MIB = 1 << 20
 
 
@@ -17,7 +19,6 @@ def test_a_copy_neither_fills_the_disk_nor_stops_changes(free_mib, fits):
     assert has_room(Space(free_mib * MIB, 9000 * MIB, 500 * MIB), 200 * MIB, 256) == fits
 
 
-@pytest.mark.slow
 def test_the_store_shrinks_while_changes_go_on(cluster_of):
     cluster = cluster_of(nodes=1, settings={"history": {"size_max_mib": 1}})
     cluster.start_all(zones=False)

@@ -1,9 +1,7 @@
 """DirectAdmin servers send their zones to a real cluster."""
 
-import socket
-import threading
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 from urllib.parse import urlencode
 
@@ -13,8 +11,9 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.panel import ADMIN, Panel, send_zones, zone_text
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import world
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 class Hosting:
@@ -116,7 +115,7 @@ def test_a_zone_belongs_to_one_server(hosting: Hosting, panel: Panel) -> None:
 def test_a_zone_that_is_sent_to_all_nodes_at_once_is_taken_by_all(
     hosting: Hosting, panel: Panel
 ) -> None:
-    with ThreadPoolExecutor(3) as pool:
+    with world().new_pool("clients", 3) as pool:
         for serial in (2026122101, 2026122105, 2026122103):  # Even one from a backup counts.
             text = zone_text("all.test", serial, f"192.0.2.{serial % 100}")
             sent = [pool.submit(panel.push, port, "all.test", text) for port in hosting.ports]
@@ -194,7 +193,7 @@ def test_strangers_get_in_neither_with_a_wrong_token_nor_with_a_large_body(
     big = zone_text("big.test") + "".join(
         f"h{n}\t300\tIN\tA\t192.0.2.{n % 250}\n" for n in range(10_000)
     )
-    with socket.create_connection(("127.0.0.1", hosting.ports[2]), 20) as link:
+    with world().connect(("127.0.0.1", hosting.ports[2]), 20) as link:
         link.sendall(f"POST {target} HTTP/1.1\r\nHost: x\r\nContent-Length: {len(big)}\r\n\r\n"
                      .encode() + big[:70_000].encode())  # fmt: skip
         assert link.recv(100).startswith(b"HTTP/1.1 413")
@@ -210,15 +209,9 @@ def test_acknowledged_zones_outlive_nodes_that_are_killed_in_turn(tmp_path: Path
         cluster.start_all(zones=False)
         panel = hosting.panel("da1", "da1.hoster.test")
         done: dict[str, str] = {}
-        stop = threading.Event()
-        senders = [
-            threading.Thread(
-                target=send_zones, args=(panel, hosting.ports, "test", first, done, stop)
-            )
-            for first in range(4)
-        ]
-        for sender in senders:
-            sender.start()
+        stop = world().new_event()
+        send = partial(send_zones, panel, hosting.ports, "test", done=done, stop=stop)
+        senders = [world().start_thread("panel", partial(send, first)) for first in range(4)]
         try:
             for n in (0, 1, 2):
                 before = len(done)

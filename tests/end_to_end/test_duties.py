@@ -1,11 +1,8 @@
 """What nodes do beside answering: statistics, backups, jobs, word of alarms, profiles."""
 
 import json
-import socket
-import ssl
-import threading
 from collections.abc import Iterator
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from typing import Any
 
@@ -16,11 +13,13 @@ import pytest
 from dns_node.cluster.members.key_exchange import read_keys
 from dns_node.features.backups.backup import verify
 from tests.end_to_end.cluster import Cluster
-from tests.end_to_end.http_client import Http
+from tests.end_to_end.http_client import Http, connect_tls
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
+from tests.end_to_end.web_servers import Listener
+from tests.simulator.running import world
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 ASYNC = {"Prefer": "respond-async"}
 
@@ -81,7 +80,6 @@ def test_a_backup_is_made_as_a_job_downloaded_and_replaced_by_the_next(
     assert names_of_backups(served, 1) == []
 
 
-@pytest.mark.long
 def test_every_voter_backs_itself_up_and_raises_an_alarm_when_it_can_not(served: Http) -> None:
     cluster = served.cluster
     (cluster.folder / "kept-2").write_text("no directory")
@@ -109,12 +107,12 @@ def test_a_large_zone_is_imported_as_a_job_that_tells_its_progress(served: Http)
     assert status == 409, "what is refused at once is no job"
 
 
-class Receiver(ThreadingHTTPServer):
+class Receiver(Listener):
     """A webhook that refuses the first request."""
 
     def __init__(self) -> None:
         self.received: list[Any] = []
-        super().__init__(("127.0.0.1", 0), _Handler)
+        super().__init__(_Handler)
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -130,10 +128,8 @@ class _Handler(BaseHTTPRequestHandler):
         """Print nothing."""
 
 
-@pytest.mark.long
 def test_a_lost_member_is_missing_in_the_statistics_and_the_webhook_is_told(served: Http) -> None:
     cluster, receiver = served.cluster, Receiver()
-    threading.Thread(target=receiver.serve_forever).start()
     try:
         url = f"http://127.0.0.1:{receiver.server_port}/alarms"
         cluster.done(0, "SETTINGS", "alarms.webhook", url)
@@ -161,21 +157,12 @@ def test_a_lost_member_is_missing_in_the_statistics_and_the_webhook_is_told(serv
         states = [told("0"), told("1")]
         assert sorted(map(len, states)) == [2, 3], "what was refused is sent again, nothing else"
     finally:
-        receiver.shutdown()
         receiver.server_close()
 
 
 def test_one_profile_is_made_at_a_time(served: Http) -> None:
-    found: list[tuple[int, str]] = []
-
-    def ask() -> None:
-        found.append(served.ask(0, "GET", "/v1/debug/profile?seconds=1"))
-
-    asking = [threading.Thread(target=ask) for _ in range(2)]
-    for thread in asking:
-        thread.start()
-    for thread in asking:
-        thread.join()
+    with world().new_pool("clients", 2) as pool:
+        found = pool.map(lambda _: served.ask(0, "GET", "/v1/debug/profile?seconds=1"), range(2))
     (_, text), (status, _) = sorted(found, key=lambda reply: reply[0])
     assert "tottime" in text and "dns_node/" in text and status == 409
     status, text = served.ask(0, "GET", "/v1/debug/profile?seconds=1&kind=memory")
@@ -183,10 +170,7 @@ def test_one_profile_is_made_at_a_time(served: Http) -> None:
 
 
 def test_events_come_over_http_2_too(served: Http) -> None:
-    context = ssl.create_default_context(cafile=str(served.cluster.data_dir(1) / "https.pem"))
-    context.set_alpn_protocols(["h2"])
-    plain = socket.create_connection(("127.0.0.1", served.ports[1]), timeout=20)
-    with context.wrap_socket(plain, server_hostname="localhost") as client:
+    with connect_tls(served.ports[1], served.cluster.data_dir(1) / "https.pem", "h2") as client:
         connection = h2.connection.H2Connection()
         connection.initiate_connection()
         connection.send_headers(1, [

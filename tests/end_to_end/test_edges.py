@@ -6,7 +6,7 @@ import pytest
 
 from tests.end_to_end.conftest import ClusterOf
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 def test_an_edge_serves_and_takes_changes_and_the_others_need_it_for_nothing(

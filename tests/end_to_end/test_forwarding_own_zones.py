@@ -2,11 +2,13 @@
 
 import dns.flags
 import dns.message
-import dns.query
+import pytest
 
 from tests.end_to_end.conftest import ClusterOf
-from tests.end_to_end.dns_client import HOST
+from tests.end_to_end.dns_client import exchange
 from tests.resolver.pipeline.upstream import Upstream
+
+pytestmark = pytest.mark.simulated
 
 
 def test_aliases_and_delegations_lead_to_the_upstream(cluster_of: ClusterOf) -> None:
@@ -21,6 +23,6 @@ def test_aliases_and_delegations_lead_to_the_upstream(cluster_of: ClusterOf) -> 
         cluster.done(0, "ADD:", "cloud.corp.example", "NS", "no.other.example.")
         for name, has_aa in (("shop.corp.example", True), ("app.cloud.corp.example", False)):
             query = dns.message.make_query(name, "A")
-            reply = dns.query.udp(query, HOST, port=cluster.ports[0], timeout=20)
+            reply = exchange(cluster.ports[0], query, timeout_s=20)
             assert str(reply.answer[-1][0]) == server.address
             assert bool(reply.flags & dns.flags.AA) == has_aa

@@ -6,8 +6,9 @@ import socket
 import pytest
 
 from tests.end_to_end.conftest import ClusterOf
+from tests.simulator.running import world
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 def test_a_founder_that_waits_says_for_whom_and_lets_the_service_manager_go_on(
@@ -15,7 +16,7 @@ def test_a_founder_that_waits_says_for_whom_and_lets_the_service_manager_go_on(
 ) -> None:
     name = f"dns-node-test-{os.getpid()}"
     cluster = cluster_of()
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+    with world().new_socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind(f"\0{name}")
         manager.settimeout(30)
         monkeypatch.setenv("NOTIFY_SOCKET", f"@{name}")

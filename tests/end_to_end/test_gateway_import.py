@@ -1,17 +1,15 @@
 """A cluster takes over from directdnsonly: its DirectAdmin servers notice nothing."""
 
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
-from tests.end_to_end.cluster import environment
+from tests.end_to_end.cluster import run_program
 from tests.end_to_end.panel import Panel, zone_text
 from tests.end_to_end.test_directadmin import Hosting
 from tests.integrations.directadmin.test_gateway import fill_database
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 CONFIGURATION = """
 app:
@@ -26,14 +24,11 @@ reconciliation:
 """
 
 
-def run(command: list[str], folder: Path) -> str:
+def run(command: list[object], folder: Path) -> str:
     """Return what an import prints."""
-    done = subprocess.run(
-        command, cwd=folder, env=environment(), timeout=60, capture_output=True, text=True,
-        stdin=subprocess.DEVNULL,
-    )  # fmt: skip
-    assert done.returncode == 0, done.stderr
-    return done.stdout
+    done = run_program(command, folder)
+    assert done.status == 0, done.err
+    return done.out
 
 
 def test_zones_credentials_and_servers_are_taken_over(tmp_path: Path) -> None:
@@ -44,10 +39,7 @@ def test_zones_credentials_and_servers_are_taken_over(tmp_path: Path) -> None:
     (tmp_path / "config" / "app.yml").write_text(CONFIGURATION)
     zones: dict[str, int | None] = {f"z{n}.test": 7 for n in range(30)}
     fill_database(tmp_path / "data" / "directdns.db", {**zones, "lost.test": None})
-    command = [
-        sys.executable, "-m", "dns_node", "import", "-n", "1", "-c", str(cluster.config_file),
-        "--directdnsonly", "config/app.yml",
-    ]  # fmt: skip
+    command = ["import", "-n", "1", "-c", cluster.config_file, "--directdnsonly", "config/app.yml"]
     try:
         cluster.start_all(zones=False)
         assert "\n30 zones taken over.\n" in (first := run(command, tmp_path))

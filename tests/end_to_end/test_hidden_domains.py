@@ -1,12 +1,14 @@
 """A name that is added to a domain of others doesn't take that from the resolver's clients."""
 
 import dns.message
-import dns.query
 import dns.rcode
+import pytest
 
 from tests.end_to_end.conftest import ClusterOf
-from tests.end_to_end.dns_client import HOST
+from tests.end_to_end.dns_client import exchange
 from tests.resolver.pipeline.upstream import Upstream
+
+pytestmark = pytest.mark.simulated
 
 
 def test_a_new_name_hides_its_domain_only_by_force(cluster_of: ClusterOf) -> None:
@@ -24,7 +26,7 @@ def test_a_new_name_hides_its_domain_only_by_force(cluster_of: ClusterOf) -> Non
 
         def address(name: str) -> str:
             query = dns.message.make_query(name, "A")
-            reply = dns.query.udp(query, HOST, port=cluster.ports[0], timeout=20)
+            reply = exchange(cluster.ports[0], query, timeout_s=20)
             return str(reply.answer[0][0]) if reply.answer else dns.rcode.to_text(reply.rcode())
 
         names = ["printer.corp.example", "www.corp.example", "dc1.ad.corp.example"]

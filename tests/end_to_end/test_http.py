@@ -3,18 +3,18 @@
 import http.client
 import json
 import socket
-import ssl
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any
-from urllib.request import Request, urlopen
 
 import pytest
 
 from tests.end_to_end.cluster import Cluster
-from tests.end_to_end.http_client import Http
+from tests.end_to_end.http_client import Http, connect, connect_tls, fetch
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import world
+
+pytestmark = pytest.mark.simulated
 
 ZONE = """$TTL 300
 @ SOA ns1 hostmaster 7 3600 600 86400 300
@@ -60,7 +60,7 @@ def test_of_all_who_create_the_same_thing_at_once_one_succeeds(served: Http) -> 
         def ask(n: int) -> int:
             return served.ask(n, method, target, bodies[n], admin, **headers)[0]
 
-        with ThreadPoolExecutor() as pool:
+        with world().new_pool("clients", 3) as pool:
             return sorted(pool.map(ask, served.cluster.ports))
 
     files = [f"{ZONE}n{n} A 192.0.2.{n}\n" for n in served.cluster.ports]
@@ -159,12 +159,7 @@ def test_health_needs_no_token_and_no_majority(served: Http) -> None:
 
 def test_a_foreign_web_page_can_read_nothing_that_needs_no_token(served: Http) -> None:
     def status(port: int, target: str, host: str) -> int:
-        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=20)
-        connection.request("GET", target, headers={"Host": host, "Authorization": "Bearer x"})
-        reply = connection.getresponse()
-        reply.read()
-        connection.close()
-        return reply.status
+        return fetch(port, target, headers={"Host": host, "Authorization": "Bearer x"})[0]
 
     for port, target in ((served.ports[0], "/health/ready"), (served.ports[3], "/metrics")):
         for host in ("localhost:80", "127.0.0.1", "[::1]:80", socket.gethostname().upper()):
@@ -174,7 +169,7 @@ def test_a_foreign_web_page_can_read_nothing_that_needs_no_token(served: Http) -
 
 
 def test_a_body_that_is_too_large_is_cut_off(served: Http) -> None:
-    connection = http.client.HTTPConnection("127.0.0.1", served.ports[0], timeout=20)
+    connection = connect(served.ports[0])
     connection.putrequest("POST", "/v1/changes")
     connection.putheader("Content-Length", str(1 << 30))
     connection.endheaders()
@@ -184,9 +179,9 @@ def test_a_body_that_is_too_large_is_cut_off(served: Http) -> None:
 
 
 def test_https_is_on_the_same_port_with_a_certificate_to_pin(served: Http) -> None:
-    context = ssl.create_default_context(cafile=str(served.cluster.data_dir(1) / "https.pem"))
-    context.set_alpn_protocols(["http/1.1"])
-    connection = http.client.HTTPSConnection("localhost", served.ports[1], context=context)
+    connection = http.client.HTTPConnection("localhost", served.ports[1])
+    certificate = served.cluster.data_dir(1) / "https.pem"
+    connection.sock = connect_tls(served.ports[1], certificate, "http/1.1")
     connection.request("GET", "/v1/status", headers={"Authorization": f"Bearer {served.token}"})
     assert json.loads(connection.getresponse().read())["node"] == "1"
     connection.close()
@@ -194,7 +189,7 @@ def test_https_is_on_the_same_port_with_a_certificate_to_pin(served: Http) -> No
 
 def test_events_tell_of_a_change_and_resume_after_the_last_one(served: Http) -> None:
     def events(last: str = "") -> Iterator[tuple[str, str]]:
-        connection = http.client.HTTPConnection("127.0.0.1", served.ports[0], timeout=20)
+        connection = connect(served.ports[0])
         headers = {"Authorization": f"Bearer {served.token}", "Last-Event-ID": last}
         connection.request("GET", "/v1/events", headers=headers)
         reply, fields = connection.getresponse(), {}
@@ -222,9 +217,7 @@ def test_a_large_zone_file_goes_in_and_comes_out_as_it_was(served: Http) -> None
     names = "".join(f"host{n}.big.test. 300 IN A 192.0.2.{n % 250}\n" for n in range(30_000))
     soa = "big.test. 300 IN SOA ns1.big.test. hostmaster.big.test. 7 3600 600 86400 300\n"
     file = f"{soa}big.test. 300 IN NS ns1.big.test.\nns1.big.test. 300 IN A 192.0.2.53\n{names}"
-    address = f"http://127.0.0.1:{served.ports[1]}/v1/zones/big.test/file"
-    headers = {"Authorization": f"Bearer {served.token}", "Content-Type": "text/dns"}
-    with urlopen(Request(address, file.encode(), headers, method="PUT"), timeout=60) as reply:
-        assert json.load(reply)["zones"] == [{"name": "big.test.", "serial": 7}]
-    with urlopen(Request(address, headers=headers), timeout=60) as reply:
-        assert sorted(reply.read().decode().splitlines()) == sorted(file.splitlines())
+    target, kind = "/v1/zones/big.test/file", {"Content-Type": "text/dns"}
+    made = served.ask(1, "PUT", target, file, **kind)[1]
+    assert made["zones"] == [{"name": "big.test.", "serial": 7}]
+    assert sorted(served.ask(1, "GET", target, **kind)[1].splitlines()) == sorted(file.splitlines())

@@ -3,20 +3,19 @@
 import re
 import shutil
 import signal
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from tests.end_to_end.cluster import READY, Cluster, environment
+from tests.end_to_end.cluster import READY, Cluster, start_node
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import NOT_YET, ask, values
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.processes import NodeProcess
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 class Joiner:
@@ -29,13 +28,13 @@ class Joiner:
 
     def start(self, member_port: int, token: str = "") -> NodeProcess:
         """Start it with *token* at the member on *member_port*."""
-        self.process = NodeProcess([
-            sys.executable, "-m", "dns_node", "-n", "3", "--workers", "1",
+        self.process = start_node([
+            "-n", "3", "--workers", "1",
             "--join", f"127.0.0.1:{member_port}",
             "--raft-loc", f"127.0.0.1:{self.raft_port}",
             "--query-loc", f"127.0.0.1:{self.port}",
             "--data-dir", str(self.folder / "data-3"),
-        ], self.folder, {**environment(), "DNS_NODE_JOIN_TOKEN": token})  # fmt: skip
+        ], self.folder, DNS_NODE_JOIN_TOKEN=token)  # fmt: skip
         return self.process
 
     def wait_answer(self, name: str, texts: list[str], deadline_s: float = 60.0) -> None:

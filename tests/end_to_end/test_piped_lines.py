@@ -7,7 +7,7 @@ import pytest
 from tests.end_to_end.test_unknown import leader_of
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 NAMES = 400
 

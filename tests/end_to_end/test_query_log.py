@@ -3,23 +3,23 @@
 import csv
 import json
 import re
-import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack
 from typing import Any
 
 import dns.edns
 import dns.message
-import dns.query
 import pytest
 
 from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.dns_client import exchange
+from tests.end_to_end.http_client import fetch
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.test_recursion import settings
 from tests.end_to_end.waiting import eventually
 from tests.resolver.pipeline.upstream import Upstream
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 TV = "127.0.0.2"
 ROUTER = "127.0.0.3"
@@ -35,11 +35,9 @@ class Home:
 
     def get(self, path: str) -> str:
         """Return the body of the reply to a request."""
-        request = urllib.request.Request(
-            f"http://127.0.0.1:{self._port}{path}", None, {"Authorization": f"Bearer {self._token}"}
-        )
-        with urllib.request.urlopen(request, timeout=30) as reply:  # noqa: S310
-            return reply.read().decode("utf-8-sig")
+        status, reply = fetch(self._port, path, headers={"Authorization": f"Bearer {self._token}"})
+        assert status == 200, reply
+        return reply.decode("utf-8-sig")
 
     def search(self, filters: str) -> Any:
         """Return one page of a search."""
@@ -52,7 +50,7 @@ class Home:
     def ask(self, n: int, name: str, source: str = TV, options: Any = None) -> dns.message.Message:
         """Send a query to node *n*."""
         query = dns.message.make_query(name, "A", options=options)
-        return dns.query.udp(query, "127.0.0.1", 5, self.cluster.ports[n], source=source)
+        return exchange(self.cluster.ports[n], query, timeout_s=5, source=source)
 
 
 @pytest.fixture(scope="module")

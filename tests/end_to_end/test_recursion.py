@@ -1,26 +1,25 @@
 """A node that resolves: its configuration, what its console tells, what a reload changes."""
 
 import contextlib
-import os
 import re
 import signal
 import socket
-import threading
-import time
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
 import dns.flags
 import dns.message
-import dns.query
 import dns.rcode
 import pytest
 
 from tests.end_to_end.cluster import Cluster
-from tests.end_to_end.dns_client import rcode_text
+from tests.end_to_end.dns_client import exchange, rcode_text
 from tests.end_to_end.waiting import eventually
 from tests.resolver.pipeline.upstream import Upstream
+from tests.simulator.running import simulation, world
+
+pytestmark = pytest.mark.simulated
 
 
 def settings(*upstreams: Upstream, clients: tuple[str, ...] = ("127.0.0.0/8",)) -> dict:
@@ -36,7 +35,7 @@ def settings(*upstreams: Upstream, clients: tuple[str, ...] = ("127.0.0.0/8",)) 
 def ask(cluster: Cluster, name: str, rrtype: str = "A") -> dns.message.Message:
     """Return the reply to a question with RD."""
     query = dns.message.make_query(name, rrtype)
-    return dns.query.udp(query, "127.0.0.1", 5, cluster.ports[0])
+    return exchange(cluster.ports[0], query, timeout_s=5)
 
 
 def values(cluster: Cluster, name: str) -> list[str]:
@@ -138,13 +137,13 @@ def test_the_questions_of_a_killed_worker_are_in_flight_no_more(
 
     server.delay_s = None
     try:
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asker:
+        with world().new_socket(socket.AF_INET, socket.SOCK_DGRAM) as asker:
             query = dns.message.make_query("silence.elsewhere.test-zone", "A")
             asker.sendto(query.to_wire(), ("127.0.0.1", cluster.ports[0]))
             eventually(lambda: in_flight()[0] == 1, 5, "the question is in flight")
             _, killed = in_flight()
             for pid in killed:
-                os.kill(int(pid), signal.SIGKILL)
+                simulation().kill(int(pid), signal.SIGKILL)
 
         def is_over() -> bool:
             number, workers = in_flight()
@@ -155,7 +154,6 @@ def test_the_questions_of_a_killed_worker_are_in_flight_no_more(
         server.delay_s = 0.0
 
 
-@pytest.mark.slow
 def test_expired_rrsets_leave_the_memory_that_workers_share(tmp_path: Path) -> None:
     with Upstream(ttl_s=1) as server:
         given = settings(server)
@@ -181,11 +179,10 @@ class Flooder:
     def __init__(self, port: int, address: str = "127.0.9.1"):
         self.seen: Counter[str] = Counter()
         self._port, self._address = port, address
-        self._is_over = threading.Event()
-        self._thread = threading.Thread(target=self._run)
+        self._is_over = world().new_event()
 
     def __enter__(self) -> "Flooder":
-        self._thread.start()
+        self._thread = world().start_thread("flooder", self._run)
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -193,12 +190,12 @@ class Flooder:
         self._thread.join()
 
     def _run(self) -> None:
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asker:
+        with world().new_socket(socket.AF_INET, socket.SOCK_DGRAM) as asker:
             asker.bind((self._address, 0))
             asker.connect(("127.0.0.1", self._port))
             asker.setblocking(False)
-            began_s, sent = time.monotonic(), 0
-            while (past_s := time.monotonic() - began_s) < FLOOD_S_MAX:
+            began_s, sent = world().clock.monotonic(), 0
+            while (past_s := world().clock.monotonic() - began_s) < FLOOD_S_MAX:
                 while sent < past_s * FLOOD_PER_S:
                     asker.send(dns.message.make_query(f"no{sent}.example.", "A").to_wire())
                     sent += 1
@@ -211,7 +208,6 @@ class Flooder:
                     return
 
 
-@pytest.mark.slow
 def test_a_client_that_floods_a_zone_takes_its_new_names_from_nobody_else(tmp_path: Path) -> None:
     with Upstream() as server:
         servers = [f"127.0.0.1:{server.port}"]
@@ -225,9 +221,7 @@ def test_a_client_that_floods_a_zone_takes_its_new_names_from_nobody_else(tmp_pa
                 for number in range(50):
                     for name, rcode in ((f"no-{number}", "NXDOMAIN"), (f"is-{number}", "NOERROR")):
                         query = dns.message.make_query(f"{name}.example.", "A")
-                        reply = dns.query.udp(
-                            query, "127.0.0.1", 5, cluster.ports[0], source="127.0.9.2"
-                        )
+                        reply = exchange(cluster.ports[0], query, timeout_s=5, source="127.0.9.2")
                         assert rcode_text(reply) == rcode and not reply.flags & dns.flags.TC
             line = r"recursion limit: 127\.0\.9\.1/32 is limited: .* names in example\. that do not"
             cluster.processes[0].err.wait_for(line)

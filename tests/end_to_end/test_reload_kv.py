@@ -1,7 +1,6 @@
 """Show 7: SIGHUP and RELOAD take a changed zone file; the kv text protocol on every node."""
 
 import signal
-import socket
 from pathlib import Path
 
 import pytest
@@ -10,8 +9,9 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import world
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 ZONE = """$ORIGIN reload.example.
 $TTL 300
@@ -90,7 +90,6 @@ def test_a_bad_file_loads_nothing_and_names_every_bad_line(managed: Cluster) -> 
         path.write_text(good)
 
 
-@pytest.mark.long
 def test_a_record_removed_by_console_does_not_come_back_with_a_restart(
     cluster_of: ClusterOf,
     tmp_path: Path,
@@ -114,7 +113,7 @@ def test_a_record_removed_by_console_does_not_come_back_with_a_restart(
 
 def kv(cluster: Cluster, n: int, line: str) -> str:
     """Send one kv request to node *n*; return the whole reply."""
-    with socket.create_connection(("127.0.0.1", cluster.kv_ports[n]), 8) as link:  # type: ignore[attr-defined]
+    with world().connect(("127.0.0.1", cluster.kv_ports[n]), 8) as link:  # type: ignore[attr-defined]
         link.sendall(line.encode() + b"\n")
         reply = b""
         while piece := link.recv(4096):

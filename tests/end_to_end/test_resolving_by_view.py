@@ -5,26 +5,25 @@ import json
 import re
 import signal
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from itertools import count, permutations
 from pathlib import Path
 from typing import Any
 
 import dns.flags
 import dns.message
-import dns.query
 import dns.rrset
 import pytest
 
 from tests.end_to_end.cluster import Cluster
-from tests.end_to_end.dns_client import rcode_text
+from tests.end_to_end.dns_client import exchange, rcode_text
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.test_blocking import Blocking
 from tests.end_to_end.waiting import eventually
 from tests.model.native import native
 from tests.resolver.pipeline.upstream import Upstream
+from tests.simulator.running import world
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 ADDRESSES = {
     "": "127.0.0.1", "kids": "127.0.0.2", "parents": "127.0.0.3", "guests": "127.0.0.4",
@@ -59,7 +58,7 @@ class Home(Blocking):
     def ask(self, view_name: str, name: str) -> dns.message.Message:
         """Return the reply to a client of a view."""
         query, port = dns.message.make_query(name, "A"), self.cluster.ports[0]
-        return dns.query.udp(query, "127.0.0.1", 5, port, source=ADDRESSES[view_name])
+        return exchange(port, query, timeout_s=5, source=ADDRESSES[view_name])
 
     def gets(self, view_name: str, name: str) -> str:
         """Return the last address in that reply, or its rcode."""
@@ -203,7 +202,7 @@ def test_views_share_what_they_can_and_cached_answers_stay_native(home: Home) ->
 def test_a_question_joins_none_that_goes_to_other_servers(home: Home) -> None:
     name = "joined.elsewhere.test-zone"
     home.usual.holds = True
-    with ThreadPoolExecutor() as threads:
+    with world().new_pool("clients", 3) as threads:
         try:
             waiting = threads.submit(home.gets, "parents", name)
             eventually(lambda: name in str(home.usual.asked).lower(), 5, "the question")
@@ -291,7 +290,7 @@ def test_why_names_the_special_name_that_the_resolver_answers_itself(home: Home)
 def test_a_list_that_is_private_still_blocks(home: Home) -> None:
     def is_served() -> bool:
         query = dns.message.make_query("games.test-zone.games.rpz", "CNAME")
-        reply = dns.query.udp(query, "127.0.0.1", 5, home.cluster.ports[0])
+        reply = exchange(home.cluster.ports[0], query, timeout_s=5)
         return bool(reply.flags & dns.flags.AA)
 
     assert is_served()

@@ -1,6 +1,5 @@
 """Zone files as managed sources: many nodes, many files, one zone of several files."""
 
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -10,8 +9,9 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import NOT_YET
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import world
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 FILES = 300
 
@@ -88,7 +88,6 @@ def test_load_and_reload_take_the_options_of_any_write(pair: Cluster) -> None:
     assert pair.values(1, "www.option.example") == ["192.0.2.2"]
 
 
-@pytest.mark.long
 def test_many_files_by_a_glob_load_in_one_go_and_a_bad_one_blocks_only_itself(
     cluster_of: ClusterOf, tmp_path: Path
 ) -> None:
@@ -98,12 +97,12 @@ def test_many_files_by_a_glob_load_in_one_go_and_a_bad_one_blocks_only_itself(
         (folder / f"z{i}.zone").write_text(zone_text(f"zone{i}.example.", f"192.0.2.{i % 250}"))
     (folder / "z7.zone").write_text("$ORIGIN zone7.example.\nthis is no zone\n")
     cluster = cluster_of(nodes=1, settings={"zone_files": [str(folder / "*.zone")]})
-    started_s = time.monotonic()
+    started_s = world().clock.monotonic()
     cluster.start(0, zones=[])
     last = FILES - 1
     cluster.wait_answer(0, f"www.zone{last}.example", "A", [f"192.0.2.{last % 250}"], 40)
     cluster.wait_ready(0)
-    assert time.monotonic() - started_s < 40
+    assert world().clock.monotonic() - started_s < 40
     assert "z7.zone:2" in said(cluster, 0)
     assert len(cluster.done(0, "ZONES").lines) == FILES  # a heading, and all but one
 
@@ -128,7 +127,6 @@ def test_a_file_that_is_missing_is_named_and_comes_in_by_reload(
     eventually(lambda: cluster.values(0, "www.late.example") == ["192.0.2.1"], 5, ignore=NOT_YET)
 
 
-@pytest.mark.long
 def test_a_zone_whose_file_is_taken_out_goes_by_reload_or_by_a_restart(
     cluster_of: ClusterOf, tmp_path: Path
 ) -> None:

@@ -1,19 +1,21 @@
 """The statistics of three real nodes that have a week behind them."""
 
-import json
 import signal
-import urllib.request
 import zlib
 
 import dns.message
-import dns.query
 import pytest
 
 from dns_node.features.statistics.files import TOP_FILE
 from scripts.lib.simulated_week import write_week
 from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.dns_client import exchange
+from tests.end_to_end.http_client import Http
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import world
+
+pytestmark = pytest.mark.simulated
 
 RESOLVER = {"mode": "forwarding", "upstreams": ["127.0.0.1:9"], "fallback": False}
 
@@ -26,16 +28,13 @@ def test_a_cluster_remembers_its_traffic_and_forgets_names_when_told(tmp_path):
         settings={"recursion": RESOLVER, "access": {"recursion": ["127.0.0.1"]}},
         node_settings={0: {"http_loc": f"127.0.0.1:{port}"}},
     )
-    write_week([cluster.data_dir(n) for n in range(3)])
+    write_week([cluster.data_dir(n) for n in range(3)], world().clock.time())
     try:
         cluster.start_all(zones=False)
-        token = cluster.done(0, "ACCOUNT", "reader", "administrator").lines[0]
+        http = Http(cluster, [port], "administrator")
 
         def history(query):
-            url = f"http://127.0.0.1:{port}/v1/statistics?{query}"
-            request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"})  # noqa: S310
-            with urllib.request.urlopen(request, timeout=30) as reply:  # noqa: S310
-                return json.load(reply)["history"]
+            return http.ask(0, "GET", f"/v1/statistics?{query}")[1]["history"]
 
         def whole(query):
             def attempt():
@@ -61,7 +60,7 @@ def test_a_cluster_remembers_its_traffic_and_forgets_names_when_told(tmp_path):
         eventually(lambda: "1 rules" in cluster.say(1, "POLICY").out, 60, "the block list")
         for _ in range(3):  # The later replies come from the cache.
             query = dns.message.make_query("ads.example.net", "A")
-            assert dns.query.udp(query, "127.0.0.1", 20, cluster.ports[1]).additional
+            assert exchange(cluster.ports[1], query, timeout_s=20).additional
         eventually(lambda: blocked() == (before + 3, 3), 40, "the blocked queries")
         cluster.kill(1, signal.SIGTERM)
         cluster.restart(1)

@@ -7,7 +7,7 @@ import pytest
 from tests.end_to_end.cluster import REPLY, Cluster
 from tests.end_to_end.dns_client import rcode_text
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 def revision_of(reply: str) -> int:

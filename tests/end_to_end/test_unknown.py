@@ -8,7 +8,7 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 def leader_of(cluster: Cluster) -> int:

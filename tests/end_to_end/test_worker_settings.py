@@ -1,21 +1,20 @@
 """Settings that concern the workers change while they answer, and no query is lost."""
 
+import itertools
 import re
 import signal
-import threading
-from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import dns.message
-import dns.query
 import pytest
 
 from tests.end_to_end.cluster import Cluster
-from tests.end_to_end.dns_client import NOT_YET
-from tests.end_to_end.waiting import eventually
+from tests.end_to_end.dns_client import NOT_YET, exchange
+from tests.end_to_end.waiting import eventually, repeating
 from tests.resolver.pipeline.upstream import Upstream
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 ANSWER_S = 30
@@ -30,39 +29,27 @@ class Askers:
         self.lost: list[str] = []
         self.answered = 0
         self._port = port
-        self._is_over = threading.Event()
-        kinds: tuple[tuple[Callable[[int], str], Callable[..., dns.message.Message]], ...] = (
-            (lambda n: "example.com.", dns.query.udp),
-            (lambda n: "example.com.", dns.query.tcp),
-            (lambda n: f"n{n}.example.", dns.query.udp),
-            (lambda n: "cached.example.", dns.query.udp),
+        self._numbers = itertools.count()
+
+    def asking(self):
+        """Return the context in which they ask."""
+        over_udp = (
+            partial(self._ask, each) for each in ("example.com.", "n{}.example.", "cached.example.")
         )
-        self._threads = [threading.Thread(target=self._ask, args=kind) for kind in kinds]
+        return repeating(0.01, *over_udp, partial(self._ask, "example.com.", tcp=True))
 
-    def __enter__(self) -> "Askers":
-        for thread in self._threads:
-            thread.start()
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._is_over.set()
-        for thread in self._threads:
-            thread.join()
-
-    def _ask(self, name_of: Callable[[int], str], send: Callable[..., dns.message.Message]) -> None:
-        number = 0
-        while not self._is_over.wait(0.01):
-            number += 1
-            name = name_of(number)
-            query = dns.message.make_query(name, "A")
-            try:
-                reply = send(query, "127.0.0.1", ANSWER_S, self._port)
-            except NOT_YET as error:
-                self.lost.append(f"{name}: {error!r}")
-                continue
-            if not reply.answer:
-                self.lost.append(f"{name}: {reply}")
-            self.answered += 1
+    def _ask(self, pattern: str, tcp: bool = False) -> None:
+        name = pattern.format(next(self._numbers))
+        try:
+            reply = exchange(
+                self._port, dns.message.make_query(name, "A"), tcp=tcp, timeout_s=ANSWER_S
+            )
+        except NOT_YET as error:
+            self.lost.append(f"{name}: {error!r}")
+            return
+        if not reply.answer:
+            self.lost.append(f"{name}: {reply}")
+        self.answered += 1
 
 
 def test_resolver_mode_cache_size_and_number_of_workers_change_without_a_lost_query(
@@ -77,7 +64,7 @@ def test_resolver_mode_cache_size_and_number_of_workers_change_without_a_lost_qu
         cluster = Cluster(tmp_path, nodes=1, workers=None, settings=settings)
         try:
             cluster.start_all()
-            with Askers(cluster.ports[0]) as askers:
+            with (askers := Askers(cluster.ports[0])).asking():
 
                 def go_on() -> None:
                     count = askers.answered
@@ -130,7 +117,7 @@ def test_round_robin_is_switched_at_run_time(tmp_path: Path) -> None:
     query = dns.message.make_query("many.example.com.", "A", flags=0)
 
     def count_first_addresses() -> int:
-        replies = (dns.query.tcp(query, "127.0.0.1", ANSWER_S, cluster.ports[0]) for _ in range(40))
+        replies = (exchange(cluster.ports[0], query, tcp=True) for _ in range(40))
         return len({reply.answer[0][0] for reply in replies})
 
     try:
