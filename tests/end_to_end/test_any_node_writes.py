@@ -1,14 +1,16 @@
 """Show 2: a change typed into any node is served by every node once it is acknowledged."""
 
 import os
-import time
 
 import pytest
 
 from tests.end_to_end.cluster import REPLY, Cluster
 from tests.end_to_end.conftest import ClusterOf
-from tests.end_to_end.dns_client import NOT_YET, Sources
-from tests.end_to_end.waiting import eventually
+from tests.end_to_end.dns_client import Sources
+from tests.end_to_end.waiting import always, eventually
+from tests.simulator.running import world
+
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 ROUNDS = int(os.environ.get("DNS_NODE_STALE_ROUNDS", "20"))
 """Rounds of add, ask, remove, ask; the whole claim is 1,000 of them."""
@@ -27,7 +29,6 @@ def test_the_line_of_the_readme_with_tabs_and_blanks_is_answered_by_all(three: C
         three.wait_rcode(n, "newdomain.com", "REFUSED", 1.0)
 
 
-@pytest.mark.soak
 def test_after_wait_all_no_source_port_of_any_node_gets_the_old_answer(
     three_by_two: Cluster,
 ) -> None:
@@ -56,12 +57,10 @@ def test_the_node_that_acknowledged_serves_the_change_without_any_option(three: 
             assert tally.others_than("NOERROR", ("192.0.2.9",)) == []
 
 
-@pytest.mark.soak
 def test_with_one_node_down_writes_go_on_and_the_reply_names_it(cluster_of: ClusterOf) -> None:
     cluster = cluster_of()
     cluster.start_all()
     cluster.down(1)
-    time.monotonic()
     said = eventually(
         lambda: _ok(cluster, 2, "ADD: one-down.example.com 60 A 192.0.2.1"), 10, "a write", 0.2
     )
@@ -78,7 +77,6 @@ def test_with_one_node_down_writes_go_on_and_the_reply_names_it(cluster_of: Clus
     cluster.wait_equal()
 
 
-@pytest.mark.soak
 def test_with_two_down_a_write_is_not_acknowledged_reads_go_on_and_then_it_writes_again(
     cluster_of: ClusterOf,
 ) -> None:
@@ -86,9 +84,9 @@ def test_with_two_down_a_write_is_not_acknowledged_reads_go_on_and_then_it_write
     cluster.start_all()
     cluster.down(0)
     cluster.down(1)
-    started_s = time.monotonic()
+    started_s = world().clock.monotonic()
     said = cluster.console(2, "ADD: lonely.example.com 60 A 192.0.2.1", deadline_s=8)[-1]
-    took_s = time.monotonic() - started_s
+    took_s = world().clock.monotonic() - started_s
     assert not said.startswith("OK"), said
     assert took_s < 6.0, f"{said} only after {took_s:.1f} s"
     assert cluster.values(2, "example.com", "A") == ["1.2.3.4"]
@@ -108,24 +106,17 @@ def _ok(cluster: Cluster, n: int, line: str) -> str:
     return said if said.startswith("OK") else ""
 
 
-@pytest.mark.soak
 def test_reads_never_pause_while_the_leader_is_gone(cluster_of: ClusterOf) -> None:
     cluster = cluster_of()
     cluster.start_all()
     leader = eventually(lambda: _leader(cluster), 10, "a leader")
     others = [n for n in cluster.ports if n != int(leader)]
     cluster.down(int(leader))
-    slowest_s = 0.0
-    end = time.monotonic() + 3.0
-    while time.monotonic() < end:
-        for n in others:
-            started_s = time.monotonic()
-            try:
-                assert cluster.values(n, "example.com", "A") == ["1.2.3.4"]
-            except NOT_YET as error:
-                raise AssertionError(f"node {n} did not answer during the election") from error
-            slowest_s = max(slowest_s, time.monotonic() - started_s)
-    assert slowest_s < 1.0
+    always(
+        lambda: all(cluster.values(n, "example.com", timeout_s=1.0) == ["1.2.3.4"] for n in others),
+        3.0,
+        "answers during the election",
+    )
 
 
 def _leader(cluster: Cluster) -> str:

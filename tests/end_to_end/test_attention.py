@@ -11,7 +11,7 @@ from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.soak
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 LINES_MAX = 24
 

@@ -2,18 +2,18 @@
 
 import socket
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from tests.end_to_end.cluster import Cluster, environment
+from tests.end_to_end.cluster import Cluster, run_program
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.waiting import eventually
 from tests.needs import need
+from tests.simulator.running import world
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 def fails(cluster: Cluster, n: int = 0, **options: object) -> str:
@@ -21,7 +21,7 @@ def fails(cluster: Cluster, n: int = 0, **options: object) -> str:
     process = cluster.start(n, **options)  # type: ignore[arg-type]
     status = process.wait(20)
     cluster.forget(n)
-    said = "\n".join(process.err.since() + process.out.since())
+    said = process.output()
     assert status != 0, said
     assert "Traceback" not in said, said
     return said
@@ -35,15 +35,9 @@ def test_a_broken_configuration_names_every_wrong_key_with_its_path(cluster_of: 
     said = fails(cluster)
     assert "wrokers" in said and "workers" in said, said
     assert "nodes.0.query_loc" in said, said
-    check = subprocess.run(
-        [sys.executable, "-m", "dns_node", "check", "-c", cluster.config_file],
-        env=environment(),
-        capture_output=True,
-        text=True,
-        timeout=20,
-    )
-    assert check.returncode != 0
-    assert "wrokers" in check.stdout + check.stderr
+    check = run_program(["check", "-c", cluster.config_file], cluster.folder)
+    assert check.status != 0
+    assert "wrokers" in check.out + check.err
     assert not cluster.data_dir(0).exists(), "a refused configuration makes no data directory"
 
 
@@ -150,7 +144,7 @@ def test_a_line_without_end_does_not_kill_the_node(one: Cluster) -> None:
 
 def test_an_occupied_query_port_is_named_and_nothing_is_touched(cluster_of: ClusterOf) -> None:
     cluster = cluster_of(nodes=1)
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as holder:
+    with world().new_socket(socket.AF_INET, socket.SOCK_DGRAM) as holder:
         holder.bind(("127.0.0.1", cluster.ports[0]))
         said = fails(cluster)
     assert str(cluster.ports[0]) in said and "use" in said, said
@@ -159,7 +153,7 @@ def test_an_occupied_query_port_is_named_and_nothing_is_touched(cluster_of: Clus
 
 def test_an_occupied_raft_port_is_named(cluster_of: ClusterOf) -> None:
     cluster = cluster_of(nodes=2)
-    with socket.socket() as holder:
+    with world().new_socket() as holder:
         holder.bind(("127.0.0.1", cluster.raft_ports[0]))
         holder.listen()
         said = fails(cluster)
@@ -279,7 +273,6 @@ def test_a_read_only_data_directory_is_refused_at_the_start(
         cluster.stop()
 
 
-@pytest.mark.long
 def test_a_data_directory_of_another_node_is_refused(cluster_of: ClusterOf) -> None:
     cluster = cluster_of(nodes=2)
     cluster.start_all()
@@ -288,4 +281,4 @@ def test_a_data_directory_of_another_node_is_refused(cluster_of: ClusterOf) -> N
     process = cluster.start(1, "--data-dir", str(cluster.data_dir(0)))
     assert process.wait(20) != 0
     cluster.forget(1)
-    assert "Traceback" not in _said(process)
+    assert "Traceback" not in process.output()

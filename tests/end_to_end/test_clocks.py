@@ -2,12 +2,10 @@
 
 import pytest
 
-from tests.end_to_end.clocks import clock_variables, set_clock
-from tests.end_to_end.cluster import ROOT
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.soak
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 DAY_S = 86_400
 SOON_S = 20.0
@@ -15,20 +13,15 @@ SOON_S = 20.0
 
 @pytest.fixture()
 def cluster(cluster_of: ClusterOf):
-    """Three nodes with clocks of their own, which begin right."""
-    cluster = cluster_of(nodes=3)
-    for n in range(3):
-        file = cluster.folder / f"clock-{n}"
-        set_clock(file, 0)
-        cluster.variables[n] = clock_variables(file, str(ROOT))
-    return cluster.start_all(zones=False)
+    """Three nodes whose clocks begin right."""
+    return cluster_of().start_all(zones=False)
 
 
 def test_changes_go_on_while_a_clock_jumps_by_days_and_years(cluster):
     leader = int(cluster.status(0)["leader"])
     cluster.done(leader, "ADD: first.clock.example A 192.0.2.1")
     for number, days in enumerate((3, 0, 4000, 0, -4000, 0)):
-        set_clock(cluster.folder / f"clock-{leader}", days * DAY_S)
+        cluster.machines[leader].ahead_s = days * DAY_S
         for n in range(3):
             name = f"n{n}-{number}.clock.example"
             eventually(
@@ -41,7 +34,7 @@ def test_changes_go_on_while_a_clock_jumps_by_days_and_years(cluster):
 
 
 def test_a_wrong_clock_is_named_and_dates_nothing(cluster):
-    set_clock(cluster.folder / "clock-1", 900 * DAY_S)
+    cluster.machines[1].ahead_s = 900 * DAY_S
     what = "the clock of node 1 is 900 days ahead"
     for n in range(3):
         eventually(
@@ -52,5 +45,5 @@ def test_a_wrong_clock_is_named_and_dates_nothing(cluster):
     cluster.done(1, "ADD: mail.clock.example A 192.0.2.1")
     cluster.wait_equal()
     assert int(cluster.values(1, "clock.example", "SOA")[0].split()[2]) == int(serial) + 1
-    set_clock(cluster.folder / "clock-1", 0)
+    cluster.machines[1].ahead_s = 0
     eventually(lambda: what not in cluster.say(0, "STATUS").out, 3 * SOON_S, "the alarm to end")

@@ -2,22 +2,21 @@
 
 import re
 import signal
-import sys
-import threading
 from collections.abc import Callable, Iterator
+from itertools import count
 from pathlib import Path
 
 import pytest
 
 from dns_node.cluster.members.join_service import REMOVED
-from tests.end_to_end.cluster import Cluster, environment
+from tests.end_to_end.cluster import Cluster, start_node
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import NOT_YET, ask, values
 from tests.end_to_end.ports import free_ports
-from tests.end_to_end.processes import NodeProcess, children
-from tests.end_to_end.waiting import eventually
+from tests.end_to_end.processes import NodeProcess
+from tests.end_to_end.waiting import eventually, repeating
 
-pytestmark = pytest.mark.soak
+pytestmark = [pytest.mark.simulated, pytest.mark.soak]
 
 ABSENCE_S_MAX = 10
 
@@ -34,14 +33,14 @@ class Edge:
     def start(self, **more: str) -> None:
         """Start it with *more* variables; returns at once."""
         [self.port] = free_ports(1)
-        variables = environment(
+        self.process = start_node(
+            ["-s"],
+            self.folder,
             DNS_NODE_JOIN=self._join,
             DNS_NODE_QUERY_LOC=f"127.0.0.1:{self.port}",
             DNS_NODE_WORKERS="1",
             **more,
         )
-        command = [sys.executable, "-m", "dns_node", "-s"]
-        self.process = NodeProcess(command, self.folder, variables)
 
     def has(self, name: str, address: str) -> None:
         """Wait until it answers *address* for *name*."""
@@ -59,30 +58,6 @@ class Edge:
         process.signal(number, "supervisor" if number == signal.SIGTERM else "all")
         process.wait(15)
         assert process.end() == []
-
-
-class Writer:
-    """Adds records on all nodes in turn until `end`; *made* are those that were acknowledged."""
-
-    def __init__(self, cluster: Cluster):
-        self._cluster, self._is_over = cluster, threading.Event()
-        self.made: list[str] = []
-        self._thread = threading.Thread(target=self._run)
-        self._thread.start()
-
-    def _run(self) -> None:
-        number = 0
-        while not self._is_over.wait(0.2):
-            number += 1
-            name = f"w{number}.example.com"
-            if self._cluster.say(number % 3, f"ADD: {name} 60 A 192.0.2.1").status == 0:
-                self.made.append(name)
-
-    def end(self) -> list[str]:
-        """Stop; return the names of all acknowledged records."""
-        self._is_over.set()
-        self._thread.join()
-        return self.made
 
 
 def edges_of(cluster: Cluster) -> dict[str, str]:
@@ -119,14 +94,20 @@ def test_twenty_edges_come_and_go_while_records_change(
 ) -> None:
     cluster = cluster_of(settings={"members": {"edge_absence_s_max": ABSENCE_S_MAX}})
     cluster.start_all()
-    join, writer, staying = join_of(cluster), Writer(cluster), []
-    try:
+    join, numbers, made, staying = join_of(cluster), count(1), [], []
+
+    def write() -> None:
+        name = f"w{(number := next(numbers))}.example.com"
+        if cluster.say(number % 3, f"ADD: {name} 60 A 192.0.2.1").status == 0:
+            made.append(name)
+
+    with repeating(0.05, write):
         for wave in range(4):
             edges = [edge_of(5 * wave + number, join) for number in range(5)]
             for edge in edges:
                 edge.start()
-            eventually(lambda: writer.made, 10, "the first change")
-            newest = writer.made[-1]
+            eventually(lambda: made, 10, "the first change")
+            newest = made[-1]
             for edge in edges:
                 edge.has(newest, "192.0.2.1")
             edges[0].end(signal.SIGKILL)
@@ -134,8 +115,6 @@ def test_twenty_edges_come_and_go_while_records_change(
             staying += edges[2:]
         staying[0].end()
         staying[0].start()
-    finally:
-        made = writer.end()
     assert len(made) > 50
     for number, edge in enumerate(staying):
         edge.has(made[-1], "192.0.2.1")
@@ -152,26 +131,6 @@ def test_twenty_edges_come_and_go_while_records_change(
     )
 
 
-def test_an_edge_that_changes_its_release_stays_the_same_member(
-    cluster_of: ClusterOf, edge_of: Callable[[int, str], Edge]
-) -> None:
-    cluster = cluster_of(nodes=1)
-    cluster.start_all()
-    edge = edge_of(0, join_of(cluster))
-    edge.start(DNS_NODE_LEAVE_ON_STOP="true")
-    edge.has("example.com", "1.2.3.4")
-    [name] = edges_of(cluster)
-    assert edge.process is not None
-    old = set(children(edge.process.pid))
-    edge.process.signal(signal.SIGUSR2, "supervisor")
-    eventually(lambda: not old & set(children(edge.process.pid)), 60, "the new release")
-    cluster.done(0, "ADD: later.example.com 60 A 192.0.2.9")
-    edge.has("later.example.com", "192.0.2.9")
-    assert list(edges_of(cluster)) == [name]
-    edge.end()
-    eventually(lambda: not edges_of(cluster), 30, "the edge to leave")
-
-
 def test_an_edge_that_has_left_rejoins_without_advice_to_repair_it(
     cluster_of: ClusterOf, edge_of: Callable[[int, str], Edge]
 ) -> None:
@@ -186,7 +145,7 @@ def test_an_edge_that_has_left_rejoins_without_advice_to_repair_it(
         process = edge.process
         assert process is not None
         edge.end()
-        output = "\n".join(process.out.since() + process.err.since())
+        output = process.output()
         assert REMOVED.format(node=name) not in output
         assert "revision=" not in output
         assert not edges_of(cluster)

@@ -11,6 +11,9 @@ from scripts.benchmarks import machine
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.test_updates import ZONE, ask, send
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import simulation
+
+pytestmark = pytest.mark.simulated
 
 
 @pytest.fixture(scope="module")
@@ -34,10 +37,9 @@ def test_the_first_key_of_a_cluster_works_once_it_is_told(cluster: Cluster) -> N
     assert send(cluster, 0, "www", "A") == "NOERROR"
 
 
-@pytest.mark.slow
 def test_the_idle_process_ends_and_the_next_update_starts_another(cluster: Cluster) -> None:
     def is_running() -> bool:
-        return "dns-exchange" in map(machine.title, machine.family(cluster.processes[0].pid))
+        return any(machine.title(each.pid) == "dns-exchange" for each in simulation().processes())
 
     eventually(lambda: not is_running(), 30, "the process for updates to end")
     assert send(cluster, 0, "b", "A") == "NOERROR"

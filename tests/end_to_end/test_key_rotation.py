@@ -1,16 +1,13 @@
-"""ROTATE-KEY on real nodes: with a node that is down, with crashes, and with backups."""
+"""ROTATE-KEY in a cluster: with a node that is down, with crashes, and with backups."""
 
 import random
 import shutil
-import threading
-import time
+from functools import partial
 from pathlib import Path
 
 import dns.dnssec
 import dns.exception
 import dns.message
-import dns.name
-import dns.query
 import dns.rcode
 import dns.tsig
 import dns.update
@@ -22,10 +19,14 @@ from dns_node.cluster.operations.sealing import unseal
 from dns_node.store.rows import Keyring
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
+from tests.end_to_end.dns_client import exchange
 from tests.end_to_end.test_backup import back_up, command, of_node, stop
 from tests.end_to_end.test_limits import is_good, learn
-from tests.end_to_end.waiting import eventually
+from tests.end_to_end.waiting import eventually, repeating
 from tests.features.backups.places import reading
+from tests.simulator.running import world
+
+pytestmark = pytest.mark.simulated
 
 ZONE = "example.com"
 
@@ -44,7 +45,7 @@ def new_tsig_key(cluster: Cluster, n: int) -> dns.tsig.Key:
 
 def signed_answer(cluster: Cluster, n: int, name: str, rrtype: str) -> list:
     query = dns.message.make_query(name, rrtype, want_dnssec=True)
-    return dns.query.tcp(query, "127.0.0.1", 5, cluster.ports[n]).answer
+    return exchange(cluster.ports[n], query, tcp=True, timeout_s=5).answer
 
 
 def check_secrets_work(cluster: Cluster, n: int, key: dns.tsig.Key, dnskey, label: str) -> None:
@@ -53,13 +54,13 @@ def check_secrets_work(cluster: Cluster, n: int, key: dns.tsig.Key, dnskey, labe
     def is_updated() -> bool:
         update = dns.update.UpdateMessage(ZONE, keyring=key)
         update.replace(label, 60, "A", "192.0.2.9")
-        reply = dns.query.tcp(update, "127.0.0.1", 10, cluster.ports[n])
+        reply = exchange(cluster.ports[n], update, tcp=True, timeout_s=10)
         return reply.rcode() == dns.rcode.NOERROR
 
     errors = dns.exception.DNSException, OSError, EOFError
     eventually(is_updated, 60, f"node {n} to accept the TSIG key", 0.2, errors)
     records, signatures = signed_answer(cluster, n, f"{label}.{ZONE}", "A")
-    dns.dnssec.validate(records, signatures, {dns.name.from_text(ZONE): dnskey})
+    dns.dnssec.validate(records, signatures, {dnskey.name: dnskey}, now=world().clock.time())
 
 
 def keyring_at(cluster: Cluster, n: int) -> Keyring:
@@ -132,23 +133,15 @@ def test_no_secret_is_lost_if_nodes_crash_while_keys_are_rotated_and_secrets_are
     dnskey = signed_answer(cluster, 0, ZONE, "DNSKEY")[0]
     leaked, rng, outcomes = read_keys(cluster.data_dir(0)), random.Random(1), []
 
-    def rotate(n: int, stopped: threading.Event) -> None:
-        while not stopped.wait(0.05):
-            outcomes.append(cluster.say(n, "ROTATE-KEY").status)
+    def rotate(n: int) -> None:
+        outcomes.append(cluster.say(n, "ROTATE-KEY").status)
 
     for number in range(6):
-        stopped, victim = threading.Event(), number % 3
-        threads = [threading.Thread(target=rotate, args=(n, stopped)) for n in range(3)]
-        for thread in threads:
-            thread.start()
-        try:
+        victim = number % 3
+        with repeating(0.05, *(partial(rotate, n) for n in range(3))):
             key = new_tsig_key(cluster, number % 2)
-            time.sleep(rng.random())  # The moment of the crash is the input of this test.
+            world().clock.sleep(rng.random())  # The moment of the crash is the input of this test.
             cluster.down(victim)
-        finally:
-            stopped.set()
-            for thread in threads:
-                thread.join()
         check_secrets_work(cluster, 1 if victim == 0 else 0, key, dnskey, f"round{number}")
         cluster.start(victim)
         eventually(lambda n=victim: cluster.say(n, "ZONES").status == 0, 120, "the node's return")

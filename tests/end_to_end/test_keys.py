@@ -15,7 +15,7 @@ from tests.end_to_end.test_limits import is_good, learn
 from tests.end_to_end.waiting import eventually
 from tests.features.backups.places import reading
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 def test_all_machines_lost_and_a_backup_with_the_exported_key_brings_everything_back(

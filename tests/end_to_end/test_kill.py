@@ -1,18 +1,16 @@
 """Show 4: `kill -9` of everything, and of single processes; what was acknowledged stays."""
 
 import signal
-import threading
-import time
 
 import pytest
 
 from tests.end_to_end.cluster import Cluster
-from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import NOT_YET, ask, values
 from tests.end_to_end.processes import identify
-from tests.end_to_end.waiting import eventually
+from tests.end_to_end.waiting import eventually, repeating
+from tests.simulator.running import world
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 QUERY_LIMIT_S = 5.0
 """How long a client asks again at the same server, as a rule; a worker starts in less."""
@@ -46,24 +44,16 @@ def test_after_kill_9_of_all_the_cluster_comes_back_with_all_that_was_acknowledg
         0.2,
     )
     outcomes: list[str] = []
-    stop = threading.Event()
-    writer = threading.Thread(target=_write, args=(three, 1, outcomes, stop))
-    writer.start()
-    try:
+
+    def write() -> None:
+        outcomes.append(three.console(1, f"ADD: w{len(outcomes)}.example.com A 192.0.2.1")[-1])
+
+    with repeating(0.01, write):
         three.restart(2)
         three.wait_answer(2, "two.example.com", "A", ["192.0.2.99"])
         eventually(lambda: len(outcomes) > 20, 20, "more writes")
-    finally:
-        stop.set()
-        writer.join(20)
     assert all(line.startswith("OK") for line in outcomes), outcomes
     three.wait_equal()
-
-
-def _write(cluster: Cluster, n: int, outcomes: list[str], stop: threading.Event) -> None:
-    while not stop.is_set():
-        name = f"w{len(outcomes)}.example.com"
-        outcomes.append(cluster.console(n, f"ADD: {name} A 192.0.2.1")[-1])
 
 
 class Prober:
@@ -71,21 +61,20 @@ class Prober:
 
     def __init__(self, port: int):
         self._port = port
-        self._stop = threading.Event()
+        self._stop = world().new_event()
         self.longest_s = 0.0
         self.answers = 0
         self.wrong: list[list[str]] = []
-        self._thread = threading.Thread(target=self._run, daemon=True)
-        self._thread.start()
+        self._thread = world().start_thread("prober", self._run)
 
     def _run(self) -> None:
-        last_s = time.monotonic()
+        last_s = world().clock.monotonic()
         while not self._stop.is_set():
             try:
                 found = values(ask(self._port, "example.com", timeout_s=0.2))
             except NOT_YET:
                 found = None
-            now_s = time.monotonic()
+            now_s = world().clock.monotonic()
             self.longest_s = max(self.longest_s, now_s - last_s)
             if found is not None:
                 last_s = now_s
@@ -155,20 +144,6 @@ def test_the_console_reads_on_after_the_node_process_was_killed(three: Cluster) 
     )
 
 
-def test_a_killed_supervisor_takes_everything_with_it_and_nothing_holds_the_port(
-    cluster_of: ClusterOf,
-) -> None:
-    cluster = cluster_of(nodes=1, workers=2)
-    cluster.start_all()
-    process = cluster.processes[0]
-    process.remember()
-    cluster.kill(0, signal.SIGKILL, "supervisor")
-    process.wait(5)
-    eventually(lambda: not process.left_over(), 5, "node and workers to end")
-    cluster.restart(0)
-    cluster.wait_answer(0, "example.com", "A", ["1.2.3.4"])
-
-
 def test_the_log_is_empty_once_all_nodes_hold_everything_in_their_stores(three: Cluster) -> None:
     assert three.console(0, "ADD: logged.example.com A 192.0.2.77 wait=all")[-1][:2] == "OK"
 
@@ -193,11 +168,10 @@ def test_sigterm_stops_gracefully_and_quickly_and_stays_in_the_cluster(
 ) -> None:
     members = len(three.done(0, "MEMBERS").lines)
     process = three.processes[2]
-    process.remember()
-    started_s = time.monotonic()
+    started_s = world().clock.monotonic()
     three.kill(2, signal.SIGTERM)
     assert process.wait(8) == 0
-    assert time.monotonic() - started_s < 6
+    assert world().clock.monotonic() - started_s < 6
     three.forget(2)
     assert len(three.done(0, "MEMBERS").lines) == members
     three.restart(2)

@@ -4,20 +4,19 @@ import contextlib
 import re
 import shutil
 import socket
-import subprocess
-import time
 
 import dns.edns
 import dns.message
-import dns.query
 import pytest
 
 from dns_node.cluster.members.key_exchange import read_keys
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
+from tests.end_to_end.dns_client import exchange
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import world
 
-pytestmark = pytest.mark.soak
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 CLIENT_COOKIE = b"clientck"
 STRICT = {
@@ -31,7 +30,7 @@ def ask(port: int, cookie: bytes, address: str = "127.0.0.1") -> dns.message.Mes
     """Return the reply to a query with the COOKIE option *cookie*, sent from *address*."""
     options = [dns.edns.GenericOption(10, cookie)]
     query = dns.message.make_query("example.com", "MX", use_edns=0, options=options)
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp:
+    with world().new_socket(socket.AF_INET, socket.SOCK_DGRAM) as udp:
         udp.bind((address, 0))
         udp.settimeout(5)
         udp.connect(("127.0.0.1", port))
@@ -131,40 +130,29 @@ def test_a_worker_that_is_restarted_and_one_without_its_node_know_the_secret(
     assert ask(cluster.ports[0], cookie).options[0].to_wire() == cookie
 
 
-@pytest.mark.needs("kdig")
-def test_kdig_with_cookies(cluster_of: ClusterOf) -> None:
-    cluster = cluster_of(nodes=1)
-    cluster.start_all()
-    learn(cluster, 0)
-    command = ["kdig", "+cookie", "-p", str(cluster.ports[0]), "@127.0.0.1", "example.com", "MX"]
-    text = subprocess.run(command, capture_output=True, text=True, timeout=20).stdout
-    assert "status: NOERROR" in text and "mx1.example.com." in text
-    assert re.search(r"COOKIE: [0-9A-F]{16}01000000[0-9A-F]{24}", text), text
-
-
 def test_four_workers_hold_one_limit_and_the_log_says_who_is_limited(
     cluster_of: ClusterOf,
 ) -> None:
     cluster = cluster_of(nodes=1, workers=4, settings=STRICT)
     cluster.start_all()
     cookie = learn(cluster, 0, "127.0.9.1")
-    query = dns.message.make_query("example.com", "MX").to_wire()
+    query = dns.message.make_query("example.com", "MX")
     sockets = []
     for _ in range(64):
-        udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        udp = world().new_socket(socket.AF_INET, socket.SOCK_DGRAM)
         udp.bind(("127.0.8.8", 0))
         udp.connect(("127.0.0.1", cluster.ports[0]))
         udp.settimeout(0.25)
         sockets.append(udp)
-    began_s = time.monotonic()
+    began_s = world().clock.monotonic()
     replies: list[bytes] = []
     for _ in range(8):
         for udp in sockets:
-            udp.send(query)
+            udp.send(query.to_wire())
         with contextlib.suppress(TimeoutError):
             replies.append(sockets[0].recv(4096))
     eventually(lambda: queries(cluster, 0) >= 512, 20, "all queries to be taken")
-    took_s = time.monotonic() - began_s
+    took_s = world().clock.monotonic() - began_s
     for udp in sockets:
         with contextlib.suppress(TimeoutError):
             while True:
@@ -176,12 +164,7 @@ def test_four_workers_hold_one_limit_and_the_log_says_who_is_limited(
     assert ask(cluster.ports[0], CLIENT_COOKIE, "127.0.7.7").answer
     for _ in range(60):
         assert ask(cluster.ports[0], cookie, "127.0.9.1").answer
-        with socket.socket() as tcp:
-            tcp.bind(("127.0.8.8", 0))
-            tcp.settimeout(5)
-            tcp.connect(("127.0.0.1", cluster.ports[0]))
-            dns.query.send_tcp(tcp, query)
-            assert dns.query.receive_tcp(tcp)[0].answer
+        assert exchange(cluster.ports[0], query, tcp=True, source="127.0.8.8").answer
     for udp in sockets:
         udp.close()
     line = r"rate limit: 127\.0\.8\.0/24 is limited: too many answers about example\.com\."

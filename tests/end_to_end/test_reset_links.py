@@ -1,17 +1,16 @@
 """A reset link in a cluster."""
 
 import json
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
-from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
 
 from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.http_client import fetch
 from tests.end_to_end.ports import free_ports
+from tests.simulator.running import world
 
-pytestmark = [pytest.mark.slow, pytest.mark.soak]
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 def test_a_reset_link_survives_a_restart_and_works_on_only_one_other_node(tmp_path: Path) -> None:
@@ -20,9 +19,8 @@ def test_a_reset_link_survives_a_restart_and_works_on_only_one_other_node(tmp_pa
     cluster = Cluster(tmp_path, nodes=3, node_settings=listeners)
 
     def post(n: int, path: str, **body: str) -> int:
-        with closing(HTTPConnection("127.0.0.1", ports[n], timeout=60)) as connection:
-            connection.request("POST", path, json.dumps({"password": "the new password", **body}))
-            return connection.getresponse().status
+        text = json.dumps({"password": "the new password", **body})
+        return fetch(ports[n], path, "POST", text)[0]
 
     try:
         cluster.start_all(zones=False)
@@ -32,7 +30,7 @@ def test_a_reset_link_survives_a_restart_and_works_on_only_one_other_node(tmp_pa
         for n in range(3):
             cluster.restart_hard(n)
         cluster.wait_equal()
-        with ThreadPoolExecutor() as pool:
+        with world().new_pool("clients", 3) as pool:
             statuses = pool.map(lambda n: post(n, "/v1/session/link", link=link), (1, 2))
         assert sorted(statuses) == [200, 401]
         assert post(0, "/v1/session", name="jörg müller") == 200

@@ -2,16 +2,15 @@
 
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
-from tests.end_to_end.cluster import Cluster, environment
+from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.soak
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 DISK = "the disk of node 2 went back in time"
 LOST = "CHANGES LOST"
@@ -111,11 +110,7 @@ def test_after_other_changes_they_are_kept_in_a_backup_that_all_nodes_name(
     cluster.wait_equal()
     [kept] = (cluster.data_dir(0) / "lost-changes").iterdir()
     assert str(kept) in cluster.say(1, "STATUS").out
-    command = (sys.executable, "-m", "dns_node", "backup", "verify", str(kept), "-n", "0")
-    verified = subprocess.run(
-        (*command, "-c", str(cluster.config_file)), cwd=cluster.folder, env=environment(),
-        capture_output=True, text=True, check=False,
-    )  # fmt: skip
-    assert verified.returncode == 0, verified.stderr
+    verified = cluster.run(0, "backup", "verify", kept)
+    assert verified.status == 0, verified.err
     kept.unlink()
     eventually(lambda: LOST not in cluster.say(1, "STATUS").out, 20, "the alarm to end", 0.3)

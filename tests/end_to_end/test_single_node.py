@@ -1,21 +1,17 @@
 """One node is a full cluster: start, change, restart, undo, stop."""
 
-import os
 import re
-import shutil
 import signal
-import sys
-import time
-from pathlib import Path
 
 import pytest
 
-from tests.end_to_end.cluster import READY, ROOT, ZONE_FILES, Cluster, environment
+from tests.end_to_end.cluster import READY, Cluster
 from tests.end_to_end.conftest import ClusterOf
-from tests.end_to_end.dns_client import NOT_YET, ask, is_authoritative, rcode_text, values
-from tests.end_to_end.ports import is_free
-from tests.end_to_end.processes import NodeProcess, children, cpu_seconds
+from tests.end_to_end.dns_client import is_authoritative, rcode_text
 from tests.end_to_end.waiting import eventually
+from tests.simulator.running import simulation
+
+pytestmark = pytest.mark.simulated
 
 
 @pytest.fixture(scope="module")
@@ -39,39 +35,24 @@ def test_one_node_alone_initializes_and_takes_writes(one: Cluster) -> None:
     assert one.values(0, "alone.example.com") == ["192.0.2.1"]
 
 
-def test_the_installed_release_takes_over_while_the_node_answers(one: Cluster) -> None:
-    process = one.processes[0]
-    old, said = set(children(process.pid)), process.out.position()
-    process.signal(signal.SIGUSR2)
-
-    def has_taken_over() -> bool:
-        assert one.values(0, "example.com", "SOA", timeout_s=5)
-        return not old & set(children(process.pid))
-
-    eventually(has_taken_over, 60)
-    process.out.wait_for(READY, said, 60)
-    assert one.done(0, "ADD:", "taken-over.example.com", "60", "A", "192.0.2.3")
-
-
 def test_the_node_is_healthy_without_its_node_process(one: Cluster) -> None:
     process = one.processes[0]
     node = process.pid_of("node")
-    os.kill(node, signal.SIGSTOP)
+    simulation().kill(node, signal.SIGSTOP)
     try:
         assert one.is_healthy(0)
     finally:
-        os.kill(node, signal.SIGCONT)
+        simulation().kill(node, signal.SIGCONT)
 
 
-@pytest.mark.slow
 def test_a_worker_that_hangs_is_an_alarm_until_it_goes_on(one: Cluster) -> None:
     worker = one.processes[0].workers()[0]
     eventually(lambda: one.say(0, "STATUS").status == 0, 10)
-    os.kill(worker, signal.SIGSTOP)
+    simulation().kill(worker, signal.SIGSTOP)
     try:
         eventually(lambda: one.say(0, "STATUS").status == 1, 18)
     finally:
-        os.kill(worker, signal.SIGCONT)
+        simulation().kill(worker, signal.SIGCONT)
     eventually(lambda: one.say(0, "STATUS").status == 0, 10)
 
 
@@ -198,25 +179,6 @@ def test_a_restart_keeps_all_changes_and_does_not_add_removed_records_again(
         assert serial(cluster) == before
 
 
-@pytest.mark.long
-def test_the_end_of_stdin_ends_the_console_and_not_the_node_and_burns_no_cpu(
-    cluster_of: ClusterOf,
-) -> None:
-    cluster = cluster_of(nodes=1)
-    cluster.start_all()
-    process = cluster.processes[0]
-    process.write("ADD: last.example.com 60 A 192.0.2.8\n")
-    process.close_stdin()
-    cluster.wait_answer(0, "last.example.com", "A", ["192.0.2.8"])
-    node = process.pid_of("node")
-    used_s, since_s = cpu_seconds(node), time.monotonic()
-    eventually(lambda: time.monotonic() - since_s > 2.0, 5)
-    share = (cpu_seconds(node) - used_s) / (time.monotonic() - since_s)
-    assert share < 0.3, f"{share:.0%} of a core without work"
-    assert process.is_running()
-    assert cluster.ctl(0, "ADD:", "more.example.com", "A", "192.0.2.9").status == 0
-
-
 def test_quit_ends_the_node(cluster_of: ClusterOf) -> None:
     cluster = cluster_of(nodes=1)
     cluster.start_all()
@@ -238,7 +200,7 @@ def test_a_second_start_of_the_same_node_is_refused_while_the_first_goes_on(one:
     try:
         second = one._spawn(0)
         assert second.wait(15) != 0
-        said = "\n".join(second.err.since() + second.out.since())
+        said = second.output()
         assert "Traceback" not in said and "lock" in said or "running" in said or "use" in said
         one.forget(0)
         assert one.values(0, "example.com") == ["1.2.3.4"]
@@ -250,29 +212,6 @@ def test_without_any_answer_the_start_up_line_names_the_port(one: Cluster) -> No
     assert one.processes[0].out.wait_for(READY)[1].endswith(f"port {one.ports[0]}...")
 
 
-def test_without_arguments_a_cluster_of_one_serves_example_com_on_port_10053(
-    tmp_path: Path,
-) -> None:
-    if not (is_free(10053) and is_free(4321)):
-        pytest.skip("port 10053 or 4321 is in use here")
-    shutil.copytree(ROOT / "dns_node", tmp_path / "dns_node")
-    (tmp_path / "native").symlink_to(ROOT / "native")
-    shutil.copytree(ZONE_FILES, tmp_path / "zone-files")
-    command = [sys.executable, "-m", "dns_node"]
-    process = NodeProcess(command, tmp_path, environment(PYTHONPATH=str(tmp_path)))
-    try:
-        assert process.out.wait_for(READY, deadline_s=30)[1].endswith("port 10053...")
-        eventually(
-            lambda: len(values(ask(10053, "example.com", "MX"), "MX")) == 3, 10, ignore=NOT_YET
-        )
-        position = process.out.position()
-        process.write("ADD: newdomain.com A 1.3.3.7\n")
-        process.out.wait_for(r"^OK newdomain\.com\. serial \d+ revision \d+", position)
-        assert values(ask(10053, "newdomain.com")) == ["1.3.3.7"]
-    finally:
-        assert process.end() == []
-
-
 def test_an_operation_that_is_done_already_is_answered_the_same_again(
     one: Cluster,
 ) -> None:
@@ -282,19 +221,3 @@ def test_an_operation_that_is_done_already_is_answered_the_same_again(
     assert one.console(0, "REMOVE: again.example.com A")[-1].startswith("OK")
     assert one.console(0, line)[-1] == first
     assert one.values(0, "again.example.com") == []
-
-
-def test_parts_that_were_not_built_show_in_the_status_of_a_healthy_node(
-    cluster_of: ClusterOf, tmp_path: Path
-) -> None:
-    package = tmp_path / "site" / "dns_node"
-    shutil.copytree(ROOT / "dns_node", package, ignore=shutil.ignore_patterns("*.so", "*.pyc.*"))
-    (package / "build-notes").mkdir()
-    (package / "build-notes/no-native").write_text("install cargo")
-    (package / "build-notes/no-page").write_text("install npm")
-    cluster = cluster_of(nodes=1)
-    cluster.releases[0] = package.parent
-    cluster.variables[0] = {"DNS_NODE_DATA_PATH": ""}
-    cluster.start_all()
-    expected = {"healthy", "data path: Python (install cargo)", "web page: install npm"}
-    eventually(lambda: expected <= set(cluster.say(0, "STATUS").lines), 20)

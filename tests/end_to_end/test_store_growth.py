@@ -6,7 +6,7 @@ import pytest
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.soak
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 def test_no_process_keeps_looking_at_an_old_revision(cluster_of: ClusterOf) -> None:
