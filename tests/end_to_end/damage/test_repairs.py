@@ -8,7 +8,7 @@ from tests.end_to_end.damage.harms import PAGE_OCTETS, overwrite, replace_octets
 from tests.end_to_end.damage.trials import DEADLINE_S, PLAIN, SIGNED, Trials
 from tests.end_to_end.waiting import eventually
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 NAME = f"host77.{PLAIN}"
 GOOD, BAD = bytes([203, 0, 113, 77]), bytes([203, 0, 113, 79])

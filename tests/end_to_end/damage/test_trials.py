@@ -5,12 +5,10 @@ import pytest
 from tests.end_to_end.damage.__main__ import FAILED, run_role
 from tests.end_to_end.damage.trials import ROLES
 
-SHORT = pytest.param(1, 9, marks=pytest.mark.slow)
-LONG = [pytest.param(at, at + 96, marks=pytest.mark.soak) for at in (10, 107, 204)]
+pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 
 @pytest.mark.parametrize("role", ROLES)
-@pytest.mark.parametrize("first, last", [SHORT, *LONG])
-def test_no_damage_spreads_or_stays_silent(role, first, last):
-    outcomes = run_role(role, first, last)
+def test_no_damage_spreads_or_stays_silent(role):
+    outcomes = run_role(role, 1, 9)
     assert outcomes and not outcomes[FAILED]

@@ -10,23 +10,22 @@ import shlex
 import shutil
 import signal
 import subprocess
-import sys
-import urllib.request
 from contextlib import suppress
 
 import dns.dnssec
 import dns.message
-import dns.query
 
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store.audit_process import audit_directory
 from dns_node.store.generation import current_generation, generation_path
 from tests.end_to_end import dns_client
-from tests.end_to_end.cluster import HEALTHY, Cluster, environment
+from tests.end_to_end.cluster import HEALTHY, Cluster, run_program
 from tests.end_to_end.damage.harms import HARMS
+from tests.end_to_end.dns_client import exchange
+from tests.end_to_end.http_client import fetch
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
-from tests.worlds import WORLD
+from tests.simulator.running import world
 
 ROLES = "leader", "follower", "lone"
 PLAIN, SIGNED = "example.org", "example.net"
@@ -69,25 +68,11 @@ class Trials:
         return self
 
     def command(self, n, *words, may_fail=False):
-        done = subprocess.run(
-            [
-                sys.executable,
-                "-m",
-                "dns_node",
-                *words,
-                "-n",
-                str(n),
-                "-c",
-                self.cluster.config_file,
-            ],
-            env=environment(DNS_NODE_PASSPHRASE="an example passphrase"),
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=DEADLINE_S,
-        )
-        assert done.returncode == 0 or may_fail, done
-        return done.stdout + done.stderr
+        cluster, passphrase = self.cluster, {"DNS_NODE_PASSPHRASE": "an example passphrase"}
+        words = *words, "-n", n, "-c", cluster.config_file
+        done = run_program(words, cluster.folder, deadline_s=DEADLINE_S, **passphrase)
+        assert done.status == 0 or may_fail, done
+        return done.out + done.err
 
     def run(self, seed, role):
         """Return a description of the damage, and the outcome: harmless, repaired or remedied."""
@@ -179,16 +164,14 @@ class Trials:
         return "repaired" if (cluster.data_dir(n) / "damaged").exists() else "harmless"
 
     def alarms(self, n):
-        url = f"http://127.0.0.1:{self.metrics_ports[n]}/metrics"
-        with urllib.request.urlopen(url, timeout=10) as reply:
-            return re.findall(r'_alarm{subject="(.*)"}', reply.read().decode())
+        metrics = fetch(self.metrics_ports[n], "/metrics")[1].decode()
+        return re.findall(r'_alarm{subject="(.*)"}', metrics)
 
     def is_sound(self, n):
         with suppress(OSError, StoreError):
             if self.cluster.say(n, "STATUS").status == HEALTHY:
-                url = f"http://127.0.0.1:{self.http_ports[n]}/health/ready"
-                urllib.request.urlopen(url, timeout=5).close()
-                return not audit_directory(self.cluster.data_dir(n), WORLD)
+                is_ready = fetch(self.http_ports[n], "/health/ready")[0] == 200
+                return is_ready and not audit_directory(self.cluster.data_dir(n), world())
         return False
 
     def follow_remedy(self, n):
@@ -245,7 +228,7 @@ class Trials:
 
         def ask(name, rrtype):
             query = dns.message.make_query(name, rrtype, want_dnssec=True)
-            return dns.query.udp(query, dns_client.HOST, 10, self.cluster.ports[n])
+            return exchange(self.cluster.ports[n], query, timeout_s=10)
 
         keys = ask(SIGNED, "DNSKEY").answer[0]
         for name, address in self.addresses.items():
@@ -254,4 +237,4 @@ class Trials:
                 continue
             assert dns_client.values(reply) == [address], f"node {n} answers {reply}"
             if name.endswith(SIGNED):
-                dns.dnssec.validate(*reply.answer, {keys.name: keys})
+                dns.dnssec.validate(*reply.answer, {keys.name: keys}, now=world().clock.time())
