@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from ipaddress import ip_address
 
 import dns.name
-import dns.query
 import dns.rcode
 import dns.tsigkeyring
 import dns.update
@@ -16,10 +15,13 @@ import pytest
 
 from tests.end_to_end import powerdns_server
 from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.dns_client import exchange
 from tests.end_to_end.http_client import Http
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
 from tests.interfaces.programs import ZONES, rrset
+
+pytestmark = pytest.mark.simulated
 
 PLAIN, SIGNED, PRIVATE, UNFOLLOWED = FORWARD = "a.test.", "b.test.", "private.test.", "other.test."
 NET, CHILD = "2.0.192.in-addr.arpa.", "shop.2.0.192.in-addr.arpa."
@@ -121,7 +123,7 @@ class Driver:
             message.delete(name, rrtype)
             for each in data:
                 message.add(name, ttl, rrtype, each)
-        reply = dns.query.tcp(message, "127.0.0.1", 20, self.cluster.ports[self.n])
+        reply = exchange(self.cluster.ports[self.n], message, tcp=True, timeout_s=20)
         assert reply.rcode() == dns.rcode.NOERROR, reply
 
     def powerdns(self, zone: str, changed: Records) -> None:
