@@ -1,18 +1,19 @@
 """A change of a block list that is reported as served is in force in every worker."""
 
-import os
 import signal
 
 import dns.message
-import dns.query
 import dns.rcode
 import pytest
 
-from scripts.benchmarks import machine
 from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.dns_client import exchange
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.test_blocking import Blocking
 from tests.resolver.pipeline.upstream import Upstream
+from tests.simulator.running import simulation, world
+
+pytestmark = pytest.mark.simulated
 
 
 @pytest.fixture(scope="module")
@@ -41,8 +42,7 @@ def is_blocked_everywhere(blocking, name):
     """Ask each node from enough ports to reach both workers."""
     query = dns.message.make_query(name, "A")
     return all(
-        dns.query.udp(query, "127.0.0.1", 5, blocking.cluster.ports[node]).rcode()
-        == dns.rcode.NXDOMAIN
+        exchange(blocking.cluster.ports[node], query, timeout_s=5).rcode() == dns.rcode.NXDOMAIN
         for node in (1, 0) * 12
     )
 
@@ -63,16 +63,32 @@ def test_the_console_waits_for_a_zone_that_is_put_in_force_and_for_a_new_rule(bl
     assert is_blocked_everywhere(blocking, "new.test-zone")
 
 
-@pytest.mark.slow
-def test_a_member_that_does_not_load_a_list_is_named_but_delays_no_other_change(blocking):
+@pytest.fixture
+def stopped_feed(blocking):
+    """Node 1 has the list late.rpz, but loads no new version of it."""
     blocking.upload("late.rpz?wait=all", "early.test-zone")
-    family = machine.family(blocking.cluster.processes[1].pid)
-    [feed] = [pid for pid in family if machine.title(pid) == "dns-policy"]
-    os.kill(feed, signal.SIGSTOP)
-    try:
-        _, late = blocking.upload("late.rpz?wait=all", "late.test-zone")
-        _, other = blocking.send("POST", "zones?wait=all&force=true", b'{"name": "other.example"}')
-    finally:
-        os.kill(feed, signal.SIGCONT)
+    running = simulation().processes(blocking.cluster.machines[1])
+    [feed] = [each.pid for each in running if each.module.endswith("policy_feed")]
+    simulation().kill(feed, signal.SIGSTOP)
+    yield
+    simulation().kill(feed, signal.SIGCONT)
+
+
+def test_a_member_that_does_not_load_a_list_is_named_but_delays_no_other_change(
+    blocking, stopped_feed
+):
+    _, late = blocking.upload("late.rpz?wait=all", "late.test-zone")
+    _, other = blocking.send("POST", "zones?wait=all&force=true", b'{"name": "other.example"}')
     assert (late["visible_on"], late["not_visible_on"]) == (["0"], ["1"])
     assert other["visible_on"] == ["0", "1"]
+
+
+def test_a_member_that_fails_before_it_has_loaded_a_list_is_named(blocking, stopped_feed):
+    def fail():
+        world().clock.sleep(1)
+        blocking.cluster.down(1)
+
+    world().start_thread("failure", fail)
+    _, late = blocking.upload("late.rpz?wait=all", "later.test-zone")
+    blocking.cluster.restart(1)
+    assert (late["visible_on"], late["not_visible_on"]) == (["0"], ["1"])
