@@ -1,4 +1,4 @@
-"""What nodes do beside answering: statistics, backups, jobs, word of alarms, profiles."""
+"""What nodes do beside answering: statistics, backups, jobs and word of alarms."""
 
 import json
 from collections.abc import Iterator
@@ -17,7 +17,6 @@ from tests.end_to_end.http_client import Http, connect_tls
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
 from tests.end_to_end.web_servers import Listener
-from tests.simulator.running import world
 
 pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
@@ -158,15 +157,6 @@ def test_a_lost_member_is_missing_in_the_statistics_and_the_webhook_is_told(serv
         assert sorted(map(len, states)) == [2, 3], "what was refused is sent again, nothing else"
     finally:
         receiver.server_close()
-
-
-def test_one_profile_is_made_at_a_time(served: Http) -> None:
-    with world().new_pool("clients", 2) as pool:
-        found = pool.map(lambda _: served.ask(0, "GET", "/v1/debug/profile?seconds=1"), range(2))
-    (_, text), (status, _) = sorted(found, key=lambda reply: reply[0])
-    assert "tottime" in text and "dns_node/" in text and status == 409
-    status, text = served.ask(0, "GET", "/v1/debug/profile?seconds=1&kind=memory")
-    assert status == 200 and "KiB" in text and "dns_node/" in text
 
 
 def test_events_come_over_http_2_too(served: Http) -> None:

@@ -11,10 +11,8 @@ ROOT = Path(__file__).resolve().parents[3]
 
 def query(hierarchy: Hierarchy, *words: str) -> str:
     """What the tool says in the hierarchy."""
-    script = (
-        f"import sys; sys.path.insert(0, {str(ROOT)!r}); from dns_node.cli.query.run import run"
-    )
-    return hierarchy.run(sys.executable, "-c", f"{script}; sys.exit(run(sys.argv[1:]))", *words)
+    program = "env", f"PYTHONPATH={ROOT}", sys.executable, "-m", "dns_node"
+    return hierarchy.run(*program, "query", *words)
 
 
 def test_a_trace_goes_from_the_root_down_and_names_who_said_what(hierarchy: Hierarchy) -> None:
