@@ -2,10 +2,12 @@
 
 import pytest
 
+from dns_node.resolver.feeds.feeds import FeedContext
 from dns_node.resolver.feeds.list_feed import ListFeed
 from dns_node.resolver.feeds.service_feed import DefinitionsFeed
 from dns_node.resolver.feeds.zone_feeds import FileFeed
 from tests.file_damage import flipped, ruined
+from tests.worlds import WORLD
 
 SERVICES = '{"blocked_services": [{"id": "ads", "rules": ["||ads.example^"]}]}'
 
@@ -17,7 +19,7 @@ def test_a_damaged_file_is_written_again(tmp_path, kind):
     source.write_text(SERVICES if kind is DefinitionsFeed else "ads.example\n")
     source.chmod(0o644)
     where = (str(source),) if kind is FileFeed else (source.as_uri(), 3600)
-    feed = kind(directory, "list.", *where)
+    feed = kind(FeedContext(WORLD, directory), "list.", *where)
     feed.turn()
     [path] = [*directory.glob("*.rules"), *directory.glob("*.services")]
     good = path.read_bytes()
