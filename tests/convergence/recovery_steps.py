@@ -16,6 +16,7 @@ from tests.convergence.cluster import first_node
 from tests.convergence.oracle import PUBLIC, Entered, keys_of
 from tests.convergence.steps import step
 from tests.convergence.verdicts import ViolationError, check, require
+from tests.worlds import WORLD
 
 AS_OF = "-", "-", "1", "3", "8"
 """The latest revision, or that of an earlier change that people made."""
@@ -107,7 +108,8 @@ def rehearse_restore(model, age, option):
     folder = model.cluster.folder / f"{len(model.transcript)}.data"
     place = first_node(folder, serial_gap=1 if option == "serial-gap" else None)
     try:
-        restore_backup(backup.file, place, as_of, None if option == "unverified" else backup.keys)
+        keys = None if option == "unverified" else backup.keys
+        restore_backup(backup.file, place, as_of, keys, world=WORLD)
     except DnsNodeError as error:
         raise ViolationError("every backup restores", str(error)) from error
     with closing(LmdbReader(folder)) as reader:
