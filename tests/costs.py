@@ -53,11 +53,16 @@ def _long_modules() -> set[Path]:
     return {ROOT / each for each in choose_long(unmarked, QUICK_S)}
 
 
-def module_marks(module: Path) -> set[str]:
-    """Return which of the marks long, slow and soak apply to all of *module*, without importing
-    it. Marks that it takes from another module are missed."""
+def declared_marks(module: Path) -> set[str]:
+    """Return which of the marks long, slow and soak *module* gives to all its tests, without
+    importing it. Marks that it takes from another module are missed."""
     statements = _MODULE_MARKS.findall(module.read_text("utf-8"))
-    marks = set(_DURATION_MARK.findall("".join(statements)))
+    return set(_DURATION_MARK.findall("".join(statements)))
+
+
+def module_marks(module: Path) -> set[str]:
+    """Return the `declared_marks`, and long if *module* does not fit into the quick run."""
+    marks = declared_marks(module)
     if ROOT / module in _long_modules():
         marks.add("long")
     return marks
@@ -80,7 +85,8 @@ def pytest_itemcollected(item: pytest.Item) -> None:
     """Mark a test before the option -m selects."""
     if _MARKS.isdisjoint(each.name for each in item.iter_markers()):
         item.keywords["unmarked"] = True
-        if item.path in _long_modules():
+        # scripts/test --changed has chosen its modules already.
+        if item.path in _long_modules() and "nearest" not in item.config.getoption("markexpr"):
             item.add_marker("long")
 
 

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from itertools import chain, zip_longest
 from pathlib import Path
 
-from tests.costs import module_marks
+from tests.costs import declared_marks, module_marks
 
 NEAREST_MODULES = 2
 """Number of modules whose long and slow tests run too. Each changed file gets at least one."""
@@ -145,7 +145,7 @@ class Sources:
             for declares, checks in DECLARATION_RULES.items()
             if any(text is None or re.search(declares, text, re.MULTILINE) for text in texts)
             for test in self._tests
-            if re.search(checks, self._texts[test]) and not module_marks(test)
+            if re.search(checks, self._texts[test]) and not declared_marks(test)
         ]
 
     def tests_near(self, path: Path) -> list[Path]:
