@@ -1,5 +1,7 @@
 """The steps that set the clocks of the nodes wrong, and correct them."""
 
+import re
+
 from tests.convergence.names import FORWARD
 from tests.convergence.oracle import Key, records
 from tests.convergence.steps import put, step
@@ -13,28 +15,31 @@ MOMENTS = "running", "restart"
 @step(2, ("0", "1", "both"), ERRORS, MOMENTS)
 def set_clock(model, nodes, error, moment):
     """Make the clock of one node or both wrong, while they run or while they restart."""
-    names = list(model.cluster.clock_errors_s) if nodes == "both" else [nodes]
-    _set_clocks(model, names, int(error[:-1]) * UNITS_S[error[-1]], moment)
+    numbers = model.site.nodes if nodes == "both" else [int(nodes)]
+    _set_clocks(model, numbers, int(error[:-1]) * UNITS_S[error[-1]], moment)
 
 
 @step(3, MOMENTS)
 def correct_clocks(model, moment):
-    names = [name for name, error_s in model.cluster.clock_errors_s.items() if error_s]
-    _set_clocks(model, require(names), 0, moment)
+    numbers = [n for n, error_s in enumerate(model.site.clock_errors_s()) if error_s]
+    _set_clocks(model, require(numbers), 0, moment)
 
 
-def _set_clocks(model, names, error_s, moment):
-    cluster = model.cluster
-    cluster.clock_errors_s |= dict.fromkeys(names, error_s)
-    if moment == "restart" and len(names) == 1:
-        cluster.stop_node(*names)
-        cluster.start_node(*names)
+def _set_clocks(model, numbers, error_s, moment):
+    site = model.site
+    for n in numbers:
+        site.cluster.machines[n].ahead_s = error_s
+    if moment == "restart" and len(numbers) == 1:
+        site.cluster.down(*numbers)
+        site.start()
     elif moment == "restart":
         # To the nodes, a few more hours on all clocks look like downtime, in which caches expire.
         model.signing.forget_caches()
-        cluster.stop()
-        cluster.start()
-    cluster.clock.pump([1] * 20 + [5] * 8)
+        site.stop()
+        site.start()
+    site.run_for(15)
+    site.skip(35)
+    site.run_for(8)
     for zone in FORWARD:
         if model.entered.get(Key("signing", zone)):
             _require_change(model, zone)
@@ -53,9 +58,9 @@ def _require_change(model, zone):
 def _check_alarms(model):
     """Check that both nodes report clocks that differ, but blame neither: nothing says which of two
     clocks is right."""
-    is_disputed = len(set(model.cluster.clock_errors_s.values())) > 1
+    is_disputed = len(set(model.site.clock_errors_s())) > 1
     wanted = ["clock difference"] * 2 if is_disputed else []
-    found = [subject for subject, _ in model.cluster.alarms() if subject.startswith("clock")]
+    found = [subject for subject, _ in model.site.alarms() if subject.startswith("clock")]
     check(found == wanted, "clocks that differ have an alarm", f"{found}, not {wanted}")
-    blamed = model.cluster.raised & {f"clock {name}" for name in model.cluster.clock_errors_s}
+    blamed = re.findall("ALARM: the clock of node .*", model.site.log())
     check(not blamed, "no node is blamed for its clock", str(blamed))

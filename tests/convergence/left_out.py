@@ -9,8 +9,8 @@ LEFT_OUT = {
     ),
     "They change nothing, and need a right for the whole cluster, which no limited account has.": (
         "GET /v1/accounts", "show_account", "GET /v1/kerberos", "GET /v1/debug/profile",
-        "GET /v1/status", "GET /metrics", "GET /v1/members", "show_member",
-        "GET /v1/setting-topics", "GET /v1/setting-authors", "GET /v1/alarms", "GET /v1/stats",
+        "GET /metrics", "GET /v1/members", "show_member",
+        "GET /v1/setting-topics", "GET /v1/setting-authors", "GET /v1/stats",
         "GET /v1/statistics", "GET /v1/queries", "GET /v1/queries/csv", "GET /v1/backends",
         "GET /v1/secondaries", "GET /v1/certificate", "show_view", "history", "zones",
         "GET /v1/blocking/family", "GET /v1/statistics/blocks",
@@ -21,7 +21,7 @@ LEFT_OUT = {
     ),
     "They change nothing, and return fixed content, defaults, or the caller's own input.": (
         "GET /", "GET /page.js", "GET /openid", "GET /v1/openapi.json", "GET /health/live",
-        "GET /health/ready", "GET /health/write", "GET /v1/name-servers", "POST /v1/read/zone",
+        "GET /health/ready", "GET /v1/name-servers", "POST /v1/read/zone",
         "POST /v1/read/replacement", "POST /v1/read/display", "GET /v1/jobs", "GET /v1/jobs/{id}",
     ),
     "They list entries; the test checks answers, and the report of each device's rules.": (
@@ -32,7 +32,7 @@ LEFT_OUT = {
     "They set the contents of lists or the form of a blocked answer, not who is blocked.": (
         "PUT /v1/block-lists/{zone}", "POST /v1/blocking/lists/update", "POST /v1/blocking/mode",
     ),
-    "They control how names are resolved, which is simulated here.": (
+    "They control how names are resolved, which the oracle does not model.": (
         "GET /v1/resolver/cache",
         "dump_cache", "load_cache", "GET /v1/resolver/upstreams", "GET /v1/resolver/policy",
         "POST /v1/resolver/policy/update", "POST /v1/resolver/trials", "POST /v1/resolver/flush",
@@ -47,15 +47,15 @@ LEFT_OUT = {
     "Nothing is derived from the key-value store.": (
         "change_key", "GET /v1/keys/{key}", "PUT /v1/keys/{key}", "DELETE /v1/keys/{key}",
     ),
-    "They need real members; tests/simulation and tests/end_to_end have those.": (
-        "DELETE /v1/members/{id}", "PUT /v1/leader", "POST /v1/join-tokens", "roll_cookies",
+    "They manage members and their secrets; tests/simulation and tests/end_to_end cover them.": (
+        "DELETE /v1/members/{id}", "roll_cookies",
         "DELETE /v1/join-tokens", "note_key_export", "POST /v1/cluster-key/rotate",
     ),
-    "They manage backup files; the steps call the code of `dns-node backup` and `restore`.": (
+    "They manage backup files; the steps run `dns-node backup` and `restore`.": (
         "POST /v1/backups", "GET /v1/backups", "GET /v1/backups/{name}",
         "DELETE /v1/backups/{name}",
     ),
-    "They need other servers, helper processes or an open connection.": (
+    "They need servers that the test does not play, or an open connection.": (
         "PUT /v1/certificate", "DELETE /v1/certificate", "POST /v1/certificate/renew",
         "POST /v1/certificate/account-key", "GET /v1/copied-zones", "POST /v1/imports",
         "POST /v1/copied-zones/{zone}/retransfer", "POST /v1/zones/{zone}/check", "GET /v1/events",

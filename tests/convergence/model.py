@@ -7,10 +7,10 @@ from dns.rdatatype import SOA, A
 
 from dns_node.features.pools.stored import read_view_nodes
 from dns_node.service.access.zone_access import read_access
+from dns_node.store.past_snapshot import PastSnapshot, UndoIndex
 from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
 from tests.convergence import oracle
-from tests.convergence.cluster import Cluster
 from tests.convergence.names import (
     ADMIN,
     ALIASES,
@@ -27,11 +27,13 @@ from tests.convergence.names import (
 )
 from tests.convergence.oracle import PUBLIC, Key, keys_of, records, zone_of
 from tests.convergence.signing_invariants import SigningInvariants
+from tests.convergence.site import REST_S, Site
 from tests.convergence.verdicts import NotDoneError, ViolationError, check, require
-from tests.interfaces.fake_node import session_at
 
 CHECKED_APART = {"SOA", "DNSKEY", "CDS", "CDNSKEY", "DS", "NSEC", "NSEC3", "NSEC3PARAM"}
 """The types that the checks of serials and signatures cover."""
+POOL_CHECKS_S = 18
+"""A member of a pool is up after three checks, which take five seconds each."""
 
 
 def _text(name):
@@ -43,13 +45,30 @@ def _records(rrset):
     return records(rrset.ttl_s, *(rdata_text(rrset.rrtype, each) for each in rrset.rdatas))
 
 
+def _pool_answers(snapshot):
+    """Return the addresses at the names of pools."""
+    found = {}
+    for name in POOLS:
+        for apex in ancestors(owner := parse_name(name)):
+            if (header := snapshot.zone(apex)) is None:
+                continue
+            nodes = read_view_nodes(snapshot, header, owner)
+            nodes[PUBLIC] = snapshot.node(header.zone_id, owner) or {}
+            found |= {
+                Key("records", _text(apex), name, "A", view): _records(node[A])
+                for view, node in nodes.items()
+                if A in node
+            }
+    return found
+
+
 class Model:
     """The state of one run. *transcript* collects all requests and replies."""
 
-    def __init__(self, folder, monkeypatch, transcript):
+    def __init__(self, transcript):
         self.entered: oracle.Entered = {}
         self.outside = oracle.Outside({OUTSIDE_TARGET: ["198.51.100.1"]})
-        self.cluster = Cluster(folder, self.outside, monkeypatch)
+        self.site = Site(self.outside)
         self.transcript, self.tokens, self.serials, self.backup = transcript, {}, {}, None
         self.history = []
         """For each change that people made: its revision, and `entered` before and after it."""
@@ -59,26 +78,29 @@ class Model:
         """The serials before the last restore or recovery, which a secondary may still have."""
         self.pool_answers = {}
         """For each revision, the addresses at the names that may have pools."""
-        self._pointed_to, self._at_rest = set(), {}
-        self.cluster.applied.add_listener(self.note_pool_answers)
-        self.signing = SigningInvariants(self.cluster, lambda: self.entered)
+        self._pointed_to, self._private_lookups, self._at_rest = set(), set(), {}
+        self.site.root.asked.add_listener(self._note_lookup)
+        self.site.changed.add_listener(self._note_pool_answers)
+        self.signing = SigningInvariants(self.site, lambda: self.entered)
 
-    def close(self):
-        """Stop the cluster."""
-        self.cluster.stop()
+    def begin(self):
+        """Start the cluster."""
+        self.site.begin()
+        self.tokens[ADMIN] = self.site.token
 
     # Requests
 
     def say(self, line):
-        """Type *line* at the console, and return the reply. End the step if it is refused."""
-        reply = self.cluster.finish(session_at(self.cluster.node).handle(line))
-        self.transcript += [f"    > {line}", *(f"    < {each}" for each in reply.lines)]
-        check(reply.exit_status in (0, 1), "no internal error", line)
-        require(reply.exit_status == 0)
-        return "\n".join(reply.lines)
+        """Send *line* as `ctl` does, and return the reply. End the step if it is refused."""
+        reply = self.site.cluster.say(0, line)
+        lines = (reply.out + reply.err).splitlines()
+        self.transcript += [f"    > {line}", *(f"    < {each}" for each in lines)]
+        check(reply.status in (0, 1), "no internal error", line)
+        require(reply.status == 0)
+        return "\n".join(lines)
 
     def is_accepted(self, line):
-        """Type *line* at the console, and return whether it was accepted."""
+        """Send *line* as `ctl` does, and return whether it was accepted."""
         try:
             self.say(line)
         except NotDoneError:
@@ -97,7 +119,7 @@ class Model:
 
     def ask(self, account, route, body=None):
         """Return the status and the text of an HTTP reply, which must not leak anything."""
-        status, text = self.cluster.request(require(self.tokens.get(account)), route, body)
+        status, text = self.site.request(require(self.tokens.get(account)), route, body)
         check(status not in (401, 500), "no internal error", f"{route}: {text}")
         if account != ADMIN:
             self._check_reply(account, f"{route} {body or ''}", text)
@@ -124,41 +146,32 @@ class Model:
         """Return the records that the clients of *view* get, in the oracle's terms."""
         return {
             (_text(apex), _text(owner), type_text(rrtype)): _records(rrset)
-            for apex, nodes in self.cluster.zones_for(view).items()
+            for apex, nodes in self.site.zones_for(view).items()
             for owner, node in nodes.items()
             for rrtype, rrset in node.items()
             if type_text(rrtype) not in CHECKED_APART
         }
 
-    def note_pool_answers(self, _command):
-        """Record the addresses that the present revision has at the names of pools."""
-        found = {}
-        with self.cluster.node.store.snapshot() as snapshot:
-            for name in POOLS:
-                for apex in ancestors(owner := parse_name(name)):
-                    if (header := snapshot.zone(apex)) is None:
-                        continue
-                    nodes = read_view_nodes(snapshot, header, owner)
-                    nodes[PUBLIC] = snapshot.node(header.zone_id, owner) or {}
-                    found |= {
-                        Key("records", _text(apex), name, "A", view): _records(node[A])
-                        for view, node in nodes.items()
-                        if A in node
-                    }
-            self.pool_answers[snapshot.revision()] = found
+    def _note_pool_answers(self, snapshot):
+        """Record the answers of the new revision, and of any that were stored with it."""
+        self.pool_answers[snapshot.revision()], undo = _pool_answers(snapshot), UndoIndex()
+        for row in snapshot.histories():
+            if row.revision - 1 in self.pool_answers or not undo.add(snapshot, row):
+                break
+            past = PastSnapshot(snapshot, undo, row.revision - 1)
+            self.pool_answers[past.revision()] = _pool_answers(past)
 
     # Invariants
 
     def rest(self):
         """Wait until the cluster is at rest, and check all that it publishes."""
-        if keys_of(self.entered, "pool"):
-            self.cluster.clock.pump([1] * 15)  # A member is up after three checks.
-        check(self.cluster.settle(), "the cluster comes to rest", "the revision keeps rising")
+        self.site.settle(POOL_CHECKS_S if keys_of(self.entered, "pool") else REST_S)
+        self.site.cluster.wait_equal()
         self.check_published()
 
     def check_published(self):
         """Check all that the cluster publishes now."""
-        for subject, text in self.cluster.alarms():
+        for subject, text in self.site.alarms():
             check(not subject.startswith("duty "), "no task fails", text)
         self.signing.check_changes()
         self._check_grants()
@@ -170,13 +183,13 @@ class Model:
                 value, choices = found.get(place), wanted.get(place, {None})
                 details = f"{view or 'the public'} gets {value} at {place}, not one of {choices}"
                 check(value in choices, f"{place[2]} records are as entered or derived", details)
-            zones = self.cluster.zones_for(view)
+            zones = self.site.zones_for(view)
             self.signing.check_at_rest(view, zones)
             if view == PUBLIC:
                 self._check_changes_raise_serials(zones)
 
     def _check_grants(self):
-        with self.cluster.node.store.snapshot() as snapshot:
+        with self.site.snapshot() as snapshot:
             for key in keys_of(self.entered, "zone"):
                 access = read_access(snapshot, parse_name(key.zone))
                 server = self.entered.get(Key("grant", key.zone))
@@ -196,7 +209,7 @@ class Model:
 
     def check_serials(self):
         """Check that no serial is below one that was published earlier (RFC 1982)."""
-        with self.cluster.node.store.snapshot() as snapshot:
+        with self.site.snapshot() as snapshot:
             for apex, header in snapshot.zones():
                 node = snapshot.node(header.zone_id, apex)
                 new = int.from_bytes(node[SOA].rdatas[0][-20:-16])
@@ -208,16 +221,23 @@ class Model:
                 details = f"{_text(apex)} had {first} in the old cluster, and has {new}"
                 check((new - first) % 2**32 < 2**31, "no serial goes back", details)
 
+    def _is_private(self, name):
+        # The parent of a public zone is looked up whether or not it is a private zone here.
+        return oracle.private_to(self.entered, zone_of(self.entered, name)) and not any(
+            oracle.is_within(key.zone, name) and oracle.is_visible(self.entered, key.zone, PUBLIC)
+            for key in keys_of(self.entered, "zone")
+        )
+
+    def _note_lookup(self, name):
+        if self._is_private(name):
+            self._private_lookups.add(name)
+
     def check_lookups(self):
-        """Check that no name of a private zone has left the cluster since the last call."""
-        names, self.cluster.sent_outside = self.cluster.sent_outside, set()
-        public = [key.zone for key in keys_of(self.entered, "zone")]
-        public = [zone for zone in public if oracle.is_visible(self.entered, zone, PUBLIC)]
+        """Check that no name of a private zone has left the cluster since the last call, unless the
+        present step has made it public."""
+        names, self._private_lookups = self._private_lookups, set()
         for name in sorted(names):
-            is_private = oracle.private_to(self.entered, zone_of(self.entered, name))
-            # The parent of a public zone is looked up whether or not it is a private zone here.
-            is_private = is_private and not any(oracle.is_within(zone, name) for zone in public)
-            check(not is_private, "private names stay inside", name)
+            check(not self._is_private(name), "private names stay inside", name)
 
     def check_access(self):
         """Check that no account can read or change a name that its rules once kept from it.

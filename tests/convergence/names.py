@@ -19,6 +19,9 @@ ADDRESSES = "192.0.2.1", "192.0.2.2", "10.0.0.1", "10.1.0.1", "2001:db8::1"
 POINTERS = tuple(ip_address(each).reverse_pointer for each in ADDRESSES)
 POOL_MEMBERS = "192.0.2.101", "192.0.2.102", "10.0.0.103"
 HOSTED_TARGET, OUTSIDE_TARGET = TARGETS = "origin.example.net", "edge.provider.example"
+OUTSIDE_TTL_S = 3600
+NAME_SERVER, NAME_SERVER_ADDRESS = "ns1.example.net.", "198.51.100.53"
+SECONDARY, _ = SECONDARIES = "192.0.2.53", "192.0.2.54"
 TTLS = "60", "300"
 
 NETWORKS = {"office": "10.8.0.0/16", "guests": "10.9.0.0/16"}

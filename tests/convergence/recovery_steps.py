@@ -7,16 +7,14 @@ from dataclasses import dataclass
 
 from dns.rdatatype import DNSKEY
 
-from dns_node.diagnostics.errors import DnsNodeError
-from dns_node.features.backups.restore import restore as restore_backup
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text, parse_name
 from tests.convergence import signatures
-from tests.convergence.cluster import first_node
 from tests.convergence.oracle import PUBLIC, Entered, keys_of
+from tests.convergence.site import BackupFiles
 from tests.convergence.steps import step
-from tests.convergence.verdicts import ViolationError, check, require
-from tests.worlds import WORLD
+from tests.convergence.verdicts import check, require
+from tests.simulator.running import simulation
 
 AS_OF = "-", "-", "1", "3", "8"
 """The latest revision, or that of an earlier change that people made."""
@@ -24,12 +22,11 @@ AS_OF = "-", "-", "1", "3", "8"
 
 @dataclass
 class Backup:
-    """A backup *file*, the cluster's *keys*, and the state of the model when it was made. *zones*
-    are the public zones, and *serials* the last ones of all zones that had ever existed.
-    *recoveries* counts the recoveries since then."""
+    """The *files* of a backup, and the state of the model when it was made. *zones* are the public
+    zones, and *serials* the last ones of all zones that had ever existed. *recoveries* counts the
+    recoveries since then."""
 
-    file: str
-    keys: dict
+    files: BackupFiles
     zones: dict
     serials: dict
     clock_error_s: int
@@ -37,6 +34,7 @@ class Backup:
     history: list
     tokens: dict
     access: dict
+    pool_answers: dict
     recoveries: int = 0
 
     def as_of(self, age):
@@ -67,11 +65,12 @@ class Backup:
 
 @step(2)
 def back_up(model):
-    zones = model.cluster.zones_for(PUBLIC)
+    files, zones = model.site.back_up(len(model.transcript)), model.site.zones_for(PUBLIC)
     state = copy.deepcopy((model.entered, model.history, model.tokens, model.access))
-    file, keys = model.cluster.back_up(f"{len(model.transcript)}.backup")
-    error_s = model.cluster.clock_errors_s["0"]
-    model.backup = Backup(file, keys, zones, dict(model.serials), error_s, *state)
+    error_s = model.site.clock_errors_s()[0]
+    model.backup = Backup(
+        files, zones, dict(model.serials), error_s, *state, dict(model.pool_answers)
+    )
 
 
 @step(2, AS_OF)
@@ -80,22 +79,20 @@ def restore(model, age):
     as_of, model.entered, model.history = backup.as_of(age)
     model.tokens, model.access, model.backup = backup.tokens, backup.access, None
     without_keys = model.signing.expect_keys(backup.zones)
-    try:
-        model.cluster.restore(backup.file, backup.keys, as_of)
-    except DnsNodeError as error:
-        raise ViolationError("every backup restores", str(error)) from error
+    model.pool_answers = backup.pool_answers
+    model.site.restore(backup.files, as_of)
     if as_of:  # The present rules of the accounts apply to the earlier zones.
         model.access = {account: {} for account in model.access}
     # A backup can't know the serials of zones that were first created after it.
     model.serials = {apex: model.serials[apex] for apex in backup.serials}
     # It outdoes a recovery since then only by its age, so only one, and only if it looks its age.
-    looks_younger = model.cluster.clock_errors_s["0"] < backup.clock_error_s
+    looks_younger = model.site.clock_errors_s()[0] < backup.clock_error_s
     if backup.recoveries > 1 or (backup.recoveries and looks_younger):
         # The serials that have not changed since the backup must be outdone in any case.
         model.serials = dict(model.serials.items() & backup.serials.items())
     model.old_cluster_serials = dict(model.serials)
     model.check_serials()
-    model.cluster.clock.advance(0)  # The nodes start their tasks before they take commands.
+    model.site.start()
     model.say("SETTINGS quiet false")
     model.signing.replace_lost_keys(without_keys)
 
@@ -105,13 +102,10 @@ def rehearse_restore(model, age, option):
     """Restore the backup beside the cluster, with an *option* that loses keys or serials."""
     backup = require(model.backup)
     as_of, entered, _ = backup.as_of(age)
-    folder = model.cluster.folder / f"{len(model.transcript)}.data"
-    place = first_node(folder, serial_gap=1 if option == "serial-gap" else None)
-    try:
-        keys = None if option == "unverified" else backup.keys
-        restore_backup(backup.file, place, as_of, keys, world=WORLD)
-    except DnsNodeError as error:
-        raise ViolationError("every backup restores", str(error)) from error
+    if option == "unverified":
+        folder, _ = model.site.restore_elsewhere(backup.files._replace(key=None), as_of)
+    else:
+        folder, _ = model.site.restore_elsewhere(backup.files, as_of, serial_gap=1)
     with closing(LmdbReader(folder)) as reader:
         found = {apex for apex, _ in reader.zones()}
     wanted = {parse_name(key.zone) for key in keys_of(entered, "zone")}
@@ -121,16 +115,17 @@ def rehearse_restore(model, age, option):
 @step(1, ("0", "3", "20", "40"), ("return", "recover"))
 def lose_majority(model, days, end):
     """Let node 0 run alone for some *days*, until node 1 returns or the cluster is recovered."""
-    cluster, idle_s = model.cluster, int(days) * 86_400
+    site, idle_s = model.site, int(days) * 86_400
     model.rest()
-    cluster.stop_node("1")
+    site.cluster.down(1)
     for wait_s in (0, idle_s):
-        cluster.clock.pump([wait_s, *[1] * 10])
+        simulation().skip(wait_s)
+        site.run_for(10)
         _check_alarm(model)
     if end == "return":
-        cluster.start_node("1")
+        site.start()
     else:
-        cluster.recover(idle_s)
+        site.recover(idle_s)
         model.old_cluster_serials = dict(model.serials)
         if model.backup:
             model.backup.recoveries += 1
@@ -138,15 +133,16 @@ def lose_majority(model, days, end):
 
 
 def _check_alarm(model):
-    text = dict(model.cluster.alarms()).get("majority", "")
+    alarms = dict(model.site.alarms())
+    text = alarms.get("majority", "")
     check(" recover " in text, "a lost majority names the way out", text)
-    cluster, expiries_s = model.cluster, []
+    site, expiries_s = model.site, []
     for view in {key.view for key in model.entered}:  # A removed view keeps its records.
-        for apex, nodes in cluster.zones_for(view).items():
+        for apex, nodes in site.zones_for(view).items():
             if DNSKEY in nodes[apex]:
                 expiries_s.append(signatures.first_expiry_s(nodes))
-                is_valid = expiries_s[-1] > cluster.now_s() or cluster.clock_errors_s["0"]
-                has_alarm = cluster.node.alarms.is_on(f"signatures {name_text(apex)}")
+                is_valid = expiries_s[-1] > site.now_s() or site.clock_errors_s()[0]
+                has_alarm = f"signatures {name_text(apex)}" in alarms
                 check(is_valid or has_alarm, "expired signatures have an alarm", name_text(apex))
     if expiries_s:
         date = time.strftime("%Y-%m-%d %H:%M", time.gmtime(min(expiries_s)))

@@ -1,21 +1,15 @@
-"""Draws sequences of steps, plays them, and shortens those that break an invariant."""
+"""Draws and takes the steps about zones."""
 
 import random
-import tempfile
-from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass, field
-from pathlib import Path
+from dataclasses import dataclass
 
-import pytest
-
-from dns_node.store.audit import audit
 from tests.convergence import clock_steps, recovery_steps, signing_steps
 from tests.convergence.model import Model
 from tests.convergence.names import FIRM, LAB, SHOP
 from tests.convergence.oracle import belongs_to_alias
 from tests.convergence.steps import STEPS, set_up
-from tests.convergence.verdicts import NotDoneError, ViolationError, check
+from tests.convergence.verdicts import NotDoneError
 
 OPENING = (
     "recursion",
@@ -49,25 +43,6 @@ class Part:
     take_step: Callable[..., bool]
 
 
-@dataclass
-class Outcome:
-    """The steps that were *played*, the number of those *done* by kind, and the *invariant* that
-    the last step broke, or ''."""
-
-    part: Part
-    played: list[str] = field(default_factory=list)
-    done: Counter[str] = field(default_factory=Counter)
-    transcript: list[str] = field(default_factory=list)
-    invariant: str = ""
-    details: str = ""
-
-    def report(self) -> str:
-        """Return the dialog that led to the violation, and the command that replays it."""
-        command = f".venv/bin/python -m tests.convergence --part {self.part.name}"
-        replay = f"replay: {command} --play '{'; '.join(self.played)}'"
-        return "\n".join([*self.transcript, f"VIOLATED: {self.invariant}: {self.details}", replay])
-
-
 def draw(seed: int, count: int) -> list[str]:
     """Return *count* random steps. Each seed favours one domain, and some kinds of steps."""
     rng = random.Random(seed)
@@ -87,7 +62,7 @@ def draw(seed: int, count: int) -> list[str]:
 
 def _take_step(model: Model, name: str, *arguments: str) -> bool:
     """Take one step, check the invariants that always hold, and return whether it was done."""
-    before, revision = dict(model.entered), model.cluster.revision()
+    before, revision = dict(model.entered), model.site.revision()
     try:
         STEPS[name][0](model, *arguments)
     except NotDoneError:
@@ -96,8 +71,8 @@ def _take_step(model: Model, name: str, *arguments: str) -> bool:
     model.check_serials()
     model.check_lookups()
     model.signing.check_changes()
-    if model.cluster.revision() != revision and name not in WITHOUT_UNDO:
-        model.history.append((model.cluster.revision(), before, dict(model.entered)))
+    if model.site.revision() > revision and name not in WITHOUT_UNDO:
+        model.history.append((model.site.revision(), before, dict(model.entered)))
     if model.entered != before:
         model.note_new_names(before)
         model.note_pointers()
@@ -109,46 +84,3 @@ def _take_step(model: Model, name: str, *arguments: str) -> bool:
 
 
 ZONES = Part("zones", Model, set_up, draw, _take_step)
-
-
-def _audit_store(model: Model) -> None:
-    with model.cluster.machine.writer.reader() as snapshot:
-        faults = audit(snapshot)
-    check(not faults, "the audit passes", "; ".join(faults))
-
-
-def play(lines: list[str], part: Part = ZONES) -> Outcome:
-    """Play *lines* on a new cluster, up to the first violation."""
-    outcome = Outcome(part)
-    with tempfile.TemporaryDirectory() as folder, pytest.MonkeyPatch.context() as monkeypatch:
-        model = part.model(Path(folder), monkeypatch, outcome.transcript)
-        try:
-            part.set_up(model)
-            outcome.transcript.clear()
-            for line in lines:
-                outcome.played.append(line)
-                outcome.transcript.append(line)
-                outcome.done[line.split()[0]] += part.take_step(model, *line.split())
-                _audit_store(model)
-            model.rest()
-            _audit_store(model)
-        except ViolationError as violation:
-            outcome.invariant, outcome.details = violation.args
-        except Exception as error:
-            error.add_note(outcome.report())
-            raise
-        finally:
-            model.close()
-    return outcome
-
-
-def shorten(outcome: Outcome) -> Outcome:
-    """Return the outcome of a shorter sequence that breaks the same invariant."""
-    size = len(outcome.played)
-    while size > 1:
-        size = (size + 1) // 2
-        for start in reversed(range(0, len(outcome.played), size)):
-            shorter = play(outcome.played[:start] + outcome.played[start + size :], outcome.part)
-            if shorter.invariant == outcome.invariant:
-                outcome = shorter
-    return outcome

@@ -3,13 +3,13 @@
 from dns.rdatatype import CDS, DNSKEY, DS, SOA
 
 from dns_node.service.keys.zone_keys import ENDING, waits_for_parent
-from dns_node.service.known_views import find_visibility
 from dns_node.service.signing.zone_signing import find_keys
 from dns_node.wire.names import name_text, parse_name
 from tests.convergence import oracle, signatures
 from tests.convergence.names import PARENTS
 from tests.convergence.oracle import PUBLIC, Key, keys_of
 from tests.convergence.other_servers import serial_of
+from tests.convergence.site import visible_zones
 from tests.convergence.verdicts import ViolationError, check
 
 WAIT_S_MAX = 3 * 3600
@@ -27,10 +27,10 @@ def _fit_together(apex, one, other):
 
 
 class SigningInvariants:
-    """Follows every change in *cluster*. *entered()* returns what people have entered."""
+    """Follows every change at *site*. *entered()* returns what people have entered."""
 
-    def __init__(self, cluster, entered):
-        self._cluster, self._entered = cluster, entered
+    def __init__(self, site, entered):
+        self._site, self._entered = site, entered
         self._apexes = {}
         """The present records at the apex of each public, signed zone."""
         self._cached = {}
@@ -38,22 +38,20 @@ class SigningInvariants:
         self._copied_ds = set()
         """The DS records that a parent has had while the same clients saw it and its child."""
         self._violations = []
-        cluster.applied.add_listener(self._note_change)
+        site.changed.add_listener(self._note_change)
 
     # Every change
 
-    def _note_change(self, _command):
-        node = self._cluster.node
-        with node.store.snapshot() as snapshot:
-            seen = find_visibility(snapshot, node.settings).zones_for(snapshot, PUBLIC)
-            public = {apex: dict(seen.node(h.zone_id, apex)) for apex, h in list(seen.zones())}
-            for child, above in PARENTS.items():
-                header = snapshot.zone(parse_name(above))
-                cut = (header and snapshot.node(header.zone_id, parse_name(child))) or {}
-                if DS in cut and self._have_same_clients(above, child):
-                    self._copied_ds.update(cut[DS].rdatas)
+    def _note_change(self, snapshot):
+        seen = visible_zones(snapshot, PUBLIC)
+        public = {apex: dict(seen.node(h.zone_id, apex)) for apex, h in list(seen.zones())}
+        for child, above in PARENTS.items():
+            header = snapshot.zone(parse_name(above))
+            cut = (header and snapshot.node(header.zone_id, parse_name(child))) or {}
+            if DS in cut and self._have_same_clients(above, child):
+                self._copied_ds.update(cut[DS].rdatas)
         before, self._apexes = self._apexes, {a: n for a, n in public.items() if DNSKEY in n}
-        registry, secondary = self._cluster.registry, self._cluster.secondary
+        registry, secondary = self._site.registry, self._site.secondary
         for apex in {*registry.ds, *registry.cached, *secondary.copies} - public.keys():
             self.start_afresh(apex)
         for apex in before.keys() - self._apexes.keys():
@@ -62,11 +60,11 @@ class SigningInvariants:
             for apex in before.keys() & self._apexes.keys():
                 if before[apex] != self._apexes[apex]:
                     self._check_new_version(apex, before[apex], self._apexes[apex])
-        except ViolationError as violation:  # The task that made the change would swallow it.
+        except ViolationError as violation:  # This runs inside the scheduler of the simulation.
             self._violations.append(violation)
 
     def _check_new_version(self, apex, old, new):
-        now_s, errors_s = self._cluster.now_s(), set(self._cluster.clock_errors_s.values())
+        now_s, errors_s = self._site.now_s(), set(self._site.clock_errors_s())
         is_kept = set(old[DNSKEY].rdatas) <= set(new[DNSKEY].rdatas)
         check(is_kept or len(errors_s) == 1, "no key goes while clocks disagree", _text(apex))
         cached = [each for each in self._cached.get(apex, ()) if now_s - each[1] < WAIT_S_MAX]
@@ -87,18 +85,18 @@ class SigningInvariants:
     def forget_caches(self):
         """Expect nothing of the answers that were given so far."""
         self._cached = {}
-        self._cluster.registry.cached = {}
+        self._site.registry.cached = {}
 
     def forget_copies(self, apex):
         """Expect nothing of the versions of a zone that other servers have."""
         self._cached.pop(apex, None)
-        self._cluster.secondary.copies.pop(apex, None)
+        self._site.secondary.copies.pop(apex, None)
 
     def start_afresh(self, apex):
         """Take a zone from the registry and the secondary server, as its operator would."""
         self.forget_copies(apex)
-        self._cluster.registry.ds.pop(apex, None)
-        self._cluster.registry.cached.pop(apex, None)
+        self._site.registry.ds.pop(apex, None)
+        self._site.registry.cached.pop(apex, None)
 
     def expect_keys(self, zones):
         """Prepare for the restore of a backup with the public *zones*. Return the signed zones that
@@ -110,7 +108,7 @@ class SigningInvariants:
         self._apexes = {}
         self.forget_caches()
         lost = []
-        for apex, ds in list(self._cluster.registry.ds.items()):
+        for apex, ds in list(self._site.registry.ds.items()):
             if apex not in zones or DNSKEY not in zones[apex][apex]:
                 self.start_afresh(apex)
             elif not signatures.is_trusted_by(ds, apex, zones[apex]):
@@ -120,12 +118,12 @@ class SigningInvariants:
     def replace_lost_keys(self, apexes):
         """Check that each zone at *apexes* has an alarm, and give up its DS record."""
         if apexes:
-            self._cluster.settle()
-        registry, zones = self._cluster.registry, self._cluster.zones_for(PUBLIC)
+            self._site.settle()
+        registry, zones = self._site.registry, self._site.zones_for(PUBLIC)
         for apex in set(apexes) & registry.ds.keys():
             if signatures.is_trusted_by(registry.ds[apex], apex, zones[apex]):
                 continue  # The backup had the key, and its rollover has now published it.
-            texts = [text for _, text in self._cluster.alarms() if name_text(apex) in text]
+            texts = [text for _, text in self._site.alarms() if name_text(apex) in text]
             has_alarm = any("WRONG DS RECORD" in text for text in texts)
             check(has_alarm, "a zone whose key was lost has an alarm", f"{_text(apex)}: {texts}")
             self.start_afresh(apex)
@@ -143,7 +141,7 @@ class SigningInvariants:
 
     def _check_signatures(self, view, zones):
         # That includes the true time, unless all clocks are wrong.
-        times_s = {self._cluster.clock_ms(node) // 1000 for node in self._cluster.clock_errors_s}
+        times_s = {int(self._site.now_s() + each) for each in self._site.clock_errors_s()}
         for apex, nodes in zones.items():
             is_signed = DNSKEY in nodes[apex]
             wanted = self._entered().get(Key("signing", _text(apex)))
@@ -151,7 +149,7 @@ class SigningInvariants:
                 check(is_signed == bool(wanted), "zones are signed as ordered", _text(apex))
             for time_s in times_s if is_signed else ():
                 faults = list(signatures.find_faults(apex, nodes, time_s))
-                details = f"{view or 'public'}, {time_s - self._cluster.now_s():+.0f} s: {faults}"
+                details = f"{view or 'public'}, {time_s - self._site.now_s():+.0f} s: {faults}"
                 check(not faults, "signed zones validate", details)
 
     def _have_same_clients(self, one, other):
@@ -169,14 +167,14 @@ class SigningInvariants:
             if not self._have_same_clients(key.zone, key.name):
                 is_old = not ds or self._copied_ds.issuperset(ds.rdatas)
                 check(is_old, "no DS record is copied to other clients", f"{key.name} has {ds}")
-                text = dict(self._cluster.alarms()).get(f"delegation {key.name}.", "")
+                text = dict(self._site.alarms()).get(f"delegation {key.name}.", "")
                 check("no longer follow" in text, "a DS record that stays has an alarm", key.name)
             elif ds or (cds and entered.get(Key("signing", key.name))):
                 is_trusted = ds and signatures.is_trusted_by(ds.rdatas, apex, zones[apex])
                 check(is_trusted, "DS records follow the keys", f"{key.name} has {ds}")
 
     def _check_registry(self, zones):
-        registry = self._cluster.registry
+        registry = self._site.registry
         for apex, nodes in zones.items():
             for ds in registry.visible(apex):
                 is_trusted = signatures.is_trusted_by(ds, apex, nodes)
@@ -184,9 +182,9 @@ class SigningInvariants:
         registry.poll(zones)
 
     def _check_secondary(self, zones):
-        for apex in self._cluster.secondary.copies.keys() & zones.keys():
-            copy, nodes = self._cluster.secondary.copies[apex], zones[apex]
-            if DNSKEY in copy[apex] and signatures.first_expiry_s(copy) < self._cluster.now_s():
+        for apex in self._site.secondary.copies.keys() & zones.keys():
+            copy, nodes = self._site.secondary.copies[apex], zones[apex]
+            if DNSKEY in copy[apex] and signatures.first_expiry_s(copy) < self._site.now_s():
                 continue
             if DNSKEY in copy[apex]:
                 details = f"{_text(apex)} at serial {serial_of(apex, copy)}"
@@ -196,16 +194,16 @@ class SigningInvariants:
                 raise ViolationError("no DS record is offered for an unsigned copy", _text(apex))
 
     def _stored_keys(self):
-        store = self._cluster.node.store
-        with store.snapshot() as snapshot:
+        cluster_keys = self._site.keys()
+        with self._site.snapshot() as snapshot:
             apexes = [apex for apex, _ in snapshot.zones()]
-            found = {_text(apex): find_keys(snapshot, apex, store.keys()) for apex in apexes}
+            found = {_text(apex): find_keys(snapshot, apex, cluster_keys) for apex in apexes}
         return {zone: keys for zone, keys in found.items() if keys is not None}
 
     def _check_dates(self):
-        if any(self._cluster.clock_errors_s.values()):
+        if any(self._site.clock_errors_s()):
             return
-        now_ms = self._cluster.clock_ms("0")
+        now_ms = int(self._site.now_s() * 1000)
         for zone, keys in self._stored_keys().items():
             began_ms = [keys.since_ms, *(each.since_ms for each in keys.keys)]
             ends_ms = keys.until_ms, keys.delegation_ms
@@ -215,7 +213,7 @@ class SigningInvariants:
 
     def find_overdue(self):
         """Return the zones whose rollovers wait for neither a date nor the parent zone."""
-        past_ms = self._cluster.clock_ms("0") - OVERDUE_S * 1000
+        past_ms = (self._site.now_s() - OVERDUE_S) * 1000
         return [
             zone
             for zone, keys in self._stored_keys().items()

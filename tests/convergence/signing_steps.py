@@ -1,9 +1,8 @@
 """The steps that sign zones, replace their keys, let time pass, and
 make the secondary server fall behind."""
 
-from tests.convergence.names import FIRM, FORWARD, LAB, SHOP, ZONES
+from tests.convergence.names import FIRM, FORWARD, LAB, SECONDARY, SHOP, ZONES
 from tests.convergence.oracle import Key, keys_of
-from tests.convergence.other_servers import SECONDARY
 from tests.convergence.steps import step
 from tests.convergence.verdicts import check, require
 
@@ -45,18 +44,18 @@ def lifetime(model, zone, time, role):
 @step(2)
 def toggle_secondary(model):
     """Keep the secondary server from transferring zones, or let it catch up."""
-    model.cluster.secondary.toggle()
+    model.site.secondary.toggle()
 
 
 @step(3, ("2", "2", "30", "200"))
 def wait_hours(model, hours):
     """Let time pass. A rollover whose wait ends meanwhile must go on, or say why it can't."""
-    cluster = model.cluster
-    cluster.clock.advance(int(hours) * 3600)
+    site = model.site
+    site.skip(int(hours) * 3600)
     model.rest()
-    if any(cluster.clock_errors_s.values()):
+    if any(site.clock_errors_s()):
         return
     for zone in model.signing.find_overdue():
-        check(cluster.secondary.is_cut_off, "a rollover goes on when nothing holds it", zone)
+        check(site.secondary.is_cut_off, "a rollover goes on when nothing holds it", zone)
         reply = model.say(f"DNSSEC {zone}")
         check(SECONDARY in reply, "a rollover names the server that it waits for", reply)

@@ -6,13 +6,9 @@ sequence of steps is a text that can be shortened and replayed.
 """
 
 import json
-import re
 
 import dns.update
 
-from dns_node.features.transfers.dynamic_update import update
-from dns_node.service.requests.request import Actor
-from dns_node.wire.messages import parse
 from tests.convergence import oracle
 from tests.convergence.names import (
     ACCOUNTS,
@@ -25,23 +21,29 @@ from tests.convergence.names import (
     HOSTS,
     INNER_REVERSE,
     LAB,
+    NAME_SERVER,
+    NAME_SERVER_ADDRESS,
     NETWORKS,
     OUTSIDE_TARGET,
+    OUTSIDE_TTL_S,
     PARENTS,
     POINTERS,
     POOL_MEMBERS,
     POOLS,
     REVERSE,
     ROLES,
+    SECONDARIES,
+    SECONDARY,
     SHOP,
     TARGETS,
     TTLS,
     ZONES,
     memo_of,
 )
-from tests.convergence.node import NAME_SERVER, OUTSIDE_TTL_S
 from tests.convergence.oracle import PUBLIC, Key, address_type, is_within, keys_of, records
 from tests.convergence.verdicts import check, require
+from tests.end_to_end import dns_client
+from tests.simulator.namespace import FOLDER
 
 STEPS = {}
 """For each name: the function, its weight, and the choices for each of its arguments."""
@@ -64,14 +66,15 @@ def step(weight, *choices, among=STEPS):
 
 
 def set_up(model):
-    """Create the administrator, the views, and all zones that have no parent here."""
-    _add_account(model, ADMIN, "allow all")
+    """Start the cluster, and create the views and all zones that have no parent here."""
+    model.begin()
+    model.say(f"SETTINGS transfers.notify add {SECONDARY}")
     for view in VIEWS:
         add_view(model, view)
     for zone in ("example.net", *FORWARD, *REVERSE):
         if zone not in PARENTS:
             create(model, zone, "console")
-    put(model, "console", NAME_SERVER[:-1], "A", records(60, "198.51.100.53"))
+    put(model, "console", NAME_SERVER[:-1], "A", records(60, NAME_SERVER_ADDRESS))
     put(model, "console", HOSTED_TARGET, "A", records(60, "198.51.100.2"))
 
 
@@ -106,10 +109,9 @@ def _send_update(model, key, rrset):
     message.delete(f"{key.name}.", key.rrtype)
     if rrset:
         message.add(f"{key.name}.", rrset.ttl_s, key.rrtype, *rrset.values)
-    octets, store = message.to_wire(), model.cluster.node.store
-    reply = model.cluster.finish(update(store, Actor("dns"), octets, parse(octets), "node"))
-    model.transcript += [f"    > UPDATE {key.name} {key.rrtype} {rrset}", f"    < {reply}"]
-    require(reply.rcode == 0)
+    rcode = dns_client.exchange(model.site.cluster.ports[0], message, timeout_s=60).rcode()
+    model.transcript += [f"    > UPDATE {key.name} {key.rrtype} {rrset}", f"    < {rcode.name}"]
+    require(rcode == 0)
 
 
 @step(10, HOSTS, TTLS, ADDRESSES, PLACES, SENDERS)
@@ -156,7 +158,7 @@ def move_target(model, target, ipv4, ipv6):
         model.outside.addresses[target] = [each for each in (ipv4, ipv6) if each != "-"]
     else:
         put(model, "console", target, "A", records(60, ipv4))
-    model.cluster.clock.advance(OUTSIDE_TTL_S)
+    model.site.skip(OUTSIDE_TTL_S)
 
 
 # Reverse records
@@ -267,7 +269,7 @@ def load(model, zone, kept, value, sender):
     text = f"{zone}. 300 SOA {NAME_SERVER} hostmaster.example.net. 1 3600 600 604800 300\n"
     for key, (ttl_s, values) in new.items():
         text += "".join(f"{key.name}. {ttl_s} {key.rrtype} {each}\n" for each in sorted(values))
-    file = model.cluster.folder / f"{zone}.zone"
+    file = FOLDER / f"{zone}.zone"
     file.write_text(text)
     _either(model, sender, f"LOAD {file} replace", f"PUT /v1/zones/{zone}/file", text)
     model.forget(lambda key: key in old)
@@ -320,7 +322,7 @@ def delegate(model, zone):
     entered[Key("managed", above, zone)] = True
 
 
-@step(2, ZONES, ("192.0.2.53", "192.0.2.54"))
+@step(2, ZONES, SECONDARIES)
 def grant(model, zone, server):
     """Let *server* transfer the zone, and notify it, through the PowerDNS API."""
     require(Key("zone", zone) in model.entered)
@@ -353,8 +355,8 @@ def undo(model, age, sender):
     revision, *states = earlier(model, age)
     before, after = (_with_present_views(model, each) for each in states)
     changed = {key for key in before.keys() | after.keys() if before.get(key) != after.get(key)}
-    last = model.pool_answers[model.cluster.revision()]
     _either(model, sender, f"UNDO {revision}", f"POST /v1/history/{revision}/undo")
+    last = model.pool_answers[model.site.revision() - 1]
     if len(views := [key for key in changed if key.kind == "view"]) == 2:
         new, old = sorted(views, key=lambda key: key in before)
         _note_rename(model, new.view, old.view)  # Records that were added since follow too.
@@ -368,7 +370,7 @@ def undo(model, age, sender):
     _keep_answers(model, reversed_keys | {key for key in changed if key.kind == "pool"}, answers)
     model.forget(lambda key: key.zone and Key("zone", key.zone) not in model.entered)
     if any(key.name == HOSTED_TARGET for key in changed):
-        model.cluster.clock.advance(OUTSIDE_TTL_S)
+        model.site.skip(OUTSIDE_TTL_S)
 
 
 @step(3, ZONES, AGES)
@@ -494,10 +496,9 @@ def maintain_member(model, name, order, sender):
 def remove_pool(model, name, sender):
     key = Key("pool", model.zone(name), name)
     require(key in model.entered)
-    last = model.pool_answers[model.cluster.revision()]
     _either(model, sender, f"POOL remove {name}", f"DELETE /v1/pools/{name}")
     del model.entered[key]
-    _keep_answers(model, [key], last)
+    _keep_answers(model, [key], model.pool_answers[model.site.revision() - 1])
 
 
 def _keep_answers(model, keys, answers):
@@ -510,13 +511,10 @@ def _keep_answers(model, keys, answers):
 @step(2, POOL_MEMBERS)
 def toggle_server(model, member):
     model.outside.down ^= {member}
+    model.site.pool_members.follow()
 
 
 # Accounts
-
-
-def _add_account(model, name, rules):
-    model.tokens[name] = re.search(rf"{name}_\w+", model.say(f"ACCOUNT add {name} {rules}"))[0]
 
 
 @step(2, ACCOUNTS, tuple(ROLES))
@@ -525,7 +523,7 @@ def account(model, name, role):
     if name in model.tokens:
         model.say(f"ACCOUNT set {name} {rules}")
     else:
-        _add_account(model, name, rules)
+        model.tokens[name] = model.say(f"ACCOUNT add {name} {rules}").split()[0]
     if role == "contractor" and model.entered.get(Key("zone", LAB)):
         domains = domains | {LAB}  # A new rule for a zone does not cover the zones below it.
     model.entered[Key("account", name=name)], model.access[name] = domains, {}
@@ -535,7 +533,7 @@ def account(model, name, role):
 def preview(model, name, host, value):
     """Try changes as dry runs, whose replies describe their consequences."""
     zone, path = model.zone(host), f"/v1/rrsets/{host}/{address_type(value)}?dry_run=true"
-    revision = model.cluster.revision()
+    revision = model.site.revision()
     model.ask(name, f"PUT {path}", {"records": [value]})
     model.ask(name, f"DELETE {path}")
     model.ask(name, f"DELETE /v1/zones/{zone}?dry_run=true")
@@ -551,13 +549,13 @@ def preview(model, name, host, value):
     file = f"{zone}. 60 SOA {NAME_SERVER} me.{zone}. 1 1 1 1 1\n{zone}. 60 NS {NAME_SERVER}\n"
     model.ask(name, f"POST /v1/zones/{zone}/read", {"text": file})
     model.ask(name, f"PUT /v1/zones/{zone}/file?dry_run=true", file)
-    check(model.cluster.revision() == revision, "a dry run changes nothing", host)
+    check(model.site.revision() == revision, "a dry run changes nothing", host)
 
 
 @step(3, ACCOUNTS, (*HOSTS, *POINTERS[::2]), PLACES)
 def browse(model, name, host, view):
     """Read all that may tell something about *host* and its zone."""
-    zone, revision = model.zone(host), model.cluster.revision()
+    zone, revision = model.zone(host), model.site.revision()
     option = "" if view == "-" else f"view={model.view(view)}"
     rrtype = "PTR" if host in POINTERS else "TXT"
     first = model.history[0][0] if model.history else revision
@@ -596,13 +594,13 @@ def rest(model):
 
 @step(2, ("0", "0", "40"))
 def restart(model, downtime_days):
-    model.cluster.stop(int(downtime_days) * 86_400)
-    model.cluster.start()
+    model.site.stop(int(downtime_days) * 86_400)
+    model.site.start()
 
 
 @step(3)
 def new_leader(model):
-    model.cluster.move_leader()
+    model.say("MOVE-LEADER")
 
 
 @step(2, ("on", "off"), ("console", ADMIN))

@@ -1,17 +1,18 @@
 """Whatever people do, derived data converges and no account learns or gains what it should not."""
 
-from collections import Counter
-
 import pytest
 
 from dns_node.processes.node.features import FEATURES
 from dns_node.service.actions.action import Action
 from dns_node.service.features import declarations
+from tests import fork_server
 from tests.convergence.blocking import steps as blocking_steps
 from tests.convergence.blocking.run import BLOCKING
 from tests.convergence.left_out import LEFT_OUT
-from tests.convergence.run import ZONES, Part, draw, play, shorten
+from tests.convergence.play import Outcome, play, play_here
+from tests.convergence.run import ZONES, Part, draw
 from tests.convergence.steps import STEPS
+from tests.simulator.namespace import FOLDER, run_isolated
 
 TOUR = """
     recursion off console; recursion on admin; account first staff; account first tenant;
@@ -155,46 +156,61 @@ RARE_SEQUENCES = {
 }
 
 
-def assert_invariants(lines: list[str], part: Part = ZONES) -> Counter[str]:
-    """Play *lines*, and return the steps that were done. Fail with a short replay otherwise."""
-    outcome = play([each.strip() for each in lines], part)
+def assert_invariants(lines: list[str], part: Part = ZONES) -> list[str]:
+    """Play *lines*, and return the kinds of the steps that were done."""
+    return _require_success(play([each.strip() for each in lines], part))
+
+
+def _require_success(outcome: Outcome) -> list[str]:
     if outcome.invariant:
-        pytest.fail(shorten(outcome).report(), pytrace=False)
+        pytest.fail(outcome.report(), pytrace=False)
     return outcome.done
 
 
-def test_every_action_takes_part_or_is_left_out_for_a_reason(monkeypatch) -> None:
-    names = {
-        id(each): each.route or run.__name__ for each, run, _ in declarations(FEATURES, Action)
-    }
-    called, authorize = set(), Action.authorize
+def _name_actions() -> dict[int, str]:
+    return {id(each): each.route or run.__name__ for each, run, _ in declarations(FEATURES, Action)}
+
+
+def _play_and_list_actions(part: str, tour: str) -> tuple[dict, list[str]]:
+    """Play *tour* on nodes that write down which actions they run."""
+    names, authorize, file = _name_actions(), Action.authorize, FOLDER / "actions"
 
     def note_call(action, call):
-        called.add(names[id(action)])
+        with file.open("a") as calls:
+            print(names[id(action)], file=calls)
         authorize(action, call)
 
-    monkeypatch.setattr(Action, "authorize", note_call)
-    assert set(+assert_invariants(TOUR.split(";"))) == set(STEPS), "Add new steps to TOUR."
-    done = assert_invariants(BLOCKING_TOUR.split(";"), BLOCKING)
-    assert set(+done) == set(blocking_steps.STEPS), "Add new steps to BLOCKING_TOUR."
+    Action.authorize = note_call
+    fork_server.serve_from_this_process()
+    outcome = play_here(part, [each.strip() for each in tour.split(";")])
+    return outcome, file.read_text().splitlines()
+
+
+@pytest.mark.long
+def test_every_action_takes_part_or_is_left_out_for_a_reason() -> None:
+    called = set()
+    for part, tour, steps in (ZONES, TOUR, STEPS), (BLOCKING, BLOCKING_TOUR, blocking_steps.STEPS):
+        outcome, actions = run_isolated(_play_and_list_actions, part.name, tour)
+        assert set(_require_success(Outcome(**outcome))) == set(steps), "Add new steps to the tour."
+        called.update(actions)
     listed = {name for group in LEFT_OUT.values() for name in group}
-    assert set(names.values()) - called == listed, "Add a step, or a reason to LEFT_OUT."
+    assert set(_name_actions().values()) - called == listed, "Add a step, or a reason to LEFT_OUT."
 
 
 @pytest.mark.parametrize("name", RARE_SEQUENCES)
 @pytest.mark.long
 def test_invariants_hold_after_sequences_that_seeds_rarely_draw(name: str) -> None:
     lines = RARE_SEQUENCES[name].split(";")
-    assert assert_invariants(lines).total() == len(lines)
+    assert len(assert_invariants(lines)) == len(lines)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("seed", range(1, 11))
 def test_invariants_hold_after_random_steps(seed: int) -> None:
-    assert assert_invariants(draw(seed, 100)).total() > 30
+    assert len(assert_invariants(draw(seed, 100))) > 30
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("seed", range(100, 200))
 def test_invariants_hold_after_many_random_steps(seed: int) -> None:
-    assert assert_invariants(draw(seed, 200)).total() > 60
+    assert len(assert_invariants(draw(seed, 200))) > 60

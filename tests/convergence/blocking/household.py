@@ -1,27 +1,44 @@
 """A cluster that resolves for a household, and the record of the rules that were entered."""
 
 import json
-import re
-import socket
 from collections.abc import Iterable
-from pathlib import Path
-from types import SimpleNamespace
 from typing import NamedTuple
 
-import pytest
-
-from dns_node.features.devices import seen_addresses
+from dns_node.native_module import CHOICE_VARIABLE, PYTHON
 from tests.convergence.blocking import oracle, world
+from tests.convergence.blocking.network import (
+    RESOLVER_NAME,
+    UPSTREAM,
+    Answers,
+    Upstream,
+    ask_all,
+    connect_neighbours,
+)
 from tests.convergence.blocking.oracle import EVERYBODY, Fact, Facts, Rules
 from tests.convergence.blocking.shown_rules import check_answers, check_overview, check_report
-from tests.convergence.blocking.worker import Answers, Worker
 from tests.convergence.model import Model
-from tests.convergence.names import ADMIN
-from tests.convergence.node import Node
+from tests.convergence.names import ADMIN, NAME_SERVER
 from tests.convergence.verdicts import NotDoneError, ViolationError, check, require
+from tests.end_to_end.ports import free_ports
+from tests.simulator.namespace import FOLDER
+from tests.simulator.running import simulation
 
 Request = str | tuple[str, dict | None]
 """A line for the console, or an HTTP route with a body."""
+ZONE_FILE = f"""
+$ORIGIN {world.OWN_ZONE}.
+$TTL 60
+@ SOA {NAME_SERVER} hostmaster 1 3600 600 604800 60
+@ NS {NAME_SERVER}
+@ A {world.OWN_ADDRESSES["A"]}
+@ AAAA {world.OWN_ADDRESSES["AAAA"]}
+{world.OWN_ALIAS}. CNAME {world.OWN_TARGET}.
+"""
+WEEK_S, FIRST_SATURDAY_S = 7 * 86_400, 2 * 86_400
+LOADED_KINDS = "list", "disabled", "service", "period"
+"""The kinds of facts that can make a node load a list, or the definitions of services."""
+LOAD_S = 2
+"""The time to start a process that loads a list, and for the workers to find its table."""
 
 
 class Change(NamedTuple):
@@ -35,51 +52,48 @@ class Change(NamedTuple):
 class Household(Model):
     """The state of one run. `facts` follow from the commands alone, never from stored settings."""
 
-    def __init__(self, folder: Path, monkeypatch: pytest.MonkeyPatch, transcript: list[str]):
-        super().__init__(folder, monkeypatch, transcript)
+    def __init__(self, transcript: list[str]):
+        super().__init__(transcript)
         self.facts = frozenset(
             Fact(world.UNNAMED, kind, world.UNNAMED) for kind in ("name", "identifier")
         )
         self.changes: list[Change] = []
-        self._workers: dict[Node, Worker] = {}
-        self._upstream = socket.socket(type=socket.SOCK_DGRAM)
-        self._upstream.bind(("127.0.0.1", 0))
-        seen = [SimpleNamespace(address=at, mac=mac) for at, mac in world.NEIGHBOURS.items()]
-        monkeypatch.setattr(seen_addresses, "read_neighbours", lambda: seen)
+        self._loaded = None
+        """The rules with lists at the last check, and the number of restarts until then."""
+        self._tls_ports = free_ports(len(self.site.nodes))
+        cluster = self.site.cluster
+        for n, places in enumerate(cluster.config["nodes"].values()):
+            places["tls_loc"] = f"127.0.0.1:{self._tls_ports[n]}"
+        cluster.config["encrypted_dns"] = {"name": RESOLVER_NAME}
+        cluster.variables[0] = {CHOICE_VARIABLE: PYTHON}  # Node 1 uses the native core, if built.
+        Upstream(UPSTREAM)
+        connect_neighbours()
 
     def set_up(self) -> None:
-        """Write the lists and the definitions of services, and turn the resolver on."""
+        """Write the lists, the services and the own zone, and start the cluster as a resolver."""
         services = [
             {"id": name, "name": name, "rules": [f"||{each}^" for each in domains]}
             for name, domains in world.SERVICES.items()
         ]
-        files = {"services": json.dumps({"blocked_services": services})}
+        files = {"services": json.dumps({"blocked_services": services}), "zone": ZONE_FILE}
         for name, domains in world.LISTS.items():
             files[name] = "".join(f"||{each}^\n" for each in domains)
         for name, text in files.items():
-            (self.cluster.folder / name).write_text(text)
-            (self.cluster.folder / name).chmod(0o644)
-        reply = self.say(f"ACCOUNT add {ADMIN} allow all")
-        self.tokens[ADMIN] = re.search(rf"{ADMIN}_\w+", reply)[0]
+            (FOLDER / name).write_text(text)
+            (FOLDER / name).chmod(0o644)
+        simulation().skip((FIRST_SATURDAY_S - self.site.now_s()) % WEEK_S)  # Bedtime has begun.
+        self.begin()
+        self.say(f"LOAD {FOLDER / 'zone'}")
         self.say("SETTINGS access.recursion add 10.0.0.0/8")
-        self.say("SETTINGS recursion.validation false")
         self.say(f"SERVICE subscribe {self.url('services')}")
-        # The native core has sockets of its own, so even a cache miss must go to this test.
-        self.say(f"SETTINGS recursion.upstreams add 127.0.0.1:{self._upstream.getsockname()[1]}")
+        self.say(f"SETTINGS recursion.upstreams add {UPSTREAM}")
         self.say("SETTINGS recursion.cache.prefetch false")
         self.say("SETTINGS recursion.mode forwarding")
         self.rest()
 
-    def close(self) -> None:
-        """Stop the cluster and its workers."""
-        super().close()
-        self._upstream.close()
-        for worker in self._workers.values():
-            worker.close()
-
     def url(self, name: str) -> str:
         """Return the URL of the list *name*."""
-        return (self.cluster.folder / name).as_uri()
+        return (FOLDER / name).as_uri()
 
     def name_of(self, owner: str) -> str:
         """Return the present name of a view or a device. End the step if it does not exist."""
@@ -109,7 +123,7 @@ class Household(Model):
 
     def rules_of(self, owner: str) -> Rules:
         """Return the present rules of *owner* and of the layers below it."""
-        return Rules(self.facts, oracle.layers_of_owner(self.facts, owner), self.cluster.now_s())
+        return Rules(self.facts, oracle.layers_of_owner(self.facts, owner), self.site.now_s())
 
     def current(self, owner: str, *kinds: str) -> set[Fact]:
         """Return the facts of *owner* with these *kinds* that have not ended."""
@@ -138,32 +152,39 @@ class Household(Model):
         require(all(each.kind != "local" for each in orphans))
         after -= orphans
         after -= {each for each in after if each.kind == "view" and each.value not in owners}
-        revision = self.cluster.revision()
+        revision = self.site.revision()
         try:
             reply = self.say(request) if isinstance(request, str) else self.send(ADMIN, *request)
         except NotDoneError:
             check(may_fail or after == self.facts, "a valid change is accepted", str(request))
             raise
-        if self.cluster.revision() != revision:
-            self.changes.append(Change(self.cluster.revision(), self.facts, after))
+        if self.site.revision() != revision:
+            self.changes.append(Change(self.site.revision(), self.facts, after))
         self.facts = after
         return reply
 
     def rest(self) -> None:
         """Check what every client gets from each node, and what is shown for every device."""
-        for node in self._workers.keys() - self.cluster.nodes:
-            self._workers.pop(node).close()
-        for node in self.cluster.nodes:
-            if node not in self._workers:
-                self._workers[node] = Worker(node, self.cluster.data_dir)
-            self._workers[node].follow_settings()
-        self.cluster.clock.advance(1)  # Workers look for new tables and ended rules every second.
+        self._wait_for_workers()
         answers, overview = self._check_answers(), self.read("/v1/blocking")
         for device in self.owners():
             if device not in world.NETWORKS:
                 report = self.read(f"/v1/blocking/rules?device={self.name_of(device)}")
                 check_overview(overview, report)
                 self._check_report(device, report, answers)
+
+    def _wait_for_workers(self) -> None:
+        """Wait for new lists, and for a rule that has just begun or ended: workers look for these
+        every second. Stop early in a second, so that the next step falls within it."""
+        lists = {each for each in self.facts if each.kind in LOADED_KINDS}
+        if self._loaded != (loaded := (lists, len(self.site.cluster.ended))):
+            self._loaded = loaded
+            self.site.run_for(LOAD_S)
+        if self.site.now_s() % 1 > 0.6:
+            self.site.run_for(-self.site.now_s() % 1 + 0.01)
+        ends_s = {each.until_s for each in self.facts}
+        while (second := int(self.site.now_s())) in ends_s or second % 3600 == 0:
+            self.site.run_for(1)
 
     def _check_report(self, device: str, report: dict, answers: Answers) -> None:
         """Compare *report* with the answers at the device's usual address, and with the facts."""
@@ -178,15 +199,17 @@ class Household(Model):
             check_report(report, self.rules_of(device))
 
     def _check_answers(self) -> Answers:
-        now_s, wanted = self.cluster.now_s(), {}
+        now_s, wanted = self.site.now_s(), {}
         for sender in world.SENDERS:
             if layers := oracle.layers_of_sender(self.facts, sender, now_s):
                 rules = Rules(self.facts, layers, now_s)
                 wanted |= {(sender, *each): oracle.answer(rules, *each) for each in world.QUESTIONS}
-        for node, worker in self._workers.items():
-            found = worker.answers()
+        for n in self.site.nodes:
+            found, ports = {}, (self.site.cluster.ports[n], self._tls_ports[n])
+            for sender in world.SENDERS:
+                found |= ask_all(sender, *ports)
             for query, answer in wanted.items():
                 if found[query] != answer:
-                    details = f"node {node.node_id}, {query}: {found[query]}, not {answer}"
+                    details = f"node {n}, {query}: {found[query]}, not {answer}"
                     raise ViolationError("clients get what the rules say", details)
         return found

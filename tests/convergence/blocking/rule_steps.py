@@ -43,7 +43,7 @@ def _timed(home: Household, fact: Fact, minutes: str, keep: str) -> tuple[Fact, 
     """Return *fact* with its end and its reach, and the options that say so."""
     words = _clients(home, fact.owner)
     if minutes != "-":
-        fact = fact._replace(until_s=ceil(home.cluster.now_s()) + int(minutes) * 60)
+        fact = fact._replace(until_s=ceil(home.site.now_s()) + int(minutes) * 60)
         words = f"for {minutes}m {words}"
     if keep != "-":
         has_higher_layers = fact.owner in (EVERYBODY, *VIEWS)

@@ -31,7 +31,7 @@ SETTINGS = BLOCKED_NAMES, "device_rules", "local_names"
 
 def pick(home: Household, number: str, *kinds: str) -> Fact:
     """Return one of the present facts of these *kinds*. End the step if there is none."""
-    now_s = home.cluster.now_s()
+    now_s = home.site.now_s()
     found = sorted(each for each in home.facts if each.kind in kinds and each.until_s > now_s)
     return require(found)[int(number) % len(found)]
 
@@ -235,7 +235,7 @@ def overwrite(home: Household, setting: str, owner: str, name: str) -> None:
 @step(8, ("1", "10", "10", "60", "180", "660"))
 def wait(home: Household, minutes: str) -> None:
     """Let time pass."""
-    home.cluster.clock.advance(int(minutes) * 60)
+    home.site.skip(int(minutes) * 60)
 
 
 def _entries(facts: Iterable[Fact]) -> set[tuple]:
@@ -268,7 +268,7 @@ def undo(home: Household, age: str) -> None:
     require(not _rules_of_unnamed(undone) or all(one.value != world.UNNAMED_MAC for one in undone))
     since = {fact for each in later for fact in each.before ^ each.after}
     may_fail = bool(_entries(changed) & _entries(since))
-    may_fail |= any(each.until_s <= home.cluster.now_s() for each in changed)
+    may_fail |= any(each.until_s <= home.site.now_s() for each in changed)
     for first, second in ((changed, since), (since, changed)):
         named = {each.owner for each in first if each.kind == "name"}
         may_fail |= any(each.owner in named or each.value in named for each in second)
@@ -278,8 +278,8 @@ def undo(home: Household, age: str) -> None:
 @step(1, ("0", "30", "2000"))
 def restart(home: Household, downtime_minutes: str) -> None:
     """Restart both nodes."""
-    home.cluster.stop(int(downtime_minutes) * 60)
-    home.cluster.start()
+    home.site.stop(int(downtime_minutes) * 60)
+    home.site.start()
 
 
 @step(1, ("1", "2", "5"))
@@ -288,7 +288,6 @@ def restore(home: Household, age: str) -> None:
     require(len(home.changes) >= int(age))
     del home.changes[len(home.changes) - int(age) + 1 :]
     revision, _, home.facts = home.changes[-1]
-    file, keys = home.cluster.back_up(f"{len(home.transcript)}.backup")
-    home.cluster.restore(file, keys, None if age == "1" else str(revision))
-    home.cluster.clock.advance(0)  # The nodes start their tasks before they take commands.
+    home.site.restore(home.site.back_up(len(home.transcript)), None if age == "1" else revision)
+    home.site.start()
     home.say("SETTINGS quiet false")

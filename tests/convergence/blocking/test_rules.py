@@ -58,19 +58,19 @@ RARE_SEQUENCES = {
 @pytest.mark.parametrize("name", RARE_SEQUENCES)
 def test_rules_hold_after_sequences_that_seeds_rarely_draw(name: str) -> None:
     lines = [*OPENING, *RARE_SEQUENCES[name].split(";")]
-    assert assert_invariants(lines, BLOCKING).total() == len(lines)
+    assert len(assert_invariants(lines, BLOCKING)) == len(lines)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("seed", range(1, 5))
 def test_rules_hold_after_random_steps(seed: int) -> None:
-    assert assert_invariants(draw(seed, 120), BLOCKING).total() > 60
+    assert len(assert_invariants(draw(seed, 120), BLOCKING)) > 60
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("seed", range(100, 140))
 def test_rules_hold_after_many_random_steps(seed: int) -> None:
-    assert assert_invariants(draw(seed, 200), BLOCKING).total() > 100
+    assert len(assert_invariants(draw(seed, 200), BLOCKING)) > 100
 
 
 @pytest.mark.long

@@ -18,7 +18,7 @@ UNNAMED = "10.8.0.9"
 """A client that gets rules by its address."""
 MAC, MAC_ADDRESS, ID = "02:00:00:00:00:04", "10.8.0.4", "secret"
 UNNAMED_MAC = "02:00:00:00:00:09"
-NEIGHBOURS = {MAC_ADDRESS: MAC, UNNAMED: UNNAMED_MAC}
+NEIGHBOURS = {MAC_ADDRESS: MAC, UNNAMED: UNNAMED_MAC, "10.8.0.1": "02:00:00:00:00:01"}
 SENDERS = (
     *(Sender(address=each) for each in ("10.8.0.1", "10.9.0.2", "10.7.0.3")),
     Sender(mac=UNNAMED_MAC, address=UNNAMED),

@@ -1,6 +1,7 @@
 """A damaged store is not backed up. Restore and recover save what is sound, and name the rest."""
 
 import mmap
+import re
 import shutil
 import sys
 import time
@@ -20,9 +21,11 @@ from dns_node.store import backup_file
 from dns_node.store.lmdb_snapshot import SUSPECT, Tables
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import A
+from tests.convergence.lone_node import APEX, ZONE, LoneNode, entered, nodes_in
 from tests.convergence.signatures import find_faults
-from tests.features.backups.places import altered, backup_of, is_sound, make_node, place, reading
-from tests.features.backups.test_working_zones import APEX, ZONE, Site, entered, nodes_in
+from tests.features.backups.places import altered, backup_of, is_sound, place, reading
+from tests.simulator.namespace import run_isolated
+from tests.simulator.running import simulating, world
 from tests.worlds import WORLD, InlineReactor
 
 pytestmark = pytest.mark.long
@@ -33,11 +36,12 @@ ADDRESS, FLIPPED = bytes((203, 0, 113, 77)), bytes((203, 0, 113, 79))
 
 
 def build(folder):
-    """Return a stopped node with a signed zone, a view and a private zone."""
-    with pytest.MonkeyPatch.context() as monkeypatch:
-        site = Site(folder, monkeypatch)
+    """Put a stopped node with a signed zone, a view and a private zone into *folder*."""
+    with simulating(seed=1):
+        site = LoneNode(ahead_s=time.time() - 600 - world().clock.time())
         site.load(2, "www A 203.0.113.77", *(f"h{n} A 192.0.2.{n}" for n in range(40)))
         site.do(
+            "ZONE add secret.org force",
             "ADD: a.secret.org A 10.0.0.1",
             'SETTINGS views [{"name":"office","networks":["10.7.0.0/16"],"zones":["secret.org"]}]',
             f"ADD: inner.{ZONE} A 10.0.0.2 view=office",
@@ -45,14 +49,15 @@ def build(folder):
             f"DNSSEC {ZONE} nsec3",
             "ADD: b.secret.org A 10.0.0.3",
         )
-        site.stop()
-    make_node(site.data_dir)
-    return site.data_dir
+        site.cluster.stop()
+        sockets = shutil.ignore_patterns("*.sock")
+        shutil.copytree(site.cluster.data_dir(0), folder, ignore=sockets, dirs_exist_ok=True)
 
 
 @pytest.fixture(scope="module")
 def original(tmp_path_factory):
-    return build(tmp_path_factory.mktemp("site"))
+    run_isolated(build, str(folder := tmp_path_factory.mktemp("site")))
+    return folder
 
 
 @pytest.fixture
@@ -137,7 +142,7 @@ EXACT = {
     "a bit of a key": replacing(b"\0www\0\0\0\0\1", b"\0wwv\0\0\0\0\1"),
     "the meta pages": lambda octets: bytes(2 * PAGE) + octets[2 * PAGE :],
     "the branch pages of the records": zeroing(lambda p: p[10] == 1 and b"o\0\0\0" not in p),
-    "the state of the store": page_with(b"clustercluster"),
+    "the state of the store": zeroing(re.compile(rb"cluster[0-9a-f]{8}").search),
     "the headers of the zones": replacing(b"\7primary", bytes(8)),
 }
 

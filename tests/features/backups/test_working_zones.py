@@ -1,142 +1,36 @@
 """Every kind of restore brings back the old records with the latest keys and a later serial."""
 
 import json
-import re
-from itertools import count
 
 import pytest
 
-from dns_node.cluster.members.key_exchange import write_keys
-from dns_node.cluster.operations.members import PutMember
-from dns_node.cluster.operations.settings import PutSetting
-from dns_node.cluster.operations.zone_files import Import
-from dns_node.dns.zone.nsec_chain import without_signing
-from dns_node.dns.zone.overlay import OverlayReader
-from dns_node.dns.zone.owner import Secondary, compose_owner, is_secondary, primary_serial
-from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.dns.zone.zone_digest import compute_digest
-from dns_node.features.backups.restore import restore
-from dns_node.service.requests.request import Edits
+from dns_node.dns.zone.owner import is_secondary, primary_serial
 from dns_node.store.reseed import GAP_MAX
+from dns_node.store.setting_entries import access_name
 from dns_node.wire.names import parse_name
-from dns_node.wire.rrset import RRset
-from dns_node.wire.rrtypes import DNSKEY, DS, NS, NSEC3PARAM, SOA, ZONEMD
+from dns_node.wire.rrtypes import DNSKEY, DS, ZONEMD
 from dns_node.wire.soa import is_later
-from tests.cluster.operations.keyrings import first_keys
-from tests.convergence.cluster import MEMBERS, Cluster
-from tests.convergence.oracle import Outside
+from tests.convergence.lone_node import (
+    ACCESS,
+    APEX,
+    CHILD,
+    COPY,
+    DAY_S,
+    ZONE,
+    check_signed_like,
+    entered,
+    nodes_in,
+    on_lone_node,
+)
 from tests.convergence.signatures import find_faults, is_trusted_by
-from tests.features.backups.places import KEYS, is_sound, place, reading
-from tests.interfaces.fake_node import ME, session_at
-from tests.worlds import WORLD
+from tests.features.backups.places import is_sound, reading
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("forked_signers")]
-
-ZONE, CHILD, COPY = "example.com", "lab.example.com", "example.org"
-APEX = parse_name(ZONE)
-ACCESS = PutSetting(f"zone_access {ZONE}.", '{"transfer_from":["192.0.2.53"]}')
-DAY_S = 86_400
-
-
-class Site(Cluster):
-    """A cluster with the zone example.com, and the steps that these tests share."""
-
-    def __init__(self, folder, monkeypatch):
-        super().__init__(folder, Outside({}), monkeypatch)
-        self._numbers = count()
-        self.load(1, "www A 192.0.2.1")
-
-    def tries(self, line):
-        return self.finish(session_at(self.node).handle(line))
-
-    def do(self, *lines):
-        for line in lines:
-            reply = self.tries(line)
-            assert reply.exit_status == 0, (line, reply.lines)
-        return self.revision()
-
-    def make(self, *operations):
-        self.finish(self.node.store.change(ME, Edits(operations)))
-
-    def load(self, serial, *records):
-        head = f"$ORIGIN {ZONE}.", "$TTL 300", f"@ SOA ns.example.net. h {serial} 1 1 604800 300"
-        file = self.folder / "zone"
-        file.write_text("\n".join([*head, "@ NS ns.example.net.", *records, ""]))
-        return self.do(f"LOAD {file} replace force")
-
-    def token(self, role):
-        return re.search(rf"{role}_\w+", str(self.tries(f"ACCOUNT add {role} {role}").lines))[0]
-
-    def let_pass(self, steps=1):
-        """Let the cluster take so many steps of its rollovers."""
-        for _ in range(steps):
-            self.settle()
-            self.clock.advance(4000)
-        self.settle()
-        return self.revision()
-
-    def restore_with(self, backup, as_of=None, *, days=0, **options):
-        """Replace the cluster with a restored one, in which no task has run yet."""
-        self.stop(60 + days * DAY_S)
-        self.data_dir = self.folder / f"restored-{next(self._numbers)}"
-        restore(
-            backup[0], place(self.data_dir, **options), as_of and str(as_of), backup[1], world=WORLD
-        )
-        if backup[1]:
-            self.start(PutMember(MEMBERS[1]))
-        else:  # A real node makes new cluster keys when it starts.
-            write_keys(self.data_dir, KEYS)
-            self.start(PutMember(MEMBERS[1]), first_keys())
-
-    def contents(self, zone=ZONE, view=""):
-        with self.node.store.snapshot() as snapshot:
-            return nodes_in(snapshot, parse_name(zone), view)
-
-    def header(self, zone=ZONE):
-        with self.node.store.snapshot() as snapshot:
-            return snapshot.zone(parse_name(zone))
-
-    def access_list(self):
-        with self.node.store.snapshot() as snapshot:
-            return snapshot.setting(ACCESS.name)
-
-
-def nodes_in(snapshot, apex, view=""):
-    seen = OverlayReader(snapshot, view)
-    return {owner: dict(node) for owner, node in seen.walk(seen.zone(apex).zone_id) if node}
-
-
-def entered(nodes):
-    """Return the records that people have entered."""
-    found = ((owner, without_signing(node)) for owner, node in nodes.items())
-    return {(o, t): each for o, node in found for t, each in node.items() if t not in (SOA, DS)}
-
-
-def check_signed_like(latest, apex, nodes, now_s):
-    assert list(find_faults(apex, nodes, now_s)) == []
-    assert nodes[apex][DNSKEY].rdatas == latest[apex][DNSKEY].rdatas
-    assert (NSEC3PARAM in nodes[apex]) == (NSEC3PARAM in latest[apex])
-    if ZONEMD in nodes[apex]:
-        assert nodes[apex][ZONEMD].rdatas[0][6:] == compute_digest(apex, nodes.items())
-
-
-@pytest.fixture
-def site(tmp_path, monkeypatch):
-    made = Site(tmp_path, monkeypatch)
-    yield made
-    made.stop()
-
-
-def transfer(serial, mode="copy", **owner):
-    apex, server = parse_name(COPY), parse_name("ns.example.net")
-    soa = RRset(SOA, 300, (server * 2 + serial.to_bytes(4) + (300).to_bytes(4) * 4,))
-    rows = (apex, soa), (apex, RRset(NS, 300 + serial, (server,)))
-    return Import(SourceKey("", compose_owner(Secondary(**owner)), apex), mode, rows, (), b"")
+pytestmark = pytest.mark.long
 
 
 def use_all_features(site):
     """Yield whenever the cluster has reached another state."""
-    site.make(ACCESS, transfer(7))
+    site.follow_primary()
     site.do(
         "VIEW add office 10.0.0.0/8",
         f"ADD: www.{ZONE} A 10.0.0.1 view=office",
@@ -166,28 +60,28 @@ def use_all_features(site):
     yield site.do("SETTINGS limits.records_per_type 4")
 
 
+@on_lone_node
 def test_a_store_with_all_features_restores_with_all_options(site):
     zones = [(parse_name(zone), view) for zone, view in ((ZONE, ""), (ZONE, "office"), (CHILD, ""))]
-    states = {}
-    for revision in use_all_features(site):
-        with site.node.store.snapshot() as snapshot:
-            states[revision] = {each: nodes_in(snapshot, *each) for each in zones}
+    states, access = {}, site.grant()
+    for _ in use_all_features(site):
+        with site.snapshot() as snapshot:
+            states[revision := snapshot.revision()] = {
+                each: nodes_in(snapshot, *each) for each in zones
+            }
     latest, serials = (
         states[revision],
         {parse_name(z): site.header(z).serial for z in (ZONE, CHILD)},
     )
-    file, keys = site.back_up("backup")
+    files = site.back_up("backup")
     site.stop(30 * DAY_S)  # All signatures in the backup have expired.
     for as_of in (None, *states):
-        for given, gap in ((keys, None), (keys, 500), (None, None), (None, 500)):
-            new = site.folder / f"{as_of}-{bool(given)}-{gap}"
-            report = restore(
-                file, place(new, serial_gap=gap), as_of and str(as_of), given, world=WORLD
-            )
+        for given, gap in ((files.key, None), (files.key, 500), (None, None), (None, 500)):
+            new, report = site.restore_elsewhere(files._replace(key=given), as_of, gap)
             assert is_sound(new)
             with reading(new) as snapshot:
                 found = {each: nodes_in(snapshot, *each) for each in zones}
-                assert snapshot.setting(ACCESS.name) == ACCESS.value
+                assert snapshot.setting(access_name(APEX)) == access
                 copied = snapshot.zone(parse_name(COPY))
                 assert is_secondary(copied) and copied.serial == 7
                 raised = [is_later(snapshot.zone(apex).serial, serials[apex]) for apex in serials]
@@ -202,10 +96,10 @@ def test_a_store_with_all_features_restores_with_all_options(site):
             child = parse_name(CHILD)
             if given and (ds := found[APEX, ""][child].get(DS)):
                 assert is_trusted_by(ds.rdatas, child, found[child, ""])
-    site.start()
 
 
 @pytest.mark.parametrize("later", [f"DNSSEC {ZONE} off force", f"DROP {ZONE} force"])
+@on_lone_node
 def test_a_zone_that_is_no_longer_signed_comes_back_with_its_last_keys(site, later):
     site.do(f"DNSSEC {ZONE} on")
     before = site.let_pass()
@@ -213,7 +107,7 @@ def test_a_zone_that_is_no_longer_signed_comes_back_with_its_last_keys(site, lat
     site.let_pass(6)
     latest = site.contents()
     site.do(later)
-    site.restore_with(site.back_up("backup"), before)
+    site.restore(site.back_up("backup"), before)
     check_signed_like(latest, APEX, site.contents(), site.now_s())
     site.do("SETTINGS quiet false", f"ADD: new.{ZONE} A 192.0.2.9")
     site.let_pass(2)
@@ -221,83 +115,91 @@ def test_a_zone_that_is_no_longer_signed_comes_back_with_its_last_keys(site, lat
 
 
 @pytest.mark.soak
+@on_lone_node
 def test_a_large_zone_comes_back_with_its_latest_keys(site):
     site.load(2, *(f"h{number} A 192.0.2.1" for number in range(5001)))
     before, old = site.do(f"DNSSEC {ZONE} on", f"DNSSEC {ZONE} zonemd"), site.contents()
     site.do(f"DNSSEC {ZONE} nsec3", f"ADD: new.{ZONE} A 192.0.2.9")
     latest, serial = site.contents(), site.header().serial
-    site.restore_with(site.back_up("backup"), before)
+    site.restore(site.back_up("backup"), before)
     nodes = site.contents()
     check_signed_like(latest, APEX, nodes, site.now_s())
     assert entered(nodes) == entered(old) and ZONEMD in nodes[APEX]
     assert is_later(site.header().serial, serial)
 
 
+@on_lone_node
 def test_a_rewound_secondary_zone_that_is_signed_here_is_transferred_again(site):
-    site.make(transfer(7))
+    primary = site.follow_primary()
     before = site.do(f"DNSSEC {COPY} on")
-    site.make(transfer(8, "follow", primary_serial=8))
+    primary.serial = 8
+    site.do(f"RETRANSFER {COPY}")
     latest, header = site.contents(COPY), site.header(COPY)
     assert primary_serial(header) == 8
-    site.restore_with(site.back_up("backup"), before)
+    site.restore(site.back_up("backup"), before)
     check_signed_like(latest, parse_name(COPY), site.contents(COPY), site.now_s())
     assert is_later(site.header(COPY).serial, header.serial)
     assert is_later(8, primary_serial(site.header(COPY)))
 
 
+@on_lone_node
 def test_the_history_reaches_back_across_an_earlier_restore(site):
     first, old = site.do(f"DNSSEC {ZONE} on"), site.contents()
     second = site.do(f"ADD: a.{ZONE} A 192.0.2.2")
     site.do(f"ADD: b.{ZONE} A 192.0.2.3")
-    site.restore_with(site.back_up("one"), second)
-    site.restore_with(site.back_up("two"), first)
+    site.restore(site.back_up("one"), second)
+    site.restore(site.back_up("two"), first)
     assert entered(site.contents()) == entered(old)
 
 
 @pytest.mark.parametrize("route", [None, f"POST /v1/zones/{CHILD}/restore"])
+@on_lone_node
 def test_a_zone_that_was_deleted_at_the_restored_revision_returns_as_it_was(site, route):
     site.do(f"DELEGATE {CHILD}", f"ADD: www.{CHILD} A 192.0.2.2")
-    parent, child, token = entered(site.contents()), site.contents(CHILD), site.token("operator")
+    parent, child, token = entered(site.contents()), site.contents(CHILD), site.add_operator()
     deleted = site.do(f"DROP {CHILD} force")
     if route:
-        assert site.request(token, route)[0] == 200
+        assert site.send(token, route)[0] == 200
     else:
         site.do(f"DELEGATE {CHILD}")
-    site.restore_with(site.back_up("backup"), deleted)
-    status, text = site.request(token, f"POST /v1/zones/{CHILD}/restore")
+    site.restore(site.back_up("backup"), deleted)
+    status, text = site.send(token, f"POST /v1/zones/{CHILD}/restore")
     assert status == 200, text
     assert (entered(site.contents()), entered(site.contents(CHILD))) == (parent, entered(child))
 
 
 @pytest.mark.parametrize("then", ["undelete", "restore again", "restore further back"])
+@on_lone_node
 def test_a_zone_that_is_deleted_at_the_restored_revision_returns_with_its_last_keys(site, then):
     site.do(f"DNSSEC {ZONE} on")
-    signed, token = site.let_pass(), site.token("operator")
+    signed, token = site.let_pass(), site.add_operator()
     deleted = site.do(f"DROP {ZONE} force")
     site.do(f"ZONE add {ZONE}", f"DNSSEC {ZONE} on", f"DNSSEC {ZONE} roll")
     site.let_pass(6)
     latest, serial = site.contents(), site.header().serial
-    site.restore_with(site.back_up("first"), deleted)
+    site.restore(site.back_up("first"), deleted)
     if then != "undelete":
-        site.restore_with(site.back_up("second"), deleted if then == "restore again" else signed)
+        site.restore(site.back_up("second"), deleted if then == "restore again" else signed)
     if then != "restore further back":
-        status, text = site.request(token, f"POST /v1/zones/{ZONE}/restore")
+        status, text = site.send(token, f"POST /v1/zones/{ZONE}/restore")
         assert status == 200, text
     check_signed_like(latest, APEX, site.contents(), site.now_s())
     assert is_later(site.header().serial, serial)
 
 
+@on_lone_node
 def test_a_deletion_that_a_restore_has_discarded_is_not_listed(site):
-    token, before = site.token("operator"), site.do("VIEW add office 10.0.0.0/8")
+    token, before = site.add_operator(), site.do("VIEW add office 10.0.0.0/8")
     site.do(f"ZONE add {COPY}", f"ADD: www.{COPY} A 10.0.0.1 view=office", f"DROP {COPY} force")
-    site.restore_with(site.back_up("backup"), before)
-    assert json.loads(site.request(token, "GET /v1/deleted-zones")[1])["zones"] == []
+    site.restore(site.back_up("backup"), before)
+    assert json.loads(site.send(token, "GET /v1/deleted-zones")[1])["zones"] == []
 
 
+@on_lone_node
 def test_a_zone_without_keys_can_be_signed_again(site):
     site.do(f"DNSSEC {ZONE} on")
     serial = site.header().serial
-    site.restore_with((site.back_up("backup")[0], None))
+    site.restore(site.back_up("backup")._replace(key=None))
     site.do(f"DNSSEC {ZONE} on force", f"ADD: new.{ZONE} A 192.0.2.9")
     site.let_pass(0)
     assert list(find_faults(APEX, site.contents(), site.now_s())) == []
@@ -305,14 +207,15 @@ def test_a_zone_without_keys_can_be_signed_again(site):
 
 
 @pytest.mark.parametrize("is_signed", [False, True])
-@pytest.mark.parametrize("options", [{"days": 2}, {"serial_gap": GAP_MAX}])
+@pytest.mark.parametrize("options", [{"downtime_s": 2 * DAY_S}, {"serial_gap": GAP_MAX}])
+@on_lone_node
 def test_no_change_takes_a_restored_serial_back(site, is_signed, options):
     first = site.revision()
     site.do(f"DROP {ZONE} force", f"ADD: www.{ZONE} A 192.0.2.2")
     if is_signed:
         site.do(f"DNSSEC {ZONE} on")
     serials = [site.header().serial]
-    site.restore_with(site.back_up("backup"), **options)
+    site.restore(site.back_up("backup"), **options)
     for change in (
         lambda: None,
         lambda: site.load(1, "www A 192.0.2.3"),
@@ -328,30 +231,33 @@ def test_no_change_takes_a_restored_serial_back(site, is_signed, options):
 
 
 @pytest.mark.parametrize("way", ["undelete", "as-of", "unverified"])
+@on_lone_node
 def test_recoveries_keep_a_deleted_zone_ahead_of_its_last_serial(site, way):
-    token, before, serial = site.token("operator"), site.revision(), site.header().serial
+    token, before, serial = site.add_operator(), site.revision(), site.header().serial
     site.do(f"DROP {ZONE} force")
     for _ in range(3):
         site.recover(40 * DAY_S)
     if way == "undelete":
-        assert site.request(token, f"POST /v1/zones/{ZONE}/restore")[0] == 200
+        assert site.send(token, f"POST /v1/zones/{ZONE}/restore")[0] == 200
     else:
-        file, keys = site.back_up("backup")
-        site.restore_with((file, None if way == "unverified" else keys), before)
+        files = site.back_up("backup")
+        site.restore(files._replace(key=None) if way == "unverified" else files, before)
     assert serial == 1 and is_later(site.header().serial, serial)
 
 
+@on_lone_node
 def test_a_restored_serial_can_be_reset_in_steps(site):
     site.do(f"ADD: a.{ZONE} A 192.0.2.4")
-    site.restore_with(site.back_up("backup"), days=2)
+    site.restore(site.back_up("backup"), downtime_s=2 * DAY_S)
     for serial in (4_000_000_000, 5):
         site.load(serial, "www A 192.0.2.3")
         assert site.header().serial == serial
 
 
 @pytest.mark.parametrize("is_recreated", [False, True])
+@on_lone_node
 def test_a_deleted_zone_rolls_back_across_a_rollover(site, is_recreated):
-    site.make(ACCESS)
+    access = site.grant()
     site.do("VIEW add office 10.0.0.0/8", f"ADD: www.{ZONE} A 10.0.0.1 view=office")
     site.do(f"DNSSEC {ZONE} on", f"DNSSEC {ZONE} zonemd")
     before, old = site.let_pass(), site.contents(view="office")
@@ -361,50 +267,54 @@ def test_a_deleted_zone_rolls_back_across_a_rollover(site, is_recreated):
         site.do(f"ADD: c.{ZONE} A 10.0.0.3 view=office")
     site.do(f"DNSSEC {ZONE} roll")
     site.let_pass(6)
-    latest, serial, token = site.contents(), site.header().serial, site.token("operator")
+    latest, serial, token = site.contents(), site.header().serial, site.add_operator()
     if not is_recreated:
         site.do(f"DROP {ZONE} force")
-    status, text = site.request(token, f"POST /v1/zones/{ZONE}/restore?at={before}&force=true")
+    status, text = site.send(token, f"POST /v1/zones/{ZONE}/restore?at={before}&force=true")
     assert status == 200, text
     for view in ("", "office"):
         check_signed_like(latest, APEX, site.contents(view=view), site.now_s())
     assert entered(site.contents(view="office")) == entered(old)
-    assert is_later(site.header().serial, serial) and site.access_list() == ACCESS.value
+    assert is_later(site.header().serial, serial) and site.access_list() == access
 
 
 @pytest.mark.parametrize("route", [f"/v1/zones/{ZONE}/restore", "/v1/history/{}/undo"])
+@on_lone_node
 def test_an_operator_brings_back_the_access_list_with_its_zone(site, route):
-    site.make(ACCESS)
-    token = site.token("operator")
-    status, text = site.request(token, f"POST {route.format(site.do(f'DROP {ZONE} force'))}")
-    assert (status, site.access_list()) == (200, ACCESS.value), text
+    access = site.grant()
+    token = site.add_operator()
+    status, text = site.send(token, f"POST {route.format(site.do(f'DROP {ZONE} force'))}")
+    assert (status, site.access_list()) == (200, access), text
     undo = f"POST /v1/history/{json.loads(text)['revision']}/undo?force=true"
-    assert site.request(token, undo)[0] == 200 and site.header() is None
+    assert site.send(token, undo)[0] == 200 and site.header() is None
 
 
+@on_lone_node
 def test_changes_that_a_restore_has_discarded_do_not_revoke_an_access_list(site):
-    site.make(ACCESS)
-    token, deleted = site.token("operator"), site.do(f"DROP {ZONE} force")
+    access = site.grant()
+    token, deleted = site.add_operator(), site.do(f"DROP {ZONE} force")
     site.do(f"UNDO {deleted}")
-    site.restore_with(site.back_up("backup"), deleted)
-    status, text = site.request(token, f"POST /v1/zones/{ZONE}/restore")
-    assert (status, site.access_list()) == (200, ACCESS.value), text
+    site.restore(site.back_up("backup"), deleted)
+    status, text = site.send(token, f"POST /v1/zones/{ZONE}/restore")
+    assert (status, site.access_list()) == (200, access), text
 
 
+@on_lone_node
 def test_a_revoked_access_list_does_not_come_back(site):
-    site.make(ACCESS)
+    site.grant()
     first = site.revision()
     site.do(f"UNDO {site.do(f'DROP {ZONE} force')}")
-    site.make(PutSetting(ACCESS.name, None))
-    token, revoked = site.token("operator"), site.revision() - 1
-    assert site.request(token, f"POST /v1/history/{revoked}/undo")[0] == 403
+    assert site.send(site.token, f"DELETE {ACCESS}")[0] == 204
+    revoked, token = site.revision(), site.add_operator()
+    assert site.send(token, f"POST /v1/history/{revoked}/undo")[0] == 403
     site.do(f"DROP {ZONE} force", f"UNDO {ZONE} {first}")
     assert site.access_list() is None
 
 
+@on_lone_node
 def test_a_zone_does_not_get_the_access_list_of_its_successor(site):
     first = site.revision()
     site.do(f"DROP {ZONE} force", f"ZONE add {ZONE}")
-    site.make(ACCESS)
+    site.grant()
     site.do(f"DROP {ZONE} force", f"UNDO {ZONE} {first}")
     assert site.access_list() is None

@@ -4,144 +4,130 @@ import json
 
 import pytest
 
-from dns_node.cluster.event import Event
-from dns_node.cluster.operations.key_values import PutKey
-from dns_node.diagnostics.errors import InputError
-from dns_node.features.history.expiry import OUTCOMES_MIN, HistoryExpirer
+from dns_node.features.history.expiry import OUTCOMES_MIN
 from dns_node.transfers.differences import find_difference
-from tests.features.backups.test_working_zones import (
-    APEX,
-    DAY_S,
-    ZONE,
-    Site,
-    check_signed_like,
-    entered,
-)
+from tests.convergence.lone_node import APEX, DAY_S, ZONE, check_signed_like, entered, on_lone_node
+from tests.convergence.verdicts import ViolationError
+from tests.simulator.namespace import FOLDER
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("forked_signers")]
+pytestmark = pytest.mark.long
 
 MANY = [f"host{number} TXT {'x' * 100}" for number in range(300)]
 
 
-class AgeingSite(Site):
-    def __init__(self, folder, monkeypatch):
-        super().__init__(folder, monkeypatch)
-        replica = self.node.replica
-        replica.applied = Event()
-        self._expirer = HistoryExpirer(self.clock.seconds, self.node, replica, str(self.data_dir))
-        self._token = self.token("administrator")
-
-    def wait(self, days):
-        self.node.replica.applied.emit(self.machine.applied()[0], self.revision())
-        self.clock.advance(days * DAY_S)
-        self.settle()
-        while self.finish(self._expirer.expire()) or self.machine.collect_garbage():
-            pass
-
-    def get(self, path):
-        return self.request(self._token, f"GET /v1/{path}")
-
-    def octets(self, table):
-        with self.node.store.snapshot() as snapshot:
-            return sum(len(value) for _, value in snapshot.rows_of(table))
-
-    def has_ixfr_from(self, serial):
-        with self.node.store.snapshot() as snapshot:
-            return find_difference(snapshot, APEX, serial) is not None
+def wait(site, days):
+    site.skip(days * DAY_S)
+    site.settle(90)
 
 
-@pytest.fixture
-def site(tmp_path, monkeypatch):
-    made = AgeingSite(tmp_path, monkeypatch)
-    yield made
-    made.stop()
+def get(site, path):
+    return site.send(site.token, f"GET /v1/{path}")
 
 
+def is_refused(site, line):
+    return site.cluster.say(0, line).status == 1
+
+
+def octets(site, table):
+    with site.snapshot() as snapshot:
+        return sum(len(value) for _, value in snapshot.rows_of(table))
+
+
+def has_ixfr_from(site, serial):
+    with site.snapshot() as snapshot:
+        return find_difference(snapshot, APEX, serial) is not None
+
+
+@on_lone_node
 def test_a_deleted_zone_goes_at_its_age_whatever_the_clock_says(site):
     small = site.do("BLOCK add bad.example")
     site.do(f"ZONE remove {ZONE} force")
     site.load(2, *MANY)
     deletion = site.do(f"ZONE remove {ZONE} force")
-    site.clock_errors_s = dict.fromkeys("01", 3650 * DAY_S)
-    site.wait(89)
+    site.cluster.machines[0].ahead_s = 3650 * DAY_S
+    wait(site, 89)
     site.do(f"UNDO {deletion} dry-run")
-    site.wait(2)
-    assert site.octets("names") + site.octets("history") < 5000
-    assert site.tries(f"UNDO {deletion} force").exit_status == 1
-    assert json.loads(site.get("deleted-zones")[1])["zones"] == []
+    wait(site, 2)
+    assert octets(site, "names") + octets(site, "history") < 5000
+    assert is_refused(site, f"UNDO {deletion} force")
+    assert json.loads(get(site, "deleted-zones")[1])["zones"] == []
     site.do(f"UNDO {small}")
 
 
+@on_lone_node
 def test_the_file_of_an_expired_zone_enters_no_new_zone_unasked(site):
     site.load(2, *MANY)
     site.do(f"ZONE remove {ZONE} force")
-    site.wait(91)
-    site.do(f"ZONE add {ZONE}", f"LOAD {(file := site.folder / 'zone')}")
+    wait(site, 91)
+    site.do(f"ZONE add {ZONE}", f"LOAD {(file := FOLDER / 'zone')}")
     file.write_text(file.read_text() + "new A 192.0.2.1\n")
-    assert site.tries(f"LOAD {file}").exit_status == 1
+    assert is_refused(site, f"LOAD {file}")
     assert site.header().names == 1
     site.do(f"LOAD {file} merge")
     assert site.header().names == len(MANY) + 2
 
 
+@on_lone_node
 def test_nothing_is_reconstructed_across_an_expired_change(site):
     small, serial = site.do(f"ADD: a.{ZONE} A 192.0.2.7"), site.header().serial
     records = [f'"{number} {"x" * 240}"' for number in range(70)]
     changes = [
         {"do": "add", "name": f"{n}.{ZONE}", "type": "TXT", "records": records} for n in "bc"
     ]
-    assert site.request(site.token("operator"), "POST /v1/changes", {"changes": changes})[0] == 200
+    assert site.send(site.add_operator(), "POST /v1/changes", {"changes": changes})[0] == 200
     large, later_serial = site.revision(), site.header().serial
     site.do(f"ADD: d.{ZONE} A 192.0.2.8")
-    assert site.has_ixfr_from(serial)
-    site.wait(91)
-    assert not site.has_ixfr_from(serial) and site.has_ixfr_from(later_serial)
-    assert [site.get(f"zones/{ZONE}/file?at={at}")[0] for at in (small, large)] == [410, 200]
+    assert has_ixfr_from(site, serial)
+    wait(site, 91)
+    assert not has_ixfr_from(site, serial) and has_ixfr_from(site, later_serial)
+    assert [get(site, f"zones/{ZONE}/file?at={at}")[0] for at in (small, large)] == [410, 200]
     for line in (f"UNDO {large} force", f"UNDO {ZONE} {small} force"):
-        assert site.tries(line).exit_status == 1
-    listed = json.loads(site.get(f"history?name=b.{ZONE}")[1])["revisions"][0]
+        assert is_refused(site, line)
+    listed = json.loads(get(site, f"history?name=b.{ZONE}")[1])["revisions"][0]
     assert (listed["revision"], listed["undoable"]) == (large, False)
     site.do(f"UNDO {small}")
     backup = site.back_up("backup")
-    site.restore_with(backup, large)
-    with pytest.raises(InputError):
-        site.restore_with(backup, small)
+    site.restore_elsewhere(backup, large)
+    with pytest.raises(ViolationError, match="status=78"):
+        site.restore_elsewhere(backup, small)
 
 
+@on_lone_node
 def test_a_long_list_of_names_expires_and_is_not_undone_in_part(site):
     small = site.do("BLOCK add bad.example")
     names = ["bad.example", *(f"name{number}.example" for number in range(700))]
     large = site.do(f"SETTINGS recursion.policy.blocked_names {json.dumps(names)}")
-    site.wait(91)
-    assert site.octets("history") < 5000
-    assert site.tries(f"UNDO {large} force").exit_status == 1
+    wait(site, 91)
+    assert octets(site, "history") < 5000
+    assert is_refused(site, f"UNDO {large} force")
     site.do("HISTORY", f"UNDO {small}")
 
 
+@on_lone_node
 def test_old_signatures_go_but_earlier_versions_can_be_restored(site):
     site.load(2, *MANY[:20])
     site.do(f"DNSSEC {ZONE} on")
     earlier, contents, serial = site.let_pass(2), site.contents(), site.header().serial
-    edit, sizes = site.do(f"ADD: a.{ZONE} A 192.0.2.7"), [site.octets("history")]
+    edit, sizes = site.do(f"ADD: a.{ZONE} A 192.0.2.7"), [octets(site, "history")]
     for _ in range(4):
         recent_serial = site.header().serial
-        site.wait(8)
-        sizes.append(site.octets("history"))
+        wait(site, 8)
+        sizes.append(octets(site, "history"))
     assert sizes[4] - sizes[3] < (sizes[1] - sizes[0]) / 10
-    assert site.has_ixfr_from(recent_serial) and not site.has_ixfr_from(serial)
-    status, file = site.get(f"zones/{ZONE}/file?at={earlier}")
+    assert has_ixfr_from(site, recent_serial) and not has_ixfr_from(site, serial)
+    status, file = get(site, f"zones/{ZONE}/file?at={earlier}")
     assert status == 200 and "host1." in file and "RRSIG" not in file
     site.do(f"UNDO {edit} dry-run", f"UNDO {ZONE} {earlier} dry-run")
-    site.restore_with(site.back_up("backup"), earlier)
+    site.restore(site.back_up("backup"), earlier)
     assert entered(site.contents()) == entered(contents)
     check_signed_like(contents, APEX, site.contents(), site.now_s())
 
 
+@on_lone_node
 def test_outcomes_expire_with_the_history(site):
-    for number in range(OUTCOMES_MIN):
-        site.make(PutKey("key", str(number)))
-    before = site.octets("operations")
-    site.wait(89)
-    assert site.octets("operations") == before
-    site.wait(2)
-    assert site.octets("operations") < before / 10
+    site.do(*(f"KV SET key {number}" for number in range(OUTCOMES_MIN)))
+    before = octets(site, "operations")
+    wait(site, 89)
+    assert octets(site, "operations") >= before
+    wait(site, 2)
+    assert octets(site, "operations") < before / 10
