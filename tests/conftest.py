@@ -25,9 +25,11 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 import dns_node.version  # noqa: F401  # It may run git, which must not count for a test.
+from dns_node.cluster.replication import journal_check
+from dns_node.store import audit_process
 from dns_node.system import gc_pauses
+from tests import fork_server
 from tests.examples import QUICK
-from tests.fork_server import ForkingWorld
 from tests.needs import how_to_get, missing, named, note_programs, programs_of
 from tests.worlds import WORLD
 
@@ -170,9 +172,13 @@ def no_thread_stays() -> Iterator[None]:
     assert not [thread.name for thread in left if thread.is_alive()]
 
 
-@pytest.fixture(scope="module")
-def forked_signers() -> Iterator[None]:
-    """Take the processes that sign large zones from the fork server."""
+@pytest.fixture(scope="module", autouse=True)
+def forked_processes(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Take nodes, commands and some helpers from the fork server, unless the module declines."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(WORLD, "start_helper", ForkingWorld().start_helper)
+        if not request.node.get_closest_marker("new_interpreters"):
+            patch.setattr(fork_server, "forks_commands", True)
+            patch.setattr(WORLD, "start_helper", fork_server.ForkingWorld().start_helper)
+            for module in audit_process, journal_check:
+                patch.setattr(module, "run_helper", fork_server.run_helper)
         yield

@@ -9,17 +9,18 @@ import fcntl
 import gc
 import json
 import os
+import resource
 import select
 import signal
 import socket
 import subprocess
 import sys
 import threading
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from importlib import import_module
 from pathlib import Path
-from tempfile import TemporaryFile
 from typing import IO, Any
 
 from dns_node.system.launch import START_VARIABLE
@@ -30,7 +31,14 @@ from dns_node.wire.transport import ENCRYPTED
 ROOT = Path(__file__).resolve().parents[1]
 WORKER = "dns_node.processes.worker.worker_start"
 SIGNING = "dns_node.service.signing.signing_process"
+FORKED_HELPERS = (
+    SIGNING,
+    "dns_node.store.audit_process",
+    "dns_node.cluster.replication.journal_check",
+)
 COMMAND_LINE = "dns_node.__main__"
+NODE = "dns_node.processes.node.__main__"
+PROGRAM = sys.executable, "-m", "dns_node"
 SIMULATED, ISOLATED = "tests.simulator.process", "tests.simulator.namespace"
 _WHOLE_NODE = (
     WORKER,
@@ -42,7 +50,7 @@ _WHOLE_NODE = (
     "dns_node.features.transfers.processes.copying",
     "dns_node.features.transfers.processes.process",
     "dns_node.processes.command_line",
-    "dns_node.processes.node.__main__",
+    NODE,
     "dns_node.processes.supervisor.supervisor",
     "dns_node.resolver.feeds.policy_feed",
     SIGNING,
@@ -52,10 +60,13 @@ LATER_IMPORTS = {
     SIMULATED: _WHOLE_NODE,
     ISOLATED: _WHOLE_NODE,
     WORKER: tuple(f"dns_node.transports.{each.name}" for each in ENCRYPTED),
-    COMMAND_LINE: ("dns_node.features.backups.restore", "dns_node.processes.node.features"),
+    COMMAND_LINE: _WHOLE_NODE,
 }
 """The large modules that a program imports only while it runs."""
 _DESCRIPTORS_MAX = 250
+
+forks_commands = False
+"""Whether `start_command` may fork. Only pytest allows that, so benchmarks measure real starts."""
 
 _starting = threading.Lock()
 _requests: socket.socket | None = None
@@ -65,19 +76,24 @@ _server: subprocess.Popen[bytes] | None = None
 class ForkedProcess:
     """Runs the function `main` of *module*, and acts like a `subprocess.Popen`.
 
-    *descriptors* maps their numbers in the new process to those in this one. The *request* may have
-    the keys *words*, *cwd*, *environment* and *start*.
+    *descriptors* maps their numbers in the new process to those in this one; the first three may be
+    `subprocess.PIPE`. The *request* may have the keys *words*, *cwd*, *environment* and *start*.
     """
 
-    stdin: IO[bytes] | None = None
-    stdout: IO[bytes] | None = None
     returncode: int | None = None
 
     def __init__(self, module: str, descriptors: Mapping[int, int], **request: Any):
         self._module, self._reading = module, threading.Lock()
         self._link, far = socket.socketpair()
-        with far:
+        descriptors, pipes = dict(descriptors), dict[int, IO[bytes]]()
+        with far, ExitStack() as far_ends:
+            for number in [key for key, each in descriptors.items() if each == subprocess.PIPE]:
+                reading, writing = os.pipe()
+                near, descriptors[number] = (reading, writing) if number else (writing, reading)
+                pipes[number] = os.fdopen(near, "rb" if number else "wb")
+                far_ends.callback(os.close, descriptors[number])
             socket.send_fds(_connect(), [module.encode()], [far.fileno(), *descriptors.values()])
+        self.stdin, self.stdout, self.stderr = map(pipes.get, range(3))
         defaults = {"words": [], "cwd": os.getcwd(), "environment": dict(os.environ)}
         self._link.sendall(json.dumps([list(descriptors), defaults | request]).encode() + b"\n")
         self.pid = self._receive()
@@ -93,16 +109,27 @@ class ForkedProcess:
             self.wait(0)
         return self.returncode
 
-    def wait(self, timeout_s: float | None = None) -> int:
+    def wait(self, timeout: float | None = None) -> int:
         """Return the exit status; raises TimeoutExpired."""
         link = select.poll()
         link.register(self._link, select.POLLIN)
-        if self.returncode is None and not link.poll(timeout_s and timeout_s * 1000):
-            raise subprocess.TimeoutExpired(self._module, timeout_s)
+        if self.returncode is None and not link.poll(timeout and timeout * 1000):
+            raise subprocess.TimeoutExpired(self._module, timeout)
         with self._reading:
             if self.returncode is None:
                 self.returncode = self._receive()
         return self.returncode
+
+    def communicate(self, input: bytes = b"", timeout: float | None = None) -> tuple[bytes, bytes]:
+        """Send *input*, and return both outputs. After the *timeout*, the process is killed."""
+        with ThreadPoolExecutor() as pool:
+            output, errors = (pool.submit(_drain, each) for each in (self.stdout, self.stderr))
+            pool.submit(_feed, self.stdin, input)
+            try:
+                self.wait(timeout)
+            finally:
+                self.kill()
+            return output.result(), errors.result()
 
     def send_signal(self, number: int) -> None:
         """Send a signal, unless the process has ended."""
@@ -118,60 +145,102 @@ class ForkedProcess:
         """Send SIGKILL."""
         self.send_signal(signal.SIGKILL)
 
+    def __enter__(self) -> "ForkedProcess":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.wait()
+
     def __del__(self) -> None:
         self._link.close()
 
 
+def _drain(pipe: IO[bytes] | None) -> bytes:
+    if pipe is None:
+        return b""
+    with pipe:
+        return pipe.read()
+
+
+def _feed(pipe: IO[bytes] | None, octets: bytes) -> None:
+    if pipe is not None:
+        with suppress(BrokenPipeError), pipe:
+            pipe.write(octets)
+
+
 def fork_helper(
-    module: str,
-    start: Mapping[str, Any],
-    descriptors: Iterable[int] = (),
-    stdin: int | None = None,
-    stdout: int | None = None,
+    module: str, start: Mapping[str, Any], descriptors: Iterable[int] = (), **streams: int
 ) -> ForkedProcess:
-    """Like `start_helper`; *stdin* and *stdout* may be `subprocess.PIPE`."""
-    passed, pipes = {each: each for each in (1, 2, *descriptors)}, {}
-    with ExitStack() as far_ends:
-        if stdin == subprocess.PIPE:
-            passed[0], near = os.pipe()
-            pipes[0] = os.fdopen(near, "wb")
-        if stdout == subprocess.PIPE:
-            near, passed[1] = os.pipe()
-            pipes[1] = os.fdopen(near, "rb")
-        for number in pipes:
-            far_ends.callback(os.close, passed[number])
-        process = ForkedProcess(module, passed, start=start)
-    process.stdin, process.stdout = pipes.get(0), pipes.get(1)
-    return process
+    """Like `start_helper`. Of the *streams*, only pipes are passed on."""
+    passed = {each: each for each in (1, 2, *descriptors)}
+    for number, name in enumerate(("stdin", "stdout", "stderr")):
+        if streams.get(name) == subprocess.PIPE:
+            passed[number] = subprocess.PIPE
+    return ForkedProcess(module, passed, start=start)
 
 
 class ForkingWorld(World):
-    """The real world, except that signing processes come from the fork server."""
+    """The real world, except that the `FORKED_HELPERS` come from the fork server."""
 
     def start_helper(self, module, *arguments, **streams):
-        start = fork_helper if module == SIGNING else super().start_helper
-        return start(module, *arguments, **streams)
+        can_fork = module in FORKED_HELPERS and _is_like_server()
+        return (fork_helper if can_fork else super().start_helper)(module, *arguments, **streams)
+
+
+def run_helper(module: str, start: Mapping[str, Any]) -> int:
+    """Like `process.run_helper`."""
+    helper = ForkingWorld().start_helper(module, start, stderr=subprocess.PIPE)
+    helper.communicate()
+    return helper.wait()
+
+
+def environment(**more: str) -> dict[str, str]:
+    """Return the environment for a product process: this checkout, unbuffered, plus *more*."""
+    return {**os.environ, "PYTHONPATH": str(ROOT), "PYTHONUNBUFFERED": "1", **more}
+
+
+def start_command(command: Sequence[str], folder: Path, variables: Mapping[str, str]):
+    """Start *command* with three pipes, in a session of its own. It is a fork if it is the plain
+    `PROGRAM`, and if this thread has the server's surroundings."""
+    is_plain = tuple(command[: len(PROGRAM)]) == PROGRAM and variables == environment()
+    if forks_commands and is_plain and _is_like_server():
+        return _fork_command(command[len(PROGRAM) :], folder, variables)
+    pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+    return subprocess.Popen(command, cwd=folder, env=variables, start_new_session=True, **pipes)
+
+
+def _fork_command(words: Iterable[object], folder: Path, variables: Mapping[str, str]):
+    request = {"words": [*map(str, words)], "cwd": str(folder), "environment": variables}
+    return ForkedProcess(COMMAND_LINE, dict.fromkeys(range(3), subprocess.PIPE), **request)
 
 
 def run(*words: object, cwd: Path = ROOT, **variables: str) -> subprocess.CompletedProcess[str]:
     """Run ``dns-node`` with *words*, and with *variables* added to its environment."""
-    request = {"words": [*map(str, words)], "cwd": str(cwd), "environment": os.environ | variables}
-    with TemporaryFile("w+") as output, TemporaryFile("w+") as errors:
-        process = ForkedProcess(COMMAND_LINE, {1: output.fileno(), 2: errors.fileno()}, **request)
-        try:
-            status = process.wait(120)
-        finally:
-            process.kill()
-        output.seek(0)
-        errors.seek(0)
-        return subprocess.CompletedProcess(words, status, output.read(), errors.read())
+    process = _fork_command(words, cwd, os.environ | variables)
+    output, errors = process.communicate(timeout=120)
+    return subprocess.CompletedProcess(words, process.returncode, output.decode(), errors.decode())
+
+
+def _read_surroundings() -> list[object]:
+    """Return what a child inherits from this thread, and a fork from the server instead."""
+    namespaces = (os.readlink(f"/proc/thread-self/ns/{each}") for each in ("net", "mnt", "user"))
+    limits = map(resource.getrlimit, (resource.RLIMIT_AS, resource.RLIMIT_FSIZE))
+    return [*namespaces, *limits, os.geteuid(), os.sched_getaffinity(0)]
+
+
+def _is_like_server() -> bool:
+    return _read_surroundings() == _server_surroundings
+
+
+_server_surroundings = _read_surroundings()
 
 
 def _connect() -> socket.socket:
     """Return the socket for requests. The server starts at first use and ends with this process."""
-    global _requests, _server
+    global _requests, _server, _server_surroundings
     with _starting:
         if _requests is None:
+            _server_surroundings = _read_surroundings()
             _requests, far = socket.socketpair(type=socket.SOCK_SEQPACKET)
             with far:
                 ends = _requests.fileno(), far.fileno()
@@ -253,6 +322,7 @@ def _adopt(request: Mapping[str, Any]) -> None:
         os.environ[START_VARIABLE] = json.dumps({**request["start"], "parent": os.getppid()})
     sys.stdin = os.fdopen(0, closefd=False)
     sys.stdout = os.fdopen(1, "w", closefd=False)
+    sys.stdout.reconfigure(line_buffering="PYTHONUNBUFFERED" in os.environ)
     sys.stderr = os.fdopen(2, "w", buffering=1, errors="backslashreplace", closefd=False)
 
 
@@ -271,7 +341,12 @@ def _main(near: int, far: int) -> None:
     _adopt(request)
     gc.enable()
     program, world = import_module(module), ForkingWorld()
-    sys.exit(program.run(world, sys.argv[1:]) if module == COMMAND_LINE else program.main(world))
+    if module != COMMAND_LINE:
+        sys.exit(program.main(world))
+    os.setsid()
+    for each in NODE, WORKER:
+        del sys.modules[each]  # The supervisor runs them as scripts.
+    sys.exit(program.run(world, sys.argv[1:]))
 
 
 if __name__ == "__main__":

@@ -5,11 +5,8 @@ While a simulation runs (`tests.simulator`), the cluster and its clients are in 
 
 import io
 import json
-import os
 import re
 import signal
-import subprocess
-import sys
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -24,22 +21,17 @@ from tests.end_to_end import dns_client
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.processes import NodeProcess, SimulatedNodeProcess
 from tests.end_to_end.waiting import eventually
+from tests.fork_server import PROGRAM, environment, start_command
 from tests.simulator.running import simulation, world
 from tests.simulator.simulation import Machine
 
 ROOT = Path(__file__).resolve().parents[2]
 ZONE_FILES = ROOT / "zone-files"
-PROGRAM = sys.executable, "-m", "dns_node"
 READY = r"^Starting DNS server on port \d+\.\.\."
 HEALTHY, NEEDS_ATTENTION = 0, 1
 """Exit statuses of `ctl STATUS`."""
 REPLY = r"^(OK\b|REFUSED\b|UNKNOWN\b|ERROR\b|NOT |Some error prevented parsing line)"
 """A console's last line for one command (the legacy lines come before it)."""
-
-
-def environment(**more: str) -> dict[str, str]:
-    """Return the environment for a product process: this checkout, unbuffered, plus *more*."""
-    return {**os.environ, "PYTHONPATH": str(ROOT), "PYTHONUNBUFFERED": "1", **more}
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,8 +68,7 @@ def run_program(
     if running := simulation():
         child = running.run_program(machine or Machine(), words, folder, where)
     else:
-        pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
-        child = subprocess.Popen([*PROGRAM, *words], cwd=folder, env=where, **pipes)
+        child = start_command([*PROGRAM, *words], folder, where)
     with child:
         try:
             out, err = child.communicate(text.encode(), deadline_s)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import IO
 
 from tests.end_to_end.waiting import eventually
+from tests.fork_server import start_command
 from tests.simulator.running import simulation, world
 
 
@@ -158,15 +159,7 @@ class NodeProcess:
         self.remember()
 
     def _start(self, folder: Path, environment: dict[str, str]):
-        return subprocess.Popen(
-            self.command,
-            cwd=folder,
-            env=environment,
-            start_new_session=True,
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-        )
+        return start_command(self.command, folder, environment)
 
     @property
     def pid(self) -> int:

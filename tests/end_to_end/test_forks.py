@@ -13,6 +13,7 @@ import pytest
 from tests.end_to_end.cluster import ROOT, Cluster
 from tests.end_to_end.waiting import eventually
 
+pytestmark = pytest.mark.new_interpreters
 DEADLINE_S = 90
 SETTING = "a-version-of-today"
 PASSWORD, LIST_PASSWORD = "an administrator's own words", "sesame-for-a-list"

@@ -9,7 +9,7 @@ from dns_node.transports.native_core import NATIVE, PYTHON, NoNativeError, load_
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.processes import children
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.new_interpreters]
 
 
 def threads(pid: int) -> list[str]:

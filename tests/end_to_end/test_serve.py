@@ -10,6 +10,7 @@ from tests.end_to_end.cluster import READY, Cluster
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.waiting import always
 
+pytestmark = pytest.mark.new_interpreters
 START_UP = (
     r"^Initializing raft\.\.\.$",
     r"^Raft initialized!$",

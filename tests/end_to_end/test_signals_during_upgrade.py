@@ -8,6 +8,7 @@ import pytest
 from tests.end_to_end.cluster import ROOT, Cluster
 from tests.processes.supervisor.conftest import eventually, is_alive
 
+pytestmark = pytest.mark.new_interpreters
 DEADLINE_S = 120
 
 

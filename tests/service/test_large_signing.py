@@ -34,8 +34,6 @@ from tests.interfaces.fake_node import ME, FakeNode, ask, session_at
 from tests.service.signed_node import are_done, compete
 from tests.worlds import WORLD
 
-pytestmark = pytest.mark.usefixtures("forked_signers")
-
 APEX = parse_name("example.com")
 FORCE = Options(is_forced=True)
 KEY = pair_of(ec.derive_private_key(7, ec.SECP256R1()))

@@ -7,8 +7,6 @@ import pytest
 from dns_node.features.dnssec import signing_plans
 from tests.service.signed_node import DAY_S, VERIFIERS, SignedNode
 
-pytestmark = pytest.mark.usefixtures("forked_signers")
-
 ZONE = "Mixed.Example"
 RECORDS = (
     f"{ZONE}. 60 MX 10 Mail.{ZONE}.",

@@ -22,8 +22,6 @@ from tests.features.aliases.conftest import WWW, ZONE
 from tests.interfaces.fake_node import ME
 from tests.worlds import WORLD
 
-pytestmark = pytest.mark.usefixtures("forked_signers")
-
 HEAD = f"$ORIGIN {ZONE}.\n$TTL 300\n@ SOA ns.test. h.test. 1 3600 600 604800 300\n@ NS ns.test.\n"
 LINE = "www ALIAS lb.test.\n"
 

@@ -9,8 +9,6 @@ from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import CDS, DNSKEY, A
 from tests.service.signed_node import DAY_S, HOUR_S, SignedNode
 
-pytestmark = pytest.mark.usefixtures("forked_signers")
-
 HOST, ZONE = "host.example", "z.example"
 FIRST, SECOND = (f"_dsboot.{ZONE}._signal.ns{n}.{HOST}" for n in (1, 2))
 VERIFIERS = ("dnssec-verify", "ldns-verify-zone")

@@ -25,8 +25,6 @@ from tests.service.background import run_tasks
 from tests.service.overlay_node import APEX, ZONE, OverlayNode, put_pool
 from tests.service.signed_node import DAY_S
 
-pytestmark = pytest.mark.usefixtures("forked_signers")
-
 WRONG_DS = f"12345 13 2 {'ab' * 32}"
 
 

@@ -24,7 +24,7 @@ LOWER, RESTORE = "ZONE lower-ttls a.test 60", "ZONE restore-ttls a.test"
 
 
 @pytest.fixture
-def node(tmp_path, monkeypatch, forked_signers):
+def node(tmp_path, monkeypatch):
     with closing(SignedNode(tmp_path, monkeypatch)) as made:
         made.do("ADD: www.a.test 86400 A 192.0.2.1")
         yield made

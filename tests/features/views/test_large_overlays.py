@@ -17,8 +17,6 @@ from tests.service.overlay_node import APEX, ZONE, OverlayNode, put_pool
 from tests.service.signed_node import DAY_S
 from tests.service.test_large_signing import make_all, meanwhile
 
-pytestmark = pytest.mark.usefixtures("forked_signers")
-
 
 @pytest.fixture
 def node(tmp_path, monkeypatch):

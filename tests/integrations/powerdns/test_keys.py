@@ -16,8 +16,6 @@ from dns_node.wire.rrtypes import DS, A
 from tests.interfaces.programs import ZONES, Program, rrset
 from tests.service.signed_node import DAY_S, SignedNode
 
-pytestmark = pytest.mark.usefixtures("forked_signers")
-
 NAME = "example.com"
 ZONE, WWW = f"{ZONES}/{NAME}.", f"www.{NAME}."
 KEYS = f"{ZONE}/cryptokeys"

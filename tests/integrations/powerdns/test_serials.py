@@ -15,7 +15,7 @@ EPOCH = {"soa_edit_api": "EPOCH"}
 
 
 @pytest.fixture
-def program(tmp_path, monkeypatch, forked_signers):
+def program(tmp_path, monkeypatch):
     with closing(SignedNode(tmp_path, monkeypatch)) as node:
         yield Program(node, "allow all")
 

@@ -42,8 +42,6 @@ from tests.service.background import run_tasks, signer_tasks
 from tests.transfers.processes.test_incoming import APEX, NS, OwnStore, a, reply, soa
 from tests.worlds import WORLD
 
-pytestmark = pytest.mark.usefixtures("forked_signers")
-
 WANTED = ConfiguredSecondaryZone(APEX, Secondary(), None)
 FORCE = Options(is_forced=True)
 
