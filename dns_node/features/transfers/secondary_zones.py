@@ -183,10 +183,10 @@ class SecondaryZones:
         forces a full transfer regardless of the serial."""
         self._send(CheckZone(zone, address, number))
 
-    async def wait_for(self, entry: SecondarySection) -> None:
-        """Wait until the process has been sent *entry*, for at most `SETTINGS_TIMEOUT_S`."""
+    async def wait_for(self, *entries: SecondarySection) -> None:
+        """Wait until the process has been sent *entries*, for at most `SETTINGS_TIMEOUT_S`."""
         end_s = self._reactor.seconds() + SETTINGS_TIMEOUT_S
-        while self._reactor.seconds() < end_s and not self._has_sent(entry):
+        while self._reactor.seconds() < end_s and not all(map(self._has_sent, entries)):
             await deferLater(self._reactor, 0.1)
 
     def _has_sent(self, entry: SecondarySection) -> bool:
@@ -197,6 +197,7 @@ class SecondaryZones:
 
     async def retransfer(self, apex: WireName) -> str:
         """Transfer a zone again in full; return an error message or ''."""
+        await self.wait_for(*self._api.settings.transfers.secondaries)
         if SUBJECT not in self._processes.pids:
             return "this node has no secondary zones"
         number = next(self._numbers)
