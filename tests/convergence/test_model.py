@@ -14,6 +14,8 @@ from tests.convergence.run import ZONES, Part, draw
 from tests.convergence.steps import STEPS
 from tests.simulator.namespace import FOLDER, run_isolated
 
+pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
+
 TOUR = """
     recursion off console; recursion on admin; account first staff; account first tenant;
     reverse_on shop.example; address www.shop.example 60 192.0.2.1 - first;
@@ -186,7 +188,6 @@ def _play_and_list_actions(part: str, tour: str) -> tuple[dict, list[str]]:
     return outcome, file.read_text().splitlines()
 
 
-@pytest.mark.long
 def test_every_action_takes_part_or_is_left_out_for_a_reason() -> None:
     called = set()
     for part, tour, steps in (ZONES, TOUR, STEPS), (BLOCKING, BLOCKING_TOUR, blocking_steps.STEPS):
@@ -198,13 +199,11 @@ def test_every_action_takes_part_or_is_left_out_for_a_reason() -> None:
 
 
 @pytest.mark.parametrize("name", RARE_SEQUENCES)
-@pytest.mark.long
 def test_invariants_hold_after_sequences_that_seeds_rarely_draw(name: str) -> None:
     lines = RARE_SEQUENCES[name].split(";")
     assert len(assert_invariants(lines)) == len(lines)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", range(1, 11))
 def test_invariants_hold_after_random_steps(seed: int) -> None:
     assert len(assert_invariants(draw(seed, 100))) > 30

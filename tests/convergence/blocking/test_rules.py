@@ -7,6 +7,8 @@ from hypothesis import strategies as st
 from tests.convergence.blocking.run import BLOCKING, DEVICE_EDITS, OPENING, draw
 from tests.convergence.test_model import assert_invariants
 
+
+pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
 RARE_SEQUENCES = {
     "a period with several days needs no list": """
         period tablet 21:00-07:00 mon-fri service=video;
@@ -54,14 +56,12 @@ RARE_SEQUENCES = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", RARE_SEQUENCES)
 def test_rules_hold_after_sequences_that_seeds_rarely_draw(name: str) -> None:
     lines = [*OPENING, *RARE_SEQUENCES[name].split(";")]
     assert len(assert_invariants(lines, BLOCKING)) == len(lines)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", range(1, 5))
 def test_rules_hold_after_random_steps(seed: int) -> None:
     assert len(assert_invariants(draw(seed, 120), BLOCKING)) > 60
@@ -73,7 +73,6 @@ def test_rules_hold_after_many_random_steps(seed: int) -> None:
     assert len(assert_invariants(draw(seed, 200), BLOCKING)) > 100
 
 
-@pytest.mark.long
 @settings(max_examples=max(2, settings().max_examples // 20), phases=[Phase.reuse, Phase.generate])
 @given(st.integers(0, 2**32))
 def test_devices_keep_their_rules_through_edits_and_undo(seed: int) -> None:

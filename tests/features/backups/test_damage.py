@@ -28,7 +28,7 @@ from tests.simulator.namespace import run_isolated
 from tests.simulator.running import simulating, world
 from tests.worlds import WORLD, InlineReactor
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
 
 STORE, PAGE = "store/1/data.mdb", mmap.PAGESIZE
 WWW, PRIVATE = parse_name(f"www.{ZONE}"), parse_name("secret.org")

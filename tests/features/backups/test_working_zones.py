@@ -25,7 +25,7 @@ from tests.convergence.lone_node import (
 from tests.convergence.signatures import find_faults, is_trusted_by
 from tests.features.backups.places import is_sound, reading
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
 
 
 def use_all_features(site):

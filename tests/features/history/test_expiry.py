@@ -10,7 +10,7 @@ from tests.convergence.lone_node import APEX, DAY_S, ZONE, check_signed_like, en
 from tests.convergence.verdicts import ViolationError
 from tests.simulator.namespace import FOLDER
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
 
 MANY = [f"host{number} TXT {'x' * 100}" for number in range(300)]
 
