@@ -14,7 +14,7 @@ from tests.convergence.run import ZONES, Part, draw
 from tests.convergence.steps import STEPS
 from tests.simulator.namespace import FOLDER, run_isolated
 
-pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
+pytestmark = pytest.mark.needs("namespaces")
 
 TOUR = """
     recursion off console; recursion on admin; account first staff; account first tenant;
@@ -198,12 +198,14 @@ def test_every_action_takes_part_or_is_left_out_for_a_reason() -> None:
     assert set(_name_actions().values()) - called == listed, "Add a step, or a reason to LEFT_OUT."
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", RARE_SEQUENCES)
 def test_invariants_hold_after_sequences_that_seeds_rarely_draw(name: str) -> None:
     lines = RARE_SEQUENCES[name].split(";")
     assert len(assert_invariants(lines)) == len(lines)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(1, 11))
 def test_invariants_hold_after_random_steps(seed: int) -> None:
     assert len(assert_invariants(draw(seed, 100))) > 30

@@ -7,7 +7,6 @@ from hypothesis import strategies as st
 from tests.convergence.blocking.run import BLOCKING, DEVICE_EDITS, OPENING, draw
 from tests.convergence.test_model import assert_invariants
 
-
 pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
 RARE_SEQUENCES = {
     "a period with several days needs no list": """
