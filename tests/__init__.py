@@ -4,3 +4,7 @@ import os
 
 # Tests, and the nodes that they start, may use the test build of scripts/build-native.
 os.environ.setdefault("TEST_NATIVE_BUILD", "1")
+
+import warnings
+
+warnings.filterwarnings("ignore", "DSA is deprecated")  # dnspython mentions it when it is imported.

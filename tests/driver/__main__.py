@@ -10,7 +10,7 @@ from tests.driver.run import DAY_S, Plan, draw, play, shorten
 
 parser = argparse.ArgumentParser("python -m tests.driver", description=__doc__.partition(":")[0])
 parser.add_argument("seeds", nargs="*", type=int)
-parser.add_argument("--play", action="append", default=[], help="a plan as JSON")
+parser.add_argument("--play", action="append", default=[], help="the JSON text of a plan")
 parser.add_argument("--known", action="store_true", help="don't avoid the known faults")
 parser.add_argument("--shorten", action="store_true", help="shorten the plans that fail")
 parser.add_argument("--verbose", action="store_true", help="print requests, replies and logs")

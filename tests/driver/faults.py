@@ -40,14 +40,8 @@ def stall(run, n, which, turns, seconds):
 @step(2, NODE, ((1, 2), (1,), (2,)), TURNS)
 def partition(run, n, distances, turns):
     """Cut the links between a node and some of the others."""
-    cluster = run.site.cluster
-
-    def cut():
-        for other in ((n + each) % len(run.site.nodes) for each in distances):
-            cluster.machines[n].cut_ports += (cluster.raft_ports[other],)
-            cluster.machines[other].cut_ports += (cluster.raft_ports[n],)
-
-    simulation().after_turns(turns, cut)
+    others = [(n + each) % len(run.site.nodes) for each in distances]
+    simulation().after_turns(turns, lambda: run.site.cluster.cut(n, *others))
 
 
 @step(1, NODE, TURNS)

@@ -146,8 +146,9 @@ class Run:
         simulation().cancel_after_turns()
         for process in simulation().processes():
             process.stalled_until_s = 0.0
+        site.cluster.heal()
         for n in site.nodes:
-            site.cluster.machines[n].ahead_s, site.cluster.machines[n].cut_ports = 0.0, ()
+            site.cluster.machines[n].ahead_s = 0.0
             mount_disk(site.cluster.data_dir(n), DISK_OCTETS)
             site.start(n)
         site.wait_until(self._find_unready, "the cluster returns after faults", START_S)

@@ -218,6 +218,17 @@ class Cluster:
         self.kill(n, which="all")
         self.forget(n)
 
+    def cut(self, n: int, *others: int) -> None:
+        """Cut the links between node *n* and the *others*, in a simulation."""
+        for other in others:
+            self.machines[n].cut_ports += (self.raft_ports[other],)
+            self.machines[other].cut_ports += (self.raft_ports[n],)
+
+    def heal(self) -> None:
+        """Restore all links."""
+        for machine in self.machines.values():
+            machine.cut_ports = ()
+
     def stop(self) -> None:
         """Stop every node; AssertionError when one needed force or left a process behind."""
         complaints = []
@@ -302,20 +313,21 @@ class Cluster:
         self, n: int, name: str, rrtype: str, texts: list[str] | None, deadline_s: float = 10.0
     ) -> None:
         """Wait until node *n* answers, over TCP when it must, with exactly *texts* (None: any)."""
+        found: list[str] = []
 
         def answers() -> bool:
             reply = self.ask(n, name, rrtype, timeout_s=1.0)
             if reply.flags & dns.flags.TC:
                 reply = self.ask(n, name, rrtype, timeout_s=1.0, tcp=True)
-            found = dns_client.values(reply, rrtype)
+            found[:] = dns_client.values(reply, rrtype)
             return bool(found) if texts is None else found == sorted(texts)
 
-        eventually(
-            answers,
-            deadline_s,
-            f"node {n} to answer {name} {rrtype} with {texts}",
-            ignore=dns_client.NOT_YET,
-        )
+        what = f"node {n} to answer {name} {rrtype} with {texts}"
+        try:
+            eventually(answers, deadline_s, what, ignore=dns_client.NOT_YET)
+        except AssertionError as error:
+            error.add_note(f"It last answered with {found}.")
+            raise
 
     def wait_rcode(self, n: int, name: str, rcode: str, deadline_s: float = 10.0) -> None:
         """Wait until node *n* answers *name* with *rcode*."""

@@ -12,13 +12,10 @@ import socket
 import struct
 import sys
 import traceback
-import warnings
 from importlib import import_module
 from ipaddress import ip_network
 from pathlib import Path
 from tempfile import TemporaryFile
-
-from cryptography.utils import CryptographyDeprecationWarning
 
 from tests import fork_server
 
@@ -83,7 +80,6 @@ def main(_real_world) -> int:
     """Run the function in the new process."""
     global is_inside
     module, name, arguments = sys.argv[1:]
-    warnings.simplefilter("ignore", CryptographyDeprecationWarning)  # dnspython mentions DSA.
     _enter()
     is_inside = True
     fork_server.serve_from_this_process()
