@@ -10,6 +10,7 @@ from typing import Any
 from metrics.node_control import NodeControl
 from scripts.benchmarks import machine
 from scripts.benchmarks.machine import HOME
+from scripts.benchmarks.real_cluster import stay_local
 from scripts.benchmarks.server import Server, StartError, make_directory
 from scripts.benchmarks.zones import BenchZone
 
@@ -70,7 +71,8 @@ class OwnNode(Server):
         config.write_text(json.dumps({
             "nodes": {"0": {"raft_loc": f"127.0.0.1:{machine.free_port()}",
                             "query_loc": f"127.0.0.1:{self.port}", **self.node_settings}},
-            "workers": self._workers, "data_dir": str(self._data), **limits, **self._settings,
+            "workers": self._workers, "data_dir": str(self._data), **limits,
+            **stay_local(self._settings),
         }))  # fmt: skip
         return [sys.executable, "-P", "-m", "dns_node", "-n", "0", "-c", str(config), "-s"]
 

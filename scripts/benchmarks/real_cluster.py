@@ -25,9 +25,16 @@ NODES = ("0", "1", "2")
 WAIT_S = 120.0
 
 
+def stay_local(settings: dict[str, Any]) -> dict[str, Any]:
+    """Turn the resolver off unless *settings* configure it, since it would ask the root servers."""
+    if "recursion" in settings:
+        return settings
+    return {**settings, "access": {"recursion": [], **settings.get("access", {})}}
+
+
 class BenchCluster:
     """*nodes* with their data below *directory*, and with default settings except for
-    *settings*."""
+    *settings*; see `stay_local`."""
 
     python = sys.executable
     """The interpreter that runs the nodes."""
@@ -52,7 +59,7 @@ class BenchCluster:
                    "query_loc": f"127.0.0.1:{self.query_ports[node]}",
                    "http_loc": f"127.0.0.1:{self.http_ports[node]}"}
             for i, node in enumerate(nodes)
-        }, **(settings or {})}))  # fmt: skip
+        }, **stay_local(settings or {})}))  # fmt: skip
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.variables: dict[str, str] = {}
         """Additional environment variables of the nodes."""
