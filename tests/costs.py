@@ -16,7 +16,7 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[1]
 FILE = ROOT / "tests/costs.txt"
-QUICK_S = 270
+QUICK_S = 220
 """What the quick tests may cost in all. Two cores need half of it."""
 ALWAYS_QUICK = ("tests/end_to_end/test_serve.py", "tests/transports/test_udp.py")
 """The quick run starts a real node and a real worker, whatever that costs."""
