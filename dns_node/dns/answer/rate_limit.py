@@ -23,7 +23,8 @@ whole node.  The bits of a cell are:
 An account is identified by the SipHash-2-4, under the block's key, of the address size u8, the
 netblock, the kind u8 and the subject.  The low 15 bits select one of 32,768 rows of eight cells,
 and the high 20 bits are the tag.  If a row is full, the account with the fullest bucket is evicted.
-If two workers update a cell at the same moment, only the native data path counts both answers.
+Python has no compare-and-swap, so it compares a cell right before it writes it.  If two workers do
+that at the same instant, only the native data path counts both answers.
 
 The resolver's limit on questions that end without an answer (`service.admission`) keeps its
 accounts here too, with the kinds `FRUITLESS` and `FRUITLESS_KNOWN`.
@@ -189,23 +190,27 @@ def charge(
 ) -> tuple[Verdict, bool]:
     """Charge *cost_us* of refill time to the bucket of *account*.  Return SEND, SLIP or DROP, and
     whether this is the first limited answer since the bucket was last full."""
-    place, cell, missing_us = _find(cells, account, now_us)
-    if missing_us + cost_us <= WINDOW_US:
-        full_at_us = (now_us + missing_us + cost_us) & _TIME_BITS
-        cells[place] = cell & ~_TIME_BITS | full_at_us
-        return Verdict.SEND, False
-    is_first = not cell & _IS_LIMITED
-    number = cell >> 40 & 7
-    if slip > 1:
-        cell = cell & ~(7 << 40) | (number + 1) % slip << 40
-    cells[place] = cell | _IS_LIMITED
-    is_replaced = slip == 1 or (slip > 1 and not number)
-    return Verdict.SLIP if is_replaced else Verdict.DROP, is_first
+    while True:
+        place, found, cell, missing_us = _find(cells, account, now_us)
+        if missing_us + cost_us <= WINDOW_US:
+            verdict, is_first = Verdict.SEND, False
+            cell = cell & ~_TIME_BITS | (now_us + missing_us + cost_us) & _TIME_BITS
+        else:
+            is_first, number = not cell & _IS_LIMITED, cell >> 40 & 7
+            is_replaced = slip == 1 or (slip > 1 and not number)
+            verdict = Verdict.SLIP if is_replaced else Verdict.DROP
+            if slip > 1:
+                cell = cell & ~(7 << 40) | (number + 1) % slip << 40
+            cell |= _IS_LIMITED
+        # A worker that was preempted meanwhile would undo all that the others have counted.
+        if cells[place] == found:
+            cells[place] = cell
+            return verdict, is_first
 
 
 def is_empty(cells: "memoryview[int]", account: int, now_us: int, rate_per_s: int) -> bool:
     """Return whether the bucket of *account* is empty, without charging it."""
-    _, _, missing_us = _find(cells, account, now_us)
+    *_, missing_us = _find(cells, account, now_us)
     return missing_us + WINDOW_US // rate_per_s > WINDOW_US
 
 
@@ -213,7 +218,7 @@ def debit(cells: "memoryview[int]", account: int, now_us: int, rate_per_s: int) 
     """Charge the bucket of *account* for an event that has already happened; it may be overdrawn by
     up to half its capacity.  Return whether the bucket is now empty for the first time since it was
     last full."""
-    place, cell, missing_us = _find(cells, account, now_us)
+    place, _, cell, missing_us = _find(cells, account, now_us)
     each_us = WINDOW_US // rate_per_s
     missing_us = min(missing_us + each_us, OWED_US_MAX)
     cell = cell & ~_TIME_BITS | (now_us + missing_us) & _TIME_BITS
@@ -222,20 +227,21 @@ def debit(cells: "memoryview[int]", account: int, now_us: int, rate_per_s: int) 
     return is_first
 
 
-def _find(cells: "memoryview[int]", account: int, now_us: int) -> tuple[int, int, int]:
-    """Return the index of the cell for *account*, the cell's value, and the bucket's deficit in
-    microseconds.  An unknown account gets a full bucket and the index of the cell to overwrite."""
+def _find(cells: "memoryview[int]", account: int, now_us: int) -> tuple[int, int, int, int]:
+    """Return the index of the cell for *account*, the value found there, the account's value, and
+    the bucket's deficit in microseconds.  An unknown account gets a full bucket and the cell to
+    overwrite."""
     tag = account >> 44
     row = account % _ROWS * CELLS_PER_ROW
     now_us &= _TIME_BITS
-    oldest, least_us = row, LACK_US_MAX + 1
+    oldest, found, least_us = row, 0, LACK_US_MAX + 1
     for place in range(row, row + CELLS_PER_ROW):
         cell = cells[place]
         missing_us = (cell - now_us) & _TIME_BITS
         if missing_us > LACK_US_MAX:
             missing_us = 0  # the refill time has passed: the bucket is full
         if missing_us and cell >> 44 == tag:
-            return place, cell, missing_us
+            return place, cell, cell, missing_us
         if missing_us < least_us:
-            oldest, least_us = place, missing_us
-    return oldest, tag << 44, 0
+            oldest, found, least_us = place, cell, missing_us
+    return oldest, found, tag << 44, 0

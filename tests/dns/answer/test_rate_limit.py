@@ -394,3 +394,23 @@ def test_a_rollover_is_staged_used_and_then_the_old_secret_ends():
     assert secrets_at((old, new), 999) == CookieSecrets(b"o" * 16, (b"n" * 16,))
     assert secrets_at((old, new), 1000) == CookieSecrets(b"n" * 16, (b"o" * 16,))
     assert secrets_at((old, new), 10_300) == CookieSecrets(b"n" * 16)
+
+
+class PreemptedCells(list):
+    """Cells whose first reader is interrupted by another worker, which takes *number* answers."""
+
+    def __init__(self, number):
+        super().__init__([0] * CELLS)
+        self.number = number
+
+    def __getitem__(self, place):
+        found, number, self.number = super().__getitem__(place), self.number, 0
+        for _ in range(number):
+            charge(self, ACCOUNT, 0, SECOND_US // 10, 2)
+        return found
+
+
+def test_a_preempted_worker_does_not_undo_what_others_have_counted():
+    cells = PreemptedCells(7)
+    verdicts = [charge(cells, ACCOUNT, 0, SECOND_US // 10, 2)[0] for _ in range(10)]
+    assert verdicts.count(SEND) == 3
