@@ -29,14 +29,14 @@ from dns_node.dns.zone.node_row import owner_key, parse_owner_key
 from dns_node.dns.zone.snapshot import Overlay, SourceHeader, SourceKey, Tally, ZoneHeader
 from dns_node.wire.rrset import WireName
 
-STORE_SCHEMA = 15
+STORE_SCHEMA = 16
 """The newest schema that this release reads, for both the store and log entries. Schema 2 preserves
 the letter case of names. Schema 3 adds overlays. Schema 4 lets secondary zones contain the invalid
 data that other secondary servers also accept. Schema 5 moves notes to a table of their own. Schema
 6 allows more large settings. Schemas 6 to 8 add settings that older releases would ignore. Schema 9
 marks derived records with a field. Schemas 10 and 11 add settings. Schema 12 adds checksums.
 Schema 13 lets parts of the history, and outcomes, expire. Schema 14 gives devices and views ids.
-Schema 15 keeps routes in a table, and adds settings."""
+Schema 15 keeps routes in a table, and adds settings. Schema 16 adds a setting."""
 
 EXPIRY_SINCE = 13
 CHECKSUMS_SINCE = 12
