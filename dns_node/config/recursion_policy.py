@@ -175,6 +175,14 @@ class PolicySection:
         [],
         is_live=True,
     )
+    resolve_short_names: bool = setting(
+        boolean(),
+        "Whether the addresses of names without a dot are looked up on the Internet. false: such a "
+        "name gets NXDOMAIN, unless a zone, a local name or a route answers for it.",
+        True,
+        is_live=True,
+        since=16,
+    )
     rebinding_protection: bool = setting(
         boolean(),
         "Whether addresses in `private_networks` are removed from resolved answers, so that names "

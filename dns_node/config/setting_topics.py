@@ -91,6 +91,7 @@ TITLES: Final = {
     "encrypted_dns.name": "Name for encrypted DNS",
     "recursion.policy.special_names": "Answer special-use names locally",
     "recursion.policy.resolved_special_names": "Special-use names to resolve anyway",
+    "recursion.policy.resolve_short_names": "Look up names without a dot on the Internet",
     "recursion.policy.private_networks": "Internal networks",
     "recursion.policy.private_names": "Names that may have internal addresses",
     "recursion.policy.dns64": "DNS64 prefixes",

@@ -13,10 +13,11 @@ from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import DNS_PORT as DNS_PORT
 from dns_node.config.upstream import SCHEMES, Upstream
 from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
+from dns_node.resolver.policy.special_names import PRIVATE_USE_DOMAINS
 from dns_node.resolver.question import Server, UrlServer
 from dns_node.resolver.settings import CacheSettings, Limits, Mode, ResolverSettings, Route
 from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
-from dns_node.wire.names import parse_name
+from dns_node.wire.names import ancestors, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import Transport
 
@@ -49,7 +50,7 @@ def resolver_settings(section: RecursionSection, sets: DomainSets = NO_SETS) -> 
     hints = section.root_hints
     routes = tuple(_route(each, sets) for each in section.routes)
     unvalidated = (
-        each.suffix for each in routes if each.skips_validation or each.suffix == SHORT_NAMES_KEY
+        each.suffix for each in routes if each.skips_validation or _is_private(each, section)
     )
     return ResolverSettings(
         mode=Mode(section.mode),
@@ -83,6 +84,15 @@ def resolver_settings(section: RecursionSection, sets: DomainSets = NO_SETS) -> 
             **{name: getattr(cache, name) for name in _CACHE_KEYS},
         ),
     )
+
+
+def _is_private(route: Route, section: RecursionSection) -> bool:
+    """Return whether *route* is known to be private without a proof from the Internet, which may be
+    down. Configured trust anchors may belong to another root, or cover the route."""
+    if route.suffix == SHORT_NAMES_KEY:
+        return True
+    is_reserved = not PRIVATE_USE_DOMAINS.isdisjoint(ancestors(route.suffix))
+    return is_reserved and bool(route.servers) and section.trust_anchors is None
 
 
 def _route(route: RouteSection, sets: DomainSets) -> Route:

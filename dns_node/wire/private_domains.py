@@ -11,7 +11,9 @@ PRIVATE_DOMAINS: Final = frozenset((
 RESERVED_DOMAINS: Final = frozenset(("example", "invalid", "local", "localhost", "test"))
 """Special-use top-level domains (RFC 6761, RFC 6762), for which resolvers have separate rules."""
 
-UNMISTAKABLE_DOMAINS: Final = (PRIVATE_DOMAINS | RESERVED_DOMAINS) - {"consul", "domain", "lab"}
+UNDELEGATED_DOMAINS: Final = PRIVATE_DOMAINS | RESERVED_DOMAINS
+
+UNMISTAKABLE_DOMAINS: Final = UNDELEGATED_DOMAINS - {"consul", "domain", "lab"}
 """The domains that mark a name as complete. In contrast, ``db.lab`` may be relative to a zone."""
 
 LAN_ZONES: Final = frozenset(("home.arpa", "home", "internal", "lan", "local", "localdomain"))

@@ -8,10 +8,12 @@ from collections.abc import Container
 from typing import Final
 
 from dns_node.dns.zone.find import find_cut
+from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.wire.names import ROOT, ancestors, parent
+from dns_node.wire.private_domains import UNDELEGATED_DOMAINS
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import DS
+from dns_node.wire.rrtypes import DNSKEY, DS
 
 Routes = Container[WireName]
 """The domain suffixes whose names are forwarded to other servers."""
@@ -44,14 +46,29 @@ def closest_zone_for(
     """Like `closest_zone`, but a DS question belongs to the parent zone (RFC 4035 section 3.1.4.1).
 
     If we don't serve the parent, the child zone answers, unless *leads_onward* is true (the
-    question can be resolved recursively); then the result is None.
+    question can be resolved recursively); then the result is None.  It is then None for a public
+    copy too, which the resolver has to validate.
     """
-    if qtype != DS or len(name) == 1:
-        return closest_zone(snapshot, name, routes)
-    zone = closest_zone(snapshot, parent(name), routes)
-    if zone is not None or leads_onward:
-        return zone
-    return closest_zone(snapshot, name)
+    holder = holding_name(name, qtype)
+    zone = closest_zone(snapshot, holder, routes)
+    if leads_onward:
+        return None if zone is None or is_public_copy(snapshot, zone) else zone
+    return closest_zone(snapshot, name) if zone is None and holder != name else zone
+
+
+def holding_name(name: WireName, qtype: int) -> WireName:
+    """Return the name whose zone has the records of *qtype* at *name*: for a DS, its parent."""
+    return parent(name) if qtype == DS and name != ROOT else name
+
+
+def is_public_copy(snapshot: ZoneSnapshot, zone: tuple[WireName, ZoneHeader]) -> bool:
+    """Return whether *zone* is a secondary copy of the root or of a signed top-level domain."""
+    apex, header = zone
+    if len(apex) > apex[0] + 2 or not is_secondary(header):
+        return False
+    if apex[1:-1].decode("latin-1") in UNDELEGATED_DOMAINS:
+        return False
+    return apex == ROOT or DNSKEY in (snapshot.node(header.zone_id, apex) or ())
 
 
 def closer_route(

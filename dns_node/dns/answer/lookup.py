@@ -73,6 +73,21 @@ def look_up(
         name = target
 
 
+def look_up_in(
+    snapshot: ZoneSnapshot,
+    zone: tuple[WireName, ZoneHeader],
+    qname: WireName,
+    qtype: int,
+    asker: PoolClient = ANYBODY,
+) -> Sections:
+    """Return what a server that has only *zone* says about *qname* and *qtype*, with DNSSEC proofs.
+    An alias is not followed; `Sections.onward` is its target.  Raises HashCollisionError."""
+    sections = Sections()
+    step = _Step(snapshot, *zone, sections, True, False, NO_ROUTES, asker)
+    sections.onward = step.take(qname, qtype)
+    return sections
+
+
 def _is_of_this_name(found: FindResult) -> bool:
     """Return whether *found* is specific to the queried name.  False for synthesized answers,
     NXDOMAIN and referrals, which an unlimited number of names can produce."""

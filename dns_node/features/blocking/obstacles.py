@@ -6,14 +6,14 @@ from typing import Final, Literal
 from dns_node.config.local_names import entries_for
 from dns_node.config.schema import Settings
 from dns_node.config.views_section import ViewSection
-from dns_node.dns.answer.closest_zone import closest_zone
 from dns_node.dns.answer.visibility import ZoneVisibility
-from dns_node.dns.zone.find import find_cut
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.resolver.feeds.policy_tables import table_path
+from dns_node.resolver.own_zones import find_own_data
 from dns_node.resolver.policy.local_names import LocalNames
 from dns_node.resolver.policy.special_names import SpecialNames
 from dns_node.resolver.question import Question
+from dns_node.resolver.responsibility import Source, find_responsible
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import A
@@ -24,6 +24,10 @@ OBSTACLE_TEXTS: Final[dict[Obstacle, str]] = {
     "own_zone": "the cluster's own zones are not subject to blocking",
     "local_name": "local names are not subject to blocking",
     "special_name": "special-use names are not subject to blocking",
+}
+_OBSTACLES: Final[dict[Source, Obstacle]] = {
+    Source.OWN_ZONE: "own_zone",
+    Source.LOCAL_NAME: "local_name",
 }
 
 
@@ -45,13 +49,18 @@ class Obstacles:
 
     def for_name(self, name: WireName) -> Obstacle | None:
         """Return what answers for *name* before any rule can block it."""
-        zone = closest_zone(self._zones, name, self._routes)
-        if zone is not None and find_cut(self._zones, *zone, name) is None:
-            return "own_zone"
-        if self._local.resolves(name):
-            return "local_name"
-        special = self._special.answer(Question(name, A))
-        return "special_name" if special and special.answer else None
+        question = Question(name, A)
+        source = find_responsible(
+            question,
+            find_own_data(self._zones, question),
+            self._routes,
+            special=self._special.find_apex(question),
+            is_local_name=self._local.resolves(name),
+        ).source
+        if source is Source.SPECIAL_NAME:
+            special = self._special.answer(question)
+            return "special_name" if special and special.answer else None
+        return _OBSTACLES.get(source)
 
     def is_loaded(self, zone_name: str) -> bool:
         """Return whether this node has the rules of a policy zone."""

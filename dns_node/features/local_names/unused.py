@@ -9,14 +9,16 @@ from dns_node.config.local_names import LOCAL_NAMES, PASS, LocalNameSection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.messages import Message
-from dns_node.dns.answer.closest_zone import closest_zone
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
-from dns_node.dns.zone.find import find_cut
 from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.resolver.own_zones import find_own_data
+from dns_node.resolver.question import Question
+from dns_node.resolver.responsibility import Source, find_responsible
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
 from dns_node.wire.names import ancestors, name_text, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import A
 
 WARNINGS_MAX: Final = 5
 _UNUSED: Final = "not all local names are in effect"
@@ -74,9 +76,10 @@ class Obstacles:
             if view and view.routes is not None:
                 routes = view.routes
             zones = self._visibility.zones_for(self._snapshot, view_name)
-            zone = closest_zone(zones, name, frozenset(parse_name(one.suffix) for one in routes))
-            if zone and find_cut(zones, *zone, name) is None:
-                return name_text(zone[0])
+            question, routed = Question(name, A), {parse_name(one.suffix) for one in routes}
+            responsible = find_responsible(question, find_own_data(zones, question), routed)
+            if responsible.source is Source.OWN_ZONE:
+                return name_text(responsible.boundary)
         return ""
 
 

@@ -45,6 +45,11 @@ ANCHORS: Final = AlarmKind(
     place=Place("setting", "recursion.trust_anchors"),
     ended="all trust anchors are usable again",
 ).about()
+BAD_COPY: Final = AlarmKind(
+    "copy not valid",
+    place=Place("setting", "transfers.secondaries"),
+    ended="the copy of {} has not failed validation for 15 minutes",
+)
 NOT_RESOLVED: Final = AlarmKind(
     "resolver",
     place=Place("upstreams"),
@@ -187,6 +192,7 @@ class ResolverWatch:
         self._activity = 0
         self._reports: list[SetReport] = []
         self._revoked: list[str] = []
+        self._bad_copies: dict[str, str] = {}
         self._is_marked: bool | None = None
 
     @property
@@ -198,7 +204,9 @@ class ResolverWatch:
         """Return whether the workers last reported a failure or a revoked trust anchor, and so must
         be polled even without new client queries."""
         has_failures = any(one.cause or one.unanswered for one in self._reports)
-        return has_failures or bool(self._revoked or find_problems(self._reports))
+        return has_failures or bool(
+            self._revoked or self._bad_copies or find_problems(self._reports)
+        )
 
     @task("asking the resolver", interval_s=2.0)
     async def look(self) -> None:
@@ -206,7 +214,7 @@ class ResolverWatch:
         pending."""
         activity = sum(self._workers.totals(_ACTIVITY).values())
         if not self._api.settings.is_resolving:
-            self._reports, self._revoked = [], []
+            self._reports, self._revoked, self._bad_copies = [], [], {}
         elif activity != self._activity or self._is_in_doubt():
             await self._ask()
             self._activity = activity
@@ -229,6 +237,9 @@ class ResolverWatch:
             self._reports = msgspec.convert(rows, list[SetReport])
             zones = {zone for reply in replies.values() for zone in reply.get("revoked", ())}
             self._revoked = sorted(zones)
+            self._bad_copies = {}
+            for reply in replies.values():
+                self._bad_copies |= reply.get("bad_copies", {})
 
     @alarm_check(may_begin=lambda self: self.has_news)
     def problems(self) -> dict[Subject, str]:
@@ -242,4 +253,11 @@ class ResolverWatch:
         )
         if texts:
             found[ANCHORS] = AlarmText.labelled("NOT VALIDATED", " ".join(texts))
+        for zone, reason in self._bad_copies.items():
+            found[BAD_COPY.about(zone)] = AlarmText.labelled(
+                "COPY NOT VALID",
+                f'the copy of the zone "{zone}" fails DNSSEC validation ({reason}), so the zone\'s '
+                "own servers are asked. Check its primaries. If the zone is private, put its keys "
+                "into recursion.trust_anchors, or list it in recursion.negative_trust_anchors.",
+            )
         return found

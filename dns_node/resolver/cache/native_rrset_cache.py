@@ -140,10 +140,10 @@ class NativeRRsetCache(RRsetCache):
         *,
         credibility_min: Credibility = Credibility.ANSWER,
         allows_stale: bool = False,
-        route: WireName = ROOT,
+        boundary: WireName = ROOT,
     ) -> FoundRRset | None:
         """Return the cached RRset or negative answer, or None."""
-        hit = self.native.find(owner, rrtype, now_s, credibility_min, allows_stale, route)
+        hit = self.native.find(owner, rrtype, now_s, credibility_min, allows_stale, boundary)
         return None if hit is None else _unpack_hit(hit)
 
     def find_alias(
@@ -153,10 +153,10 @@ class NativeRRsetCache(RRsetCache):
         *,
         allows_stale: bool = False,
         rrtype: int = A,
-        route: WireName = ROOT,
+        boundary: WireName = ROOT,
     ) -> FoundRRset | None:
         """Return the cached CNAME of *owner*, or else the closest DNAME above it, or None."""
-        hit = self.native.find_alias(owner, rrtype, now_s, allows_stale, route)
+        hit = self.native.find_alias(owner, rrtype, now_s, allows_stale, boundary)
         return None if hit is None else _unpack_hit(hit)
 
     def find_failure(
@@ -167,10 +167,10 @@ class NativeRRsetCache(RRsetCache):
         return None if row is None else unpack_failure(question, RRsetEntry(*row))
 
     def find_refresh_failure(
-        self, question: Question, now_s: float, *, is_cd: bool, route: WireName
+        self, question: Question, now_s: float, *, is_cd: bool, boundary: WireName
     ) -> ResolutionFailure | None:
         """Return the recent failure to refresh the expired data for *question*, or None."""
-        row = self.native.find_refresh_failure(question, now_s, is_cd, route)
+        row = self.native.find_refresh_failure(question, now_s, is_cd, boundary)
         return None if row is None else unpack_failure(question, RRsetEntry(*row))
 
     def entry(self, key: RRsetKey) -> RRsetEntry | None:

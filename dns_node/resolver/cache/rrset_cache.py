@@ -240,12 +240,12 @@ class RRsetCache:
         *,
         credibility_min: Credibility = Credibility.ANSWER,
         allows_stale: bool = False,
-        route: WireName = ROOT,
+        boundary: WireName = ROOT,
     ) -> FoundRRset | None:
         """Return the cached RRset or negative answer for *owner* and *rrtype*, or None. The
         negative answer may be an NXDOMAIN for an ancestor.
 
-        *route* is the forwarded or stub zone that contains *owner*; entries above it are ignored.
+        Entries above *boundary*, the domain that is responsible for *owner*, are ignored.
         Aliases are not followed; see `find_alias`. With *allows_stale*, stale data is returned if
         there is nothing fresh.
         """
@@ -260,14 +260,14 @@ class RRsetCache:
             self.hits += 1
             return self._found(entry, owner, now_s)
         if self._nxdomains:
-            found = self._nxdomain(owner, now_s, credibility_min, route)
+            found = self._nxdomain(owner, now_s, credibility_min, boundary)
             if found is not None:
                 self.hits += 1
                 return found
         self.misses += 1
         if not allows_stale or entry is None and not self._nxdomains:
             return None
-        entry = self._stale(owner, rrtype, now_s, route, credibility_min)
+        entry = self._stale(owner, rrtype, now_s, boundary, credibility_min)
         if entry is None or is_alias(entry, owner, rrtype):
             return None
         return self._found(entry, entry.owner, now_s, is_stale=True)
@@ -279,14 +279,14 @@ class RRsetCache:
         *,
         allows_stale: bool = False,
         rrtype: int = A,
-        route: WireName = ROOT,
+        boundary: WireName = ROOT,
     ) -> FoundRRset | None:
-        """Return the cached CNAME of *owner*, or else the closest DNAME above it but within the
-        suffix *route*, or None. A stale alias is returned only if there is no newer entry for
+        """Return the cached CNAME of *owner*, or else the closest DNAME above it but within
+        *boundary*, or None. A stale alias is returned only if there is no newer entry for
         *owner* and *rrtype*."""
         suffix, has_expired, live = _CNAME_SUFFIX, False, None
         for name in ancestors(owner) if self._dnames else (owner,):
-            if len(name) < len(route):
+            if len(name) < len(boundary):
                 break
             entry = self.entry(name + suffix)
             suffix = _DNAME_SUFFIX
@@ -297,7 +297,9 @@ class RRsetCache:
             elif entry.state & CREDIBILITY_BITS >= Credibility.ANSWER:
                 live = self._found(entry, name, now_s)
                 break
-        entry = self._stale(owner, rrtype, now_s, route) if allows_stale and has_expired else None
+        entry = (
+            self._stale(owner, rrtype, now_s, boundary) if allows_stale and has_expired else None
+        )
         if entry is None or not is_alias(entry, owner, rrtype):
             return live
         return self._found(entry, entry.owner, now_s, is_stale=True)
@@ -313,14 +315,14 @@ class RRsetCache:
         return unpack_failure(question, entry)
 
     def find_refresh_failure(
-        self, question: Question, now_s: float, *, is_cd: bool, route: WireName
+        self, question: Question, now_s: float, *, is_cd: bool, boundary: WireName
     ) -> ResolutionFailure | None:
         """Return the recent failure to refresh the expired data for *question*
         (`put_refresh_failure`). Return None if there is none, or if servers have answered since."""
         hold = self.entry(_hold_key(question, is_cd))
         if hold is None or now_s >= hold.expires_s:
             return None
-        stale = self._stale(question.qname, question.qtype, now_s, route)
+        stale = self._stale(question.qname, question.qtype, now_s, boundary)
         if stale is None or learnt_s_of(stale) > hold.expires_s - self.settings.stale_ttl_s:
             return None
         return unpack_failure(question, hold)
@@ -354,13 +356,13 @@ class RRsetCache:
         owner: WireName,
         rrtype: int,
         now_s: float,
-        route: WireName,
+        boundary: WireName,
         credibility_min: Credibility = Credibility.ANSWER,
     ) -> RRsetEntry | None:
         """Return the latest entry about *owner* and *rrtype* if it may be served as stale."""
         believes = self.trusts_unproven_nxdomain
         entry = find_latest(
-            self.entry, owner, rrtype, route, credibility_min, trusts_unproven_nxdomain=believes
+            self.entry, owner, rrtype, boundary, credibility_min, trusts_unproven_nxdomain=believes
         )
         if entry is None or not entry.packed:
             return None
@@ -383,11 +385,11 @@ class RRsetCache:
         )
 
     def _nxdomain(
-        self, owner: WireName, now_s: float, credibility_min: int, route: WireName
+        self, owner: WireName, now_s: float, credibility_min: int, boundary: WireName
     ) -> FoundRRset | None:
-        """Return the cached NXDOMAIN for *owner*, or for an ancestor within the suffix *route*."""
+        """Return the cached NXDOMAIN for *owner*, or for an ancestor within *boundary*."""
         for ancestor in ancestors(owner):
-            if len(ancestor) < len(route):
+            if len(ancestor) < len(boundary):
                 break
             entry = self.entry(ancestor + _WHOLE_NAME)
             if (

@@ -57,19 +57,19 @@ def find_latest(
     entry_of: EntryOf,
     owner: WireName,
     rrtype: int,
-    route: WireName,
+    boundary: WireName,
     credibility_min: Credibility,
     *,
     trusts_unproven_nxdomain: bool,
 ) -> RRsetEntry | None:
     """Return the most recently received entry that applies to *owner* and *rrtype*, or None.
 
-    The entry may be a tombstone. Entries for names above *route*, the configured suffix that
-    *owner* belongs to, are ignored.
+    The entry may be a tombstone. Entries for names above *boundary*, the domain that is
+    responsible for *owner*, are ignored.
     """
     candidates = [entry_of(key_of(owner, rrtype))]
     for name in ancestors(owner):
-        if len(name) < len(route):
+        if len(name) < len(boundary):
             break
         denial = entry_of(key_of(name, WHOLE_NAME))
         if denial is not None and (name == owner or trusts_unproven_nxdomain or denial.is_secure):

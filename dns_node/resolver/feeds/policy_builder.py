@@ -268,6 +268,7 @@ def policy_settings(section: RecursionSection) -> PolicySettings:
     return PolicySettings(
         has_special_names=policy.special_names,
         without_special_names=tuple(map(wire_name, policy.resolved_special_names)),
+        resolves_short_names=policy.resolve_short_names,
         routes=tuple(parse_name(route.suffix) for route in section.routes),
         private_networks=networks,
         private_names=tuple(map(wire_name, policy.private_names)),

@@ -8,7 +8,6 @@ from dns_node.resolver.budget import BudgetExceeded
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.rrset_entry import key_of
 from dns_node.resolver.iterator import (
-    local_data,
     referrals,
     short_names,
     stale_answers,
@@ -21,11 +20,13 @@ from dns_node.resolver.iterator.lookup_result import (
     cache_result,
     from_servers,
 )
+from dns_node.resolver.iterator.own_data import find_own_answer
 from dns_node.resolver.iterator.recall import note_learnt, recall
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.retry_order import note_better_server
-from dns_node.resolver.iterator.validation import as_insecure, has_bogus_keys, validate
+from dns_node.resolver.iterator.validation import fetch, has_bogus_keys, validate
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
+from dns_node.resolver.responsibility import Source
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.resolver.upstreams.response_kinds import Refusal
@@ -45,7 +46,7 @@ from dns_node.wire.edns_codes import (
     UNSUPPORTED_DS_DIGEST_TYPE,
     UNSUPPORTED_NSEC3_ITERATIONS_VALUE,
 )
-from dns_node.wire.names import ROOT, is_subdomain
+from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
 
 BOGUS_RETRIES_MAX: Final = 2
@@ -203,7 +204,9 @@ def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
         question = state.sought = Question(target, first.qtype, first.qclass)
     validator = state.resolver.validator
     if state.steps is not None and state.validates and validator is not None:
-        for line in validator.explain(question.qname, state.now_s):
+        for line in validator.explain(
+            question.qname, state.now_s, state.responsible(question).trust
+        ):
             state.step(line)
     outcome = Outcome(
         result.rcode,
@@ -228,12 +231,8 @@ def _distinct(rrsets: tuple[OwnedRRset, ...]) -> tuple[OwnedRRset, ...]:
 def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
     """Look up one name of the alias chain in our own zones, in the cache, or at its servers. Return
     _NO_ANSWER on failure."""
-    local = None
-    if state.local is not None:
-        found = local_data.look_up(state, question)
-        if isinstance(found, LookupResult):
-            return found
-        local = found
+    if own := find_own_answer(state, question):
+        return own
     if short_names.is_routed(state, question):
         if _has_cached_failure(state, question) or not state.may_ask:
             return _NO_ANSWER
@@ -241,7 +240,7 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
     if state.handover is not None and question in state.handover.aliases:
         return state.heard.setdefault(question, state.handover.aliases[question])
     if question is state.question and state.is_refresh and not state.is_prefetch:
-        return _synthesize(state, question, None) or (yield from _ask(state, question, local))
+        return _synthesize(state, question, None) or (yield from _ask(state, question))
     cached = stale_answers.find_cached(state, question)
     if state.is_prefetch and cached is not None and (cached.is_due or cached.is_stale):
         cached = None
@@ -266,9 +265,9 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
         # Stale data does not stand in for a bogus answer.
         return _NO_ANSWER if cached is None or state.is_bogus else cached
     if cached is None:
-        return (yield from _ask(state, question, local)) if state.may_ask else _NO_ANSWER
+        return (yield from _ask(state, question)) if state.may_ask else _NO_ANSWER
     at_once = stale_answers.serve_without_waiting(state, question, cached)
-    return at_once or (yield from _renew(state, question, local, cached))
+    return at_once or (yield from _renew(state, question, cached))
 
 
 def _synthesize(
@@ -279,7 +278,9 @@ def _synthesize(
     resolver = state.resolver
     if not state.validates or resolver.validator is None:
         return None
-    made = resolver.validator.synthesize(question, state.now_s, state.delegations.route(question))
+    made = resolver.validator.synthesize(
+        question, state.now_s, state.responsible(question).boundary
+    )
     if made is None:
         return None
     state.step("{name:found} {type:word} follows from cached proofs (RFC 8198)", question)
@@ -308,7 +309,7 @@ def _has_cached_failure(state: ResolutionState, question: Question) -> bool:
 
 
 def _renew(
-    state: ResolutionState, question: Question, local: Delegation | None, stale: LookupResult
+    state: ResolutionState, question: Question, stale: LookupResult
 ) -> Subtask[LookupResult]:
     """Query servers for *question*, whose cached result *stale* has expired. If they fail, return
     whatever the cache holds at that point."""
@@ -316,7 +317,7 @@ def _renew(
     state.has_stale = state.is_renewing = True
     state.stale_target = stale.target
     try:
-        result = yield from _ask(state, question, local)
+        result = yield from _ask(state, question)
     except BudgetExceeded as error:
         _explain_budget_error(state, error)
         result = _NO_ANSWER
@@ -336,26 +337,24 @@ def _renew(
     return cached or _NO_ANSWER
 
 
-def _ask(
-    state: ResolutionState, question: Question, local: Delegation | None
-) -> Subtask[LookupResult]:
+def _ask(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
     """Ask servers about *question*. Meanwhile the native core leaves it to Python, so that equal
     questions share their queries and the timer for stale answers."""
     with state.resolver.asking(question):
-        result = yield from _ask_and_validate(state, question, local)
+        result = yield from _ask_and_validate(state, question)
     state.drop_early_queries()
     return result
 
 
 def _ask_and_validate(
-    state: ResolutionState, question: Question, local: Delegation | None, depth: int = 0
+    state: ResolutionState, question: Question, depth: int = 0
 ) -> Subtask[LookupResult]:
     """Ask servers about *question*, validate their answer and cache it."""
     resolver = state.resolver
     avoided: frozenset[NameServer] = frozenset()
     validated, ttl_max_s = None, TTL_S_MAX
     while True:
-        found = yield from referrals.follow(state, question, depth, avoided, local)
+        found = yield from fetch(state, question, depth, avoided)
         if found is None:
             if state.falls_back():
                 continue
@@ -368,11 +367,9 @@ def _ask_and_validate(
             return upstream_filter.refused(state, question)
         if not state.validates:
             break
-        if local is not None and not _is_anchored(state, question, local):
-            validated = as_insecure(asked, classified)
+        if (answered_by := state.answered_by) is None:  # It is from our copy of the zone.
+            validated = yield from validate(state, asked, classified, delegation, depth)
             break
-        answered_by = state.answered_by
-        assert answered_by is not None, "somebody answered"
         was_plain = lacks_edns(state, answered_by) and answered_by not in state.edns_checked
         validated = yield from validate(state, asked, classified, delegation, depth)
         if validated.security is not Security.BOGUS:
@@ -410,7 +407,7 @@ def _ask_and_validate(
         )
         note_learnt(resolver, keys)
     state.heard[question] = result
-    if local is None:
+    if state.responsible(question).source is not Source.OWN_DELEGATION:
         _note_answer(state, question)
     return result
 
@@ -452,17 +449,7 @@ def _prefer_valid(
                 break
             if not _note_bogus(state, delegation, server, avoided):
                 break
-            found = yield from referrals.follow(state, question, 0, avoided)
+            found = yield from fetch(state, question, 0, avoided)
             avoided |= set(filter(None, [state.answered_by]))
     state.timeouts_max = math.inf
     return first, ttl_max_s
-
-
-def _is_anchored(state: ResolutionState, question: Question, delegation: Delegation) -> bool:
-    """Return whether the name is covered by a trust anchor at or below *delegation*, a delegation
-    from one of our own zones. Without such an anchor, the delegated zone is accepted as
-    insecure."""
-    validator = state.resolver.validator
-    assert validator is not None, "validation is on"
-    anchor = validator.anchors.closest(question.qname)
-    return anchor is not None and is_subdomain(anchor, delegation.apex)

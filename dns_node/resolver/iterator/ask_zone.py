@@ -7,7 +7,7 @@ from typing import Final
 from dns_node.resolver.iterator import ask_server, parallel
 from dns_node.resolver.iterator.early_keys import ask_for_keys
 from dns_node.resolver.iterator.hedging import Race
-from dns_node.resolver.iterator.local_data import is_elsewhere
+from dns_node.resolver.iterator.own_data import is_elsewhere
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.retry_order import RetryOrder, note_better_server
 from dns_node.resolver.iterator.server_search import Effort, ServerSearch

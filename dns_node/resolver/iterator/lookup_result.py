@@ -6,7 +6,6 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
-from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Entry, Sections
 from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.cache.rrset_entry import FoundRRset, RRsetKey, key_of
@@ -31,7 +30,7 @@ from dns_node.resolver.validator.proofs import wildcard_proofs
 from dns_node.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
 from dns_node.wire.names import NAME_OCTETS_MAX, ROOT
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import AAAA, ANY, CNAME, DNAME, DS, HTTPS, NS, SOA
+from dns_node.wire.rrtypes import AAAA, CNAME, DNAME, DS, HTTPS, NS
 from dns_node.wire.spelling import synthesize_cname
 
 TTL_S_MAX: Final = 0x7FFF_FFFF
@@ -63,21 +62,23 @@ def from_cache(
     *,
     needs_validated: bool,
     allows_stale: bool = False,
-    route: WireName = ROOT,
+    boundary: WireName = ROOT,
 ) -> LookupResult | None:
     """Return the cached result for *question*, or None.
 
-    With *needs_validated*, data that was never validated is ignored. *route* is the forwarded or
-    stub zone that contains the name; data about names above that zone is always ignored.
+    With *needs_validated*, data that was never validated is ignored. Data about names above
+    *boundary*, the domain that is responsible for the name, is always ignored.
     """
     qname, qtype = question.qname, question.qtype
-    found = cache.find(qname, qtype, now_s, allows_stale=allows_stale, route=route)
+    found = cache.find(qname, qtype, now_s, allows_stale=allows_stale, boundary=boundary)
     if found is not None and qtype == DS and _is_unproven_nxdomain(found):
         return None  # It may be from the child zone, which has no authority over its DS.
     if found is not None and not found.is_stale and _may_use(found, needs_validated):
         return replace(_from_entry(found, found.kept, NOERROR), is_due=found.is_due)
     if qtype not in CNAME_EXEMPT_TYPES:
-        alias = cache.find_alias(qname, now_s, allows_stale=allows_stale, rrtype=qtype, route=route)
+        alias = cache.find_alias(
+            qname, now_s, allows_stale=allows_stale, rrtype=qtype, boundary=boundary
+        )
         if alias is not None and _may_use(alias, needs_validated):
             aliased = _from_alias(qname, alias)
             if found is None or not alias.is_stale:
@@ -233,38 +234,3 @@ def cache_result(
         ):
             cache.put_tombstone(keys[-1], classified.credibility, security, now_s)
     return keys
-
-
-def from_sections(sections: Sections, question: Question) -> LookupResult | None:
-    """Convert *sections*, the answer from our own zones, to a `LookupResult`. Return None if the
-    name is outside our zones.
-
-    For a name below a delegation from our zone, the result has *target* set and the NS RRset of the
-    delegation in *authority*.
-    """
-    answer = tuple(map(_to_owned, sections.entries[ANSWER]))
-    authority = tuple(map(_to_owned, sections.entries[AUTHORITY]))
-    target = getattr(sections, "onward", None)
-    if target is None and answer and not authority and sections.rcode == NOERROR:
-        last = answer[-1]
-        if last.rrset.rrtype == CNAME and question.qtype not in (CNAME, ANY):
-            target = last.rrset.rdatas[0]
-    is_referral = any(owned.rrset.rrtype == NS for owned in authority) and not any(
-        owned.rrset.rrtype == SOA for owned in authority
-    )
-    if is_referral:
-        target = answer[-1].rrset.rdatas[0] if answer else question.qname
-    elif target is not None:
-        authority = ()
-        if not answer:
-            return None
-    owned_rrsets = answer or authority
-    ttl_s = min((owned.rrset.ttl_s for owned in owned_rrsets), default=0)
-    return LookupResult(sections.rcode, answer, authority, target, ttl_s, is_local=True)
-
-
-def _to_owned(entry: Entry) -> OwnedRRset:
-    rrset = entry.rrset
-    if rrset.ttl_s != entry.ttl_s:
-        rrset = rrset.with_ttl(entry.ttl_s)
-    return OwnedRRset(entry.owner, rrset)

@@ -11,6 +11,7 @@ from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.iterator.resolution import Action, Resolution
 from dns_node.resolver.iterator.resolution_state import ResolutionState
 from dns_node.resolver.question import Ask, Event, Forget, Outcome, Question, Replied
+from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import A
 
@@ -114,9 +115,10 @@ class NativeResolution(Resolution):
         return actions
 
     def _is_ours(self, name: WireName) -> bool:
-        local, question = self._main_task.local, self.question
-        asked = question if name == question.qname else Question(name, A)
-        return local is not None and local(asked) is not None
+        """Return whether *name* is in our zones. A copy of the root counts only for the root."""
+        asked = self.question if name == self.question.qname else Question(name, A)
+        own = self._main_task.responsible(asked).own
+        return own is not None and (name == ROOT or own.apex != ROOT or not own.is_copy)
 
     def _close_core(self, core: "_native.Resolution") -> None:
         self._core = None

@@ -5,7 +5,6 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from dns_node.resolver.iterator import local_data, referrals
 from dns_node.resolver.iterator.addresses import usable_addresses
 from dns_node.resolver.iterator.lookup_result import (
     LookupResult,
@@ -13,7 +12,9 @@ from dns_node.resolver.iterator.lookup_result import (
     from_cache,
     from_servers,
 )
+from dns_node.resolver.iterator.own_data import find_own_answer
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
+from dns_node.resolver.iterator.validation import fetch
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.address_table import Addresses
 from dns_node.resolver.upstreams.delegation import Delegation
@@ -61,24 +62,25 @@ def _find(
 ) -> Subtask[LookupResult | Addresses | None]:
     """Return the answer from our own zones, the cache or servers, or else the name's glue."""
     resolver, name = state.resolver, question.qname
-    local = None
-    if state.local is not None:
-        found = local_data.look_up(state, question)
-        if isinstance(found, LookupResult):
-            return found
-        local = found
-    route = state.delegations.route(question)
-    cached = from_cache(resolver.cache, question, state.now_s, needs_validated=False, route=route)
+    if own := find_own_answer(state, question):
+        return own
+    boundary = state.responsible(question).boundary
+    cached = from_cache(
+        resolver.cache, question, state.now_s, needs_validated=False, boundary=boundary
+    )
     if cached is not None and cached.answer:
         return cached
     enclosing = state.delegations.deepest(name, state.now_s)
-    if accepts_glue and enclosing is not None and name in enclosing.glue:
+    if (
+        accepts_glue
+        and enclosing
+        and len(enclosing.apex) >= len(boundary)
+        and name in enclosing.glue
+    ):
         return _glue_of(enclosing, name, state.now_s)
     if cached is not None:
         return cached
-    answered = yield from referrals.follow(
-        state, question, depth, local=local, wants_glue=accepts_glue
-    )
+    answered = yield from fetch(state, question, depth, wants_glue=accepts_glue)
     if answered is None:
         return None
     classified, delegation, asked = answered

@@ -7,7 +7,7 @@ from typing import Final
 
 from dns_node.resolver.iterator import ask_server
 from dns_node.resolver.iterator.hedging import begin_probe
-from dns_node.resolver.iterator.local_data import is_elsewhere
+from dns_node.resolver.iterator.own_data import is_elsewhere
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.attempt import Attempt, first_attempt

@@ -3,6 +3,7 @@
 
 from typing import Final, TypeGuard
 
+from dns_node.dns.answer.closest_zone import holding_name
 from dns_node.resolver.cache.credibility import Credibility
 from dns_node.resolver.cache.negative_answers import NegativeAnswer
 from dns_node.resolver.iterator import priming
@@ -52,12 +53,12 @@ def follow(
     asked, which may be a minimised one. Return None if no server responds.
 
     A DS is requested from the parent zone (RFC 4035 section 3.1.4.1). *local* is a delegation from
-    one of our own zones at or above the name: no zone above it is queried, although the upstreams
-    may be. With *wants_glue*, a referral with glue for the name counts as the answer, and is
-    returned with the new delegation. If the servers of a cached delegation fail, the parent zone is
-    asked for a fresh referral, once per client question.
+    one of our zones or copies, at or above the name: no zone above it is queried, although the
+    upstreams may be. With *wants_glue*, a referral with glue for the name counts as the answer, and
+    is returned with the new delegation. If the servers of a cached delegation fail, the parent zone
+    is asked for a fresh referral, once per client question.
     """
-    if local is not None and state.delegations.route(question) == ROOT:
+    if local is not None and state.responsible(question).route == ROOT:
         upstreams = state.delegations.find(ROOT, state.now_s)
         if upstreams is not None and upstreams.is_forwarder and upstreams.servers:
             return _forward_delegated(state, question, depth, avoided, local, upstreams)
@@ -137,7 +138,7 @@ def _descend(
             classified = yield from ask(state, delegation, question, depth, avoided)
             if classified is None:
                 above = (
-                    _parent_to_retry(state, question, delegation)
+                    _parent_to_retry(state, question, delegation, local)
                     if delegation == remembered
                     else None
                 )
@@ -149,7 +150,7 @@ def _descend(
                 if not is_again and _may_be_from_child(state, classified, delegation, qname):
                     is_again = minimises = True
                     continue
-                classified = _as_ds_answer(classified, qname)
+                classified = as_ds_answer(classified, qname)
             if type(classified) is not ReferralResponse:
                 return classified, delegation, question
         else:
@@ -179,24 +180,24 @@ def _begin_descent(
     is_as_in_core = local is None and state.delegations is state.resolver.delegations
     if is_as_in_core and state.handover and (begun := state.handover.take_descent(question)):
         return begun
-    delegation = _deepest(state, question, local)
+    delegation = deepest(state, question, local)
     if delegation is None:
         delegation = yield from priming.prime(state, state.delegations.table_for(question))
     minimises = state.resolver.settings.minimises_qname and question.qtype != DS
     return Descent(question, delegation, None, minimises, is_referred=False)
 
 
-def _deepest(
+def deepest(
     state: ResolutionState, question: Question, local: Delegation | None
 ) -> Delegation | None:
     """Return the closest delegation at or above the zone that answers *question*."""
-    qname = question.qname
-    # The DS is in the parent zone.
-    start = parent(qname) if question.qtype == DS and qname != ROOT else qname
-    delegation = state.delegations.deepest(start, state.now_s)
-    if local is not None and (delegation is None or len(delegation.apex) <= len(local.apex)):
-        return local
-    return delegation
+    start = holding_name(question.qname, question.qtype)
+    return _closer(state.delegations.deepest(start, state.now_s), local)
+
+
+def _closer(known: Delegation | None, local: Delegation | None) -> Delegation | None:
+    """Return the *local* delegation, unless the *known* one is below it."""
+    return local if local and (known is None or len(known.apex) <= len(local.apex)) else known
 
 
 def _if_cached(state: ResolutionState, delegation: Delegation) -> Delegation | None:
@@ -208,7 +209,7 @@ def _if_cached(state: ResolutionState, delegation: Delegation) -> Delegation | N
 
 
 def _parent_to_retry(
-    state: ResolutionState, question: Question, delegation: Delegation
+    state: ResolutionState, question: Question, delegation: Delegation, local: Delegation | None
 ) -> Delegation | None:
     """Return the delegation of the parent zone, to ask it for a fresh referral. Return None if that
     was already tried for this client question."""
@@ -216,7 +217,8 @@ def _parent_to_retry(
         return None
     state.has_retried_parent = True
     state.step("asking the parent zone for other servers")
-    return state.delegations.table_for(question).deepest(parent(delegation.apex), state.now_s)
+    table = state.delegations.table_for(question)
+    return _closer(table.deepest(parent(delegation.apex), state.now_s), local)
 
 
 def _may_be_from_child(
@@ -244,7 +246,7 @@ def _may_be_from_child(
     return True
 
 
-def _as_ds_answer(classified: ClassifiedResponse, qname: WireName) -> ClassifiedResponse:
+def as_ds_answer(classified: ClassifiedResponse, qname: WireName) -> ClassifiedResponse:
     """Convert a referral to *qname* itself into the answer to a DS query for *qname*. Other
     responses are returned unchanged.
 
@@ -315,7 +317,16 @@ def _is_absent(classified: ClassifiedResponse | None) -> TypeGuard[NxDomainRespo
 def store_referral(
     state: ResolutionState, question: Question, above: Delegation, referral: ReferralResponse
 ) -> Delegation:
-    """Cache and return the delegation in *referral*, which the servers of *above* sent.
+    """Cache and return the delegation in *referral*, which the servers of *above* sent."""
+    delegation = read_referral(state, above, referral)
+    state.delegations.table_for(question).put(delegation)
+    return delegation
+
+
+def read_referral(
+    state: ResolutionState, above: Delegation, referral: ReferralResponse
+) -> Delegation:
+    """Return the delegation in *referral*, which the servers of *above* sent.
 
     The delegation expires with its glue, and no later than *above*; otherwise a removed domain
     could live on through the names below it. Referrals from the root are exempt from the second
@@ -339,7 +350,6 @@ def store_referral(
         if resolver.validator is not None:
             resolver.validator.forget_bogus(apex, now_s)
     delegation = state.delegations.create(apex, names, (), now_s + ttl_s, ds=ds, glue=glue)
-    state.delegations.table_for(question).put(delegation)
     if state.steps is not None:
         state.step(
             "referred to {name:found} ({count:number} servers, {ttl:number} s)",

@@ -15,7 +15,8 @@ from dns_node.diagnostics.messages import Message
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.iterator.handover import Exchange, Handover
 from dns_node.resolver.iterator.lookup_result import LookupResult
-from dns_node.resolver.iterator.resolver_state import FALLBACK_S, LocalData, ResolverState
+from dns_node.resolver.iterator.resolver_state import FALLBACK_S, ResolverState
+from dns_node.resolver.own_zones import OwnZones
 from dns_node.resolver.question import (
     Ask,
     Event,
@@ -27,6 +28,7 @@ from dns_node.resolver.question import (
     Replied,
     Step,
 )
+from dns_node.resolver.responsibility import Responsible
 from dns_node.resolver.trace import trace_line
 from dns_node.resolver.upstreams.address_table import Addresses
 from dns_node.resolver.upstreams.attempt import Attempt
@@ -69,6 +71,7 @@ class ResolutionState:
       name is *sought*. *stale_target*: its target, if the expired data is an alias.
     - *has_due*: a cache entry was used that is about to expire.
     - *may_ask*: if false, no queries are sent and only cached and local data is used.
+    - *skips_copies*: validation has rejected some records, so only real servers are asked.
     - *is_known_failure*: the failure came from the cache.
     - *has_checked_upstreams*: the upstreams were already compared with their reserve.
     - *has_retried_parent*: a parent zone was already asked for a fresh referral.
@@ -79,6 +82,7 @@ class ResolutionState:
     """
 
     __slots__ = (
+        "_responsible",
         "actions",
         "address_lookups",
         "answered_by",
@@ -108,17 +112,18 @@ class ResolutionState:
         "is_refresh",
         "is_renewing",
         "is_spoof_proof",
-        "local",
         "may_ask",
         "minimised",
         "next_number",
         "now_s",
         "outstanding",
+        "own_zones",
         "postponed",
         "question",
         "received",
         "rejected",
         "resolver",
+        "skips_copies",
         "sought",
         "stale_target",
         "steps",
@@ -141,7 +146,7 @@ class ResolutionState:
         is_refresh: bool = False,
         is_prefetch: bool = False,
         wants_steps: bool = False,
-        local: LocalData | None = None,
+        own_zones: OwnZones | None = None,
         budget: Budget | None = None,
         client: bytes = b"",
     ):
@@ -157,7 +162,9 @@ class ResolutionState:
         self.is_cd = is_cd
         self.is_refresh = is_refresh or is_prefetch
         self.is_prefetch = is_prefetch
-        self.local = local
+        self.own_zones = own_zones or resolver.own_zones
+        self._responsible: dict[Question, Responsible] = {}
+        self.skips_copies = False
         self.actions: list[Ask | Forget | Recall | Outcome] = []
         self.outstanding: dict[int, NameServer] = {}
         self.background: dict[int, Exchange] = {}
@@ -197,13 +204,20 @@ class ResolutionState:
             self.now_s,
             self.find_addresses,
             is_cd=self.is_cd,
-            local=self.local,
+            own_zones=self.own_zones,
             budget=budget,
             client=self.client,
         )
         other.heard, other.steps, other.began_s = self.heard, self.steps, self.began_s
         other.background = self.background
         return other
+
+    def responsible(self, question: Question) -> Responsible:
+        """Return who is responsible for *question*. That does not change during a resolution."""
+        if (found := self._responsible.get(question)) is None:
+            found = self.resolver.responsible(question, self.own_zones(question))
+            self._responsible[question] = found
+        return found
 
     @property
     def asks_with_cd(self) -> bool:
@@ -222,7 +236,10 @@ class ResolutionState:
         fallback = self.resolver.fallback
         if fallback is None or self.delegations is fallback:
             return False
-        if fallback.route(self.in_progress[-1] if self.in_progress else self.sought) != ROOT:
+        if (
+            self.responsible(self.in_progress[-1] if self.in_progress else self.sought).route
+            != ROOT
+        ):
             was_hurried = self.until_s < self.budget.deadline_s
             self.until_s = self.budget.deadline_s
             return was_hurried

@@ -14,9 +14,11 @@ from dns_node.resolver.iterator.native_resolution import NativeResolution
 from dns_node.resolver.iterator.own_lookups import find_addresses
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
-from dns_node.resolver.iterator.resolver_state import LocalData, ResolverState
+from dns_node.resolver.iterator.resolver_state import ResolverState
 from dns_node.resolver.iterator.server_search import ServerSearch
+from dns_node.resolver.own_zones import OwnZones
 from dns_node.resolver.question import Outcome, Question
+from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.wire.codes import IN, NOERROR
 from dns_node.wire.names import ROOT, is_subdomain
@@ -36,7 +38,7 @@ class Resolver(ResolverState):
         wants_steps: bool = False,
         is_refresh: bool = False,
         is_prefetch: bool = False,
-        local: LocalData | None = None,
+        own_zones: OwnZones | None = None,
         budget: Budget | None = None,
         client: bytes = b"",
         handover: Handover | None = None,
@@ -47,8 +49,7 @@ class Resolver(ResolverState):
           section 3.2.2).
         - *is_refresh*: ignore the cached answer to the question itself.
         - *is_prefetch*: ignore the cached parts of the alias chain that are about to expire.
-        - *local* looks names up in our own zones: the question itself, alias targets and name
-          servers.
+        - *own_zones* replaces the resolver's lookup in our own zones, for one client.
         - *budget*: the remaining budget, if this resolution continues the work for a client
           question.
         - *client*: the client's netblock. The limit on outstanding queries per zone is shared
@@ -64,7 +65,7 @@ class Resolver(ResolverState):
             is_refresh=is_refresh,
             is_prefetch=is_prefetch,
             wants_steps=wants_steps,
-            local=local,
+            own_zones=own_zones,
             budget=budget,
             client=client,
         )
@@ -72,7 +73,18 @@ class Resolver(ResolverState):
             return Resolution(state, resolve(state))
         return NativeResolution(state, handover)
 
-    def look_up_more_servers(self, now_s: float, local: LocalData | None) -> Iterator[Resolution]:
+    def variant(self, settings: ResolverSettings, now_s: float) -> "Resolver":
+        """Return a resolver with other *settings* and empty caches, but with the zones and the
+        trust anchors of this one."""
+        made = Resolver(
+            settings, self.rng, self.is_own, sets=self.domain_sets, own_zones=self.own_zones
+        )
+        if made.validator is not None and self.validator is not None:
+            made.validator.load_anchor_rows(self.validator.anchors.rows())
+            made.validator.negative_anchors.add_temporary(self.validator.negative_anchors, now_s)
+        return made
+
+    def look_up_more_servers(self, now_s: float) -> Iterator[Resolution]:
         """Yield resolutions for the background. Each looks up another name server of a zone that is
         in use, because that server may be nearer, and can stand in for the known ones. It gets a
         quarter of the queries of a client's question."""
@@ -87,7 +99,7 @@ class Resolver(ResolverState):
             if delegation := self.delegations.find(apex, now_s):
                 question = Question(apex, NS)
                 state = ResolutionState(
-                    self, question, now_s, find_addresses, local=local, budget=Budget(limits, now_s)
+                    self, question, now_s, find_addresses, budget=Budget(limits, now_s)
                 )
                 yield Resolution(state, look_up(state, delegation))
 

@@ -10,14 +10,15 @@ import msgspec
 
 from dns_node.config.route_names import SHORT_NAMES_KEY
 from dns_node.dns.answer.access import Networks
-from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
-from dns_node.dns.answer.sections import Sections
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets, RoutedDomains
 from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.native_rrset_cache import NativeRRsetCache
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.cache.shared_memory import SharedState
 from dns_node.resolver.cache.shared_store import Kind, SharedTable
+from dns_node.resolver.own_zones import OwnData, OwnZones, no_zones
 from dns_node.resolver.question import Question, Server
+from dns_node.resolver.responsibility import Responsible, Source, find_responsible
 from dns_node.resolver.settings import Mode, ResolverSettings
 from dns_node.resolver.table_sizes import table_sizes
 from dns_node.resolver.upstreams.address_table import AddressTable, address_text
@@ -30,10 +31,9 @@ from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
 from dns_node.resolver.upstreams.server_sets import Finding, ServerSet, ServerSets
 from dns_node.resolver.validator.validator import Validator
 from dns_node.transports.native_core import plain
-from dns_node.wire.names import ROOT, is_subdomain, labels
+from dns_node.wire.names import ROOT, is_subdomain
 from dns_node.wire.netblock import address_octets
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import DNSKEY, DS, NS, SOA
 from dns_node.wire.transport import Transport
 
 if TYPE_CHECKING:
@@ -41,10 +41,6 @@ if TYPE_CHECKING:
 
 RandomBits = Callable[[int], int]
 """``rng(bits)`` returns an unpredictable integer with that many bits (`secrets.randbits`)."""
-
-LocalData = Callable[[Question], Sections | None]
-"""A function that answers a question from our own zones, with DNSSEC records, or returns None for
-other names. The answer may be a referral, or an alias that leaves our zones."""
 
 IsOwn = Callable[[Server], bool]
 """Returns whether this node itself listens at the address and port of a server."""
@@ -78,6 +74,7 @@ class ResolverState:
     With *native*, the module of the native core, the state is kept in the core's tables. With
     *shared*, the other workers of the node use and extend it too. *cache* is the RRset cache of
     a resolver that this one replaces. *on_reserve* is told of each switch to or from the reserve.
+    *own_zones* looks names up in our own zones.
     """
 
     def __init__(
@@ -92,6 +89,7 @@ class ResolverState:
         cache: RRsetCache | None = None,
         on_reserve: Callable[[bool], None] = lambda _is_used: None,
         sets: DomainSets = NO_SETS,
+        own_zones: OwnZones = no_zones,
     ):
         workers = shared.workers if shared else 1
         sizes = table_sizes(settings.cache, is_native=native is not None, workers=workers)
@@ -103,7 +101,10 @@ class ResolverState:
         table = self.shared_table
         self.settings = settings
         self.domain_sets = sets
-        self._route_keys = frozenset(route.suffix for route in settings.routes)
+        self.own_zones = own_zones
+        self.bad_copies: dict[WireName, tuple[float, str]] = {}
+        """When and why each of our copies of public zones last failed validation."""
+        self._routes = RoutedDomains(frozenset(route.suffix for route in settings.routes), sets)
         self.rng = rng
         self.is_own = is_own
         self.local_name_servers = Networks(settings.local_name_servers)
@@ -144,6 +145,7 @@ class ResolverState:
             self.recursive = make_delegations(
                 sizes.delegations, table(Kind.DELEGATION, b"recursive"), checked
             )
+        self._recursive_routes = RoutedDomains(frozenset(recursive), sets)
         self.delegations: Delegations = make_delegations(
             sizes.delegations, table(Kind.DELEGATION), checked, sets, self.recursive
         )
@@ -226,20 +228,17 @@ class ResolverState:
                 found.note_answer(question, at_s)
         return bool(answered)
 
+    def responsible(self, question: Question, own: OwnData | None) -> Responsible:
+        """Return who is responsible for *question*, for which our zones have *own*."""
+        recursive = self._recursive_routes or ()
+        return find_responsible(question, own, self._routes or (), recursive_routes=recursive)
+
     def route_key(self, question: Question) -> WireName:
         """Return the key of the route for *question*, or the root if it has none."""
-        suffix = self.delegations.route(question)
-        if suffix == ROOT and self.may_be_short(question):
+        responsible = self.responsible(question, None)
+        if responsible.source is Source.SHORT_NAMES_ROUTE:
             return SHORT_NAMES_KEY
-        return self.domain_sets.route_of(suffix, self._route_keys) or ROOT
-
-    def may_be_short(self, question: Question) -> bool:
-        """Return whether there is a route for short names, and *question* could be for a host."""
-        return (
-            SHORT_NAMES_KEY in self._route_keys
-            and len(labels(question.qname)) == 1
-            and question.qtype not in (DNSKEY, DS, NS, SOA)
-        )
+        return self.domain_sets.route_of(responsible.route, self._routes.keys) or ROOT
 
     def server_set_for(self, question: Question) -> ServerSet | None:
         """Return the servers on which *question* depends."""

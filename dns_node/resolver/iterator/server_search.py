@@ -223,7 +223,7 @@ class ServerSearch:
             state.now_s,
             needs_validated=False,
             allows_stale=True,
-            route=state.delegations.route(question),
+            boundary=state.responsible(question).boundary,
         )
         if cached is None or not (rdatas := usable_addresses(state, cached.answer)):
             return None

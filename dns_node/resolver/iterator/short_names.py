@@ -4,22 +4,18 @@ Such a name looks like a top-level domain, so its answers stay out of the RRset 
 knows no host "com" must not hide all names below it. Only the reply to the client is cached.
 """
 
-from dns_node.config.route_names import SHORT_NAMES_KEY
 from dns_node.resolver.iterator.lookup_result import LookupResult, from_servers
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.upstream_filter import ask_upstreams, refused
 from dns_node.resolver.question import Question
+from dns_node.resolver.responsibility import Source
 from dns_node.resolver.upstreams.response_kinds import Refusal
 
 
 def is_routed(state: ResolutionState, question: Question) -> bool:
     """Return whether *question* takes the route. The target of an alias never does."""
-    resolver = state.resolver
-    return (
-        resolver.may_be_short(question)
-        and question == state.question
-        and resolver.route_key(question) == SHORT_NAMES_KEY
-    )
+    is_short = state.responsible(question).source is Source.SHORT_NAMES_ROUTE
+    return is_short and question == state.question
 
 
 def ask_route(state: ResolutionState, question: Question) -> Subtask[LookupResult | None]:

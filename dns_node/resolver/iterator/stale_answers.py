@@ -47,7 +47,7 @@ def _from_own_cache(state: ResolutionState, question: Question) -> LookupResult 
         state.now_s,
         needs_validated=state.validates,
         allows_stale=True,
-        route=state.delegations.route(question),
+        boundary=state.responsible(question).boundary,
     )
 
 
@@ -61,9 +61,9 @@ def serve_without_waiting(
         state.step("{name:found} {type:word} has no answer yet: using the expired one", question)
         # The answer may arrive at any moment, and a cached reply would hide it.
         return msgspec.structs.replace(stale, ttl_s=0)
-    route = state.delegations.route(question)
+    boundary = state.responsible(question).boundary
     hold = resolver.cache.find_refresh_failure(
-        question, state.now_s, is_cd=state.is_cd, route=route
+        question, state.now_s, is_cd=state.is_cd, boundary=boundary
     )
     if hold is None:
         return None

@@ -1,28 +1,33 @@
-"""Runs validations: fetches the DS and DNSKEY records that the validator needs."""
+"""Fetches records and validates them. Each needs the other: the validator asks for DS and DNSKEY
+records, and our copy of a public zone is used only where it validates (RFC 8806)."""
 
+import math
 from typing import Final, NamedTuple
 
 from dns_node.resolver.budget import BudgetExceeded
 from dns_node.resolver.cache.negative_answers import NegativeAnswer
 from dns_node.resolver.iterator import referrals
 from dns_node.resolver.iterator.downgrade_checks import lacks_edns, restore_edns
+from dns_node.resolver.iterator.own_data import find_own_delegation, read_copy
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.retry_order import note_better_server
 from dns_node.resolver.question import OwnedRRset, Question, Security
-from dns_node.resolver.upstreams.delegation import Delegation
+from dns_node.resolver.upstreams.delegation import Delegation, ds_question
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.resolver.upstreams.response_kinds import (
     AliasResponse,
     ClassifiedResponse,
+    ErrorResponse,
     NameTooLong,
     NxDomainResponse,
     PositiveAnswer,
+    ReferralResponse,
+    UnusableResponse,
 )
 from dns_node.resolver.validator.claim import Claim, ValidationResult, Wanted
 from dns_node.wire.codes import NOERROR, NXDOMAIN, YXDOMAIN
-from dns_node.wire.names import parent
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import DS
+from dns_node.wire.rrtypes import DNSKEY, DS
 
 _NO_SERVERS: Final[frozenset[NameServer]] = frozenset()
 
@@ -33,6 +38,68 @@ class _Source(NamedTuple):
     delegation: Delegation
     server: NameServer
     claim: Claim
+
+
+def fetch(
+    state: ResolutionState,
+    question: Question,
+    depth: int,
+    avoided: frozenset[NameServer] = _NO_SERVERS,
+    *,
+    wants_glue: bool = False,
+) -> Subtask[referrals.Found | None]:
+    """Get the response to *question* from those who are responsible; see `referrals.follow`. If it
+    comes from our copy of the zone, `state.answered_by` is None. Raises BudgetExceeded."""
+    if local := find_own_delegation(state, question):
+        state.step("our own zone delegates {name:found}", local.apex)
+    elif (copy := state.responsible(question).own) and copy.is_copy and not state.skips_copies:
+        known = referrals.deepest(state, question, None)
+        forwards = known is not None and known.is_forwarder
+        # Upstreams and routes need no root zone, and a cached delegation saves the validation.
+        if known is None or len(known.apex) + forwards <= len(copy.apex):
+            classified = read_copy(state, question, copy)
+            zone = state.delegations.create(copy.apex, (), (), math.inf)
+            if (yield from _accept_copy(state, question, classified, zone, depth)):
+                if not isinstance(classified, ReferralResponse):
+                    state.answered_by = None
+                    return classified, zone, question
+                local = referrals.read_referral(state, zone, classified)
+                if not forwards:
+                    state.delegations.table_for(question).put(local)
+                if wants_glue and question.qname in local.glue:
+                    return classified, local, question
+    return (
+        yield from referrals.follow(state, question, depth, avoided, local, wants_glue=wants_glue)
+    )
+
+
+def _accept_copy(
+    state: ResolutionState,
+    question: Question,
+    classified: ClassifiedResponse,
+    zone: Delegation,
+    depth: int,
+) -> Subtask[bool]:
+    """Return whether to use *classified*, the response of our copy of *zone* to *question*."""
+    state.step(
+        "reading {name:found} {type:word} from our copy of {zone:found}", question, zone.apex
+    )
+    if isinstance(classified, UnusableResponse | ErrorResponse):
+        return False
+    if isinstance(classified, ReferralResponse):
+        question = ds_question(classified.zone)
+        classified = referrals.as_ds_answer(classified, classified.zone)
+    elif question.qtype in (DS, DNSKEY) and question in state.in_progress:
+        return True  # The validation that needs it will check it.
+    if state.resolver.validator is None:
+        return True
+    validated = yield from validate(state, question, classified, zone, depth)
+    if validated.security is not Security.BOGUS:
+        return True
+    state.step("our copy of {name:found} does not validate: asking its servers", zone.apex)
+    state.resolver.bad_copies[zone.apex] = state.now_s, validated.errors[0].text
+    state.skips_copies = True
+    return False
 
 
 def validate(
@@ -49,16 +116,18 @@ def validate(
     validator = state.resolver.validator
     assert validator is not None, "validation is on"
     now_s = state.handover.take_validation_s(state.now_s) if state.handover else state.now_s
-    validation = validator.validate(claim, state.budget, now_s)
+    validation = validator.validate(claim, state.budget, now_s, state.responsible(question).trust)
     fetched_from: dict[Question, frozenset[NameServer]] = {}
     fresh: dict[Question, Claim | None] = {}
     sources: dict[Question, list[_Source]] = {}
+    received: set[Question] = set()
     try:
         need = next(validation)
         while True:
             asked = need.question
             avoided = fetched_from.get(asked, _NO_SERVERS)
             is_again = need.is_fresh and asked in fresh
+            state.skips_copies |= asked in received
             if is_again and not _has_others(state, asked, avoided):
                 need = validation.send(fresh[asked])  # No other server is left to ask.
                 continue
@@ -67,6 +136,8 @@ def validate(
             )
             # The DS of an old referral is fetched again through no fault of any server.
             has_expired = fetched is not None and fetched.at(now_s) is None
+            if not has_expired:
+                received.add(asked)
             if state.answered_by is not None and not has_expired:
                 fetched_from[asked] = avoided | {state.answered_by}
             if need.is_fresh:
@@ -101,17 +172,6 @@ def _rank_sources(state: ResolutionState, zone: WireName, sources: list[_Source]
         state.resolver.history.note_failure(delegation.apex, server, state.now_s)
     if not is_bogus:
         note_better_server(state, delegation, last, losers)
-
-
-def as_insecure(question: Question, classified: ClassifiedResponse) -> ValidationResult:
-    """Return a validation result that marks the whole response as insecure, without checking
-    signatures."""
-    claim = claim_of(question, classified, None)
-    answer, authority = (
-        tuple(OwnedRRset(owned.owner, owned.rrset, Security.INSECURE) for owned in owned_rrsets)
-        for owned_rrsets in (claim.answer, claim.authority)
-    )
-    return ValidationResult(Security.INSECURE, answer, authority, rcode=claim.rcode)
 
 
 def claim_of(question: Question, classified: ClassifiedResponse, zone: bytes | None) -> Claim:
@@ -151,8 +211,8 @@ def fetch_needed(
             # A zone whose servers fail may have moved, and have another DS by now.
             if known is not None and not known.failures and known.ds is not None:
                 return known.ds
-        route = state.delegations.route(question)
-        cached = resolver.cache.find(question.qname, question.qtype, state.now_s, route=route)
+        boundary = state.responsible(question).boundary
+        cached = resolver.cache.find(question.qname, question.qtype, state.now_s, boundary=boundary)
         if cached is not None and cached.kept.security is Security.SECURE:
             kept = cached.kept
             if isinstance(kept, OwnedRRset):
@@ -167,17 +227,13 @@ def fetch_needed(
         avoided = _NO_SERVERS
     state.in_progress.append(question)
     try:
-        found = yield from referrals.follow(state, question, depth, avoided)
+        found = yield from fetch(state, question, depth, avoided)
         if found is None and state.falls_back():
-            found = yield from referrals.follow(state, question, depth, avoided)
+            found = yield from fetch(state, question, depth, avoided)
         server = state.answered_by
         if found and server and lacks_edns(state, server):
             has_edns = yield from restore_edns(state, found[1], server, question)
-            found = (
-                (yield from referrals.follow(state, question, depth, avoided))
-                if has_edns
-                else found
-            )
+            found = (yield from fetch(state, question, depth, avoided)) if has_edns else found
     finally:
         state.in_progress.pop()
     if found is None and state.timeouts >= state.timeouts_max:
@@ -194,9 +250,7 @@ def fetch_needed(
 
 def _has_others(state: ResolutionState, question: Question, avoided: frozenset[NameServer]) -> bool:
     """Return whether the zone that answers *question* has servers other than those in *avoided*."""
-    is_above = question.qtype == DS and question.qname != b"\0"
-    name = parent(question.qname) if is_above else question.qname
-    delegation = state.delegations.deepest(name, state.now_s)
+    delegation = referrals.deepest(state, question, find_own_delegation(state, question))
     if delegation is None:
         return False
     return state.resolver.has_other_servers(delegation, avoided, state.now_s)

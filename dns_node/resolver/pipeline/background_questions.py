@@ -1,9 +1,7 @@
 """Starts the resolutions that no client waits for: probes, and lookups of further servers."""
 
 import logging
-from functools import partial
 
-from dns_node.dns.answer.pool_answer import ANYBODY
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.iterator.root_probe import (
@@ -11,7 +9,6 @@ from dns_node.resolver.iterator.root_probe import (
     probe_lost_servers,
     probe_root_servers,
 )
-from dns_node.resolver.pipeline.pipeline import Pipeline
 from dns_node.resolver.pipeline.shared_questions import Questions, SharedQuestion
 from dns_node.resolver.upstreams.outage import EXPLANATION
 
@@ -40,10 +37,3 @@ def check_servers(questions: Questions, resolver: Resolver, now_s: float) -> Non
         _log.warning("%s; names outside our zones get SERVFAIL until one replies", EXPLANATION)
     elif found is False:
         _log.warning("the root servers can be reached again; names are resolved as usual")
-
-
-def look_up_more_servers(pipeline: Pipeline, now_s: float) -> None:
-    """Start the lookups of `Resolver.look_up_more_servers` for the view of *pipeline*."""
-    local = partial(pipeline.zones.look_up, asker=ANYBODY)
-    for resolution in pipeline.resolver.look_up_more_servers(now_s, local):
-        begin_in_background(pipeline.questions, resolution)

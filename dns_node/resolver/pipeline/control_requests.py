@@ -50,6 +50,9 @@ SERVERS_SHOWN: Final = 100
 """Maximum number of servers that one worker reports: configured ones first, then the most
 queried."""
 
+BAD_COPY_S: Final = 900
+"""How long a failed validation of a copied zone is reported."""
+
 _COMMON_TYPES: Final = A, AAAA, CAA, CNAME, DNSKEY, DS, HTTPS, MX, NS, PTR, SOA, SRV, TXT
 
 
@@ -196,6 +199,12 @@ def _list_lost_servers(resolving: Resolving, pipelines: Pipelines) -> dict[str, 
         "lost": msgspec.to_builtins([one for one in reports if one.cause is not None]),
         "others": msgspec.to_builtins([one for one in reports if one.results and not one.cause]),
         "revoked": [] if validator is None else list(map(name_text, validator.anchors.revoked())),
+        "bad_copies": {
+            name_text(apex): reason
+            for resolver in pipelines.resolvers
+            for apex, (at_s, reason) in resolver.bad_copies.items()
+            if resolving.now_s < at_s + BAD_COPY_S
+        },
     }
 
 

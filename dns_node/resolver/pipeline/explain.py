@@ -38,11 +38,13 @@ from dns_node.resolver.pipeline.pipeline import Pipeline
 from dns_node.resolver.pipeline.shared_questions import SharedQuestion
 from dns_node.resolver.policy.decision import Answered, Decision, Dropped, PolicyRequest, Resolve
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
+from dns_node.resolver.responsibility import Source
 from dns_node.resolver.trace import BLOCKED, COST, DIAGNOSIS, joined, trace_line
 from dns_node.resolver.upstreams.server_sets import SetReport
 from dns_node.system.world import Clock, World
 from dns_node.wire.codes import RD, REFUSED
-from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.edns_codes import NSEC_MISSING, RRSIGS_MISSING
+from dns_node.wire.names import ROOT, name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrtypes import CNAME, SOA
 
@@ -119,7 +121,7 @@ def explain(
         about["is_local"] = True
     lines += _time_lines(settings, asking, clock.time())
     checked = PolicyRequest(
-        question, client, is_in_own_zone=pipeline.zones.answers, is_alias=ours.name != qname
+        question, client, own_zones=pipeline.zones.look_up, is_alias=ours.name != qname
     )
     if pipeline.policy.may_filter_aaaa(checked):
         domains = ", ".join(sorted(map(name_text, pipeline.policy.settings.without_aaaa))[:10])
@@ -229,6 +231,7 @@ class _Explanation:
         self._clock, self._pipeline = clock, pipeline
         self._question = request.question
         self._asking = asking
+        self._responsible = pipeline.policy.responsible(request)
         self._policy_check = pipeline.policy.check(request)
         self._lines, self._used = lines, used
         self._is_fresh = is_fresh
@@ -238,21 +241,29 @@ class _Explanation:
         """Start the policy check and the resolution. When they end, the callback *on_done* gets the
         name of the matching block list and the failure; either may be None."""
         step = self._policy_check.begin()
-        apex = self._pipeline.policy.find_special(self._question)
-        is_local = any(self._pipeline.policy.local_names.matches(self._question.qname))
-        if apex and not is_local and not isinstance(step, Resolve):
-            self._lines += (
-                trace_line(
-                    "{name:found} is a special name: the resolver answers it itself, before any "
-                    "block list",
-                    apex,
-                ),
-                trace_line(
-                    "to have it resolved, add a route, or list it in "
-                    "recursion.policy.resolved_special_names"
-                ),
-            )
+        self._lines += self._responsible_lines()
         self.follow(step)
+
+    def _responsible_lines(self) -> Iterator[Message]:
+        """Yield the lines that say why a route or a special name applies."""
+        source, domain = self._responsible.source, self._responsible.boundary
+        own = self._responsible.own
+        if source is Source.ROUTE and own is not None and not own.is_copy:
+            yield trace_line("the route for {name:found} is more specific, and applies", domain)
+        elif source is Source.SPECIAL_NAME and domain not in self._pipeline.policy.special.zones:
+            yield trace_line(
+                "names without a dot are not resolved: recursion.policy.resolve_short_names is false"
+            )
+        elif source is Source.SPECIAL_NAME:
+            yield trace_line(
+                "{name:found} is a special name: the resolver answers it itself, before any block "
+                "list",
+                domain,
+            )
+            yield trace_line(
+                "to have it resolved, add a route, or list it in "
+                "recursion.policy.resolved_special_names"
+            )
 
     def follow(self, step: Resolve | Decision) -> None:
         """Carry out the next policy step: resolve a question, or report the decision."""
@@ -276,7 +287,7 @@ class _Explanation:
             self._lines += _allow_list_lines(step, self._asking.settings.config)
             self._lines += _verdict_lines(step, self._asking.settings.config)
             if isinstance(step, Answered) and step.outcome.rcode == dns.rcode.SERVFAIL:
-                self._lines += self._cause_lines()
+                self._lines += list(self._cause_lines()) or self._private_lines(step.outcome)
             failure = None
             if isinstance(step, Answered) and blocked_by is None:
                 errors = [(int(each.code), each.text) for each in step.outcome.errors]
@@ -317,6 +328,30 @@ class _Explanation:
                 short = f"cause: {lost.explanation}"
                 yield trace_line("cause: {report}", lost, code=DIAGNOSIS, fallback=short)
                 yield trace_line("remedy: {remedy:public}", lost.remedy, code=DIAGNOSIS)
+
+    def _private_lines(self, outcome: Outcome) -> Iterator[Message]:
+        """Yield the remedy if a route's servers or a private upstream have sent an unsigned answer
+        for a domain that is signed on the Internet."""
+        if not any(error.code in (RRSIGS_MISSING, NSEC_MISSING) for error in outcome.errors):
+            return
+        resolver, view = (
+            self._pipeline.resolver,
+            self._asking.settings.views.section(self._asking.client.view_name),
+        )
+        used = resolver.server_set_for(self._question)
+        upstreams = used.delegation.servers if used and not used.is_root else ()
+        if (key := resolver.route_key(self._question)) != ROOT:
+            command = f"ROUTE set {route_text(key)} validation=off"
+        elif private := [each.server for each in upstreams if each.is_private]:
+            command = f"ROUTE add DOMAIN {private[0].endpoint} validation=off"
+        else:
+            return
+        if view is not None and view.routes is not None:
+            command += f" view={view.name}"
+        text = "remedy: if these are private names, turn off their validation: {command}"
+        yield trace_line(
+            text, command, code=DIAGNOSIS, fallback="remedy: a route with validation=off"
+        )
 
     def _named(self, lost: SetReport) -> SetReport:
         """Return *lost*, the report about a set of failing servers, labelled with the client's view

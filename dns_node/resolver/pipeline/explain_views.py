@@ -9,7 +9,7 @@ import msgspec
 from dns_node.config.devices_section import Sender, parse_reference
 from dns_node.diagnostics.messages import Message
 from dns_node.dns.answer.access import ANYONE, NOBODY
-from dns_node.dns.answer.closest_zone import closer_route, closest_zone
+from dns_node.dns.answer.closest_zone import closest_zone, is_public_copy
 from dns_node.dns.answer.neighbours import NO_NEIGHBOURS
 from dns_node.dns.answer.respond import AnswerSettings, Client
 from dns_node.dns.answer.views import Views
@@ -164,10 +164,8 @@ def zone_lines(
     if zone is None:
         yield trace_line("no zone of this cluster contains it")
         return
-    yield trace_line("zone {name:found} of this cluster contains it", zone[0])
-    routes = settings.routes_of(client.view_name)
-    if settings.may_recurse(client) and (route := closer_route(seen, zone, name, routes)):
-        yield trace_line("the route for {name:found} is more specific, and applies", route)
+    if not (settings.may_recurse(client) and is_public_copy(seen, zone)):
+        yield trace_line("zone {name:found} of this cluster contains it", zone[0])
 
 
 def record_lines(

@@ -1,22 +1,29 @@
 """Gives the resolver access to our own zones; each lookup reads the latest store revision."""
 
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 
-from dns_node.dns.answer.lookup import look_up
+from dns_node.dns.answer.closest_zone import is_public_copy
 from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient
-from dns_node.dns.answer.sections import Sections
 from dns_node.dns.zone.overlay import OverlayReader
-from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
+from dns_node.resolver.own_zones import OwnData, find_own_data
 from dns_node.resolver.pipeline.view_settings import DEFAULT_PARTITION, CachePartition
 from dns_node.resolver.question import Question
-from dns_node.store.layout import parse_zone
+from dns_node.store.layout import parse_zone, parse_zone_key
 from dns_node.transports.answering import Answering
-from dns_node.wire.codes import REFUSED
-from dns_node.wire.rrtypes import NS
+from dns_node.wire.rrset import WireName
 
 ZONES_MAX: Final = 2000
 """Maximum number of zones compared after a change; there may be a million in all."""
+
+
+class ZoneChanges(NamedTuple):
+    """Whether a zone was added, removed, suspended or resumed (*has_other_zones*), and the apexes
+    of the zones that have gained or lost delegations (*delegating*)."""
+
+    has_other_zones: bool = False
+    delegating: tuple[WireName, ...] = ()
 
 
 class ZoneWatch:
@@ -35,37 +42,51 @@ class ZoneWatch:
         names = {each.name for each in self._answering.settings.views.sections}
         return names if len(self._rows) >= ZONES_MAX else names & self._overlays
 
-    def have_changed(self) -> bool:
-        """Return whether one of the first `ZONES_MAX` zones was added, removed, suspended or
-        resumed since the last call. Cached replies may then be wrong."""
+    def take_changes(self) -> ZoneChanges:
+        """Return the changes among the first `ZONES_MAX` zones since the last call."""
         reader = self._answering.reader
         if reader is None:
-            return False
+            return ZoneChanges()
         reader.renew()
         try:
             revision = reader.revision()
             if revision == self._revision:
-                return False
+                return ZoneChanges()
             is_first, self._revision = self._revision < 0, revision
-            rows = dict(islice(reader.rows_of("zones"), ZONES_MAX))
+            before, self._rows = self._rows, dict(islice(reader.rows_of("zones"), ZONES_MAX))
+            has_other_zones, delegating = False, []
+            for key in {key for key, _ in before.items() ^ self._rows.items()}:
+                old, new = (_served(rows.get(key)) for rows in (before, self._rows))
+                if key in self._rows:
+                    self._overlays.update(
+                        each.name for each in parse_zone(self._rows[key]).overlays
+                    )
+                has_other_zones |= (old is None) != (new is None)
+                apex = parse_zone_key(key)
+                if _cuts(old) != _cuts(new) and not (
+                    old and new and is_public_copy(reader, (apex, new))
+                ):
+                    delegating.append(apex)
         finally:
             reader.reset()
-        before, self._rows = self._rows, rows
-        changed = {key: parse_zone(row) for key, row in rows.items() if row != before.get(key)}
-        self._overlays.update(
-            overlay.name for zone in changed.values() for overlay in zone.overlays
-        )
-        if rows.keys() != before.keys():
-            return not is_first
-        return any(
-            zone.is_suspended != parse_zone(before[key]).is_suspended
-            for key, zone in changed.items()
-        )
+        return ZoneChanges() if is_first else ZoneChanges(has_other_zones, tuple(delegating))
+
+
+def _served(row: bytes | None) -> ZoneHeader | None:
+    header = None if row is None else parse_zone(row)
+    return None if header is None or header.is_suspended else header
+
+
+def _cuts(header: ZoneHeader | None) -> int:
+    """Return the number of a zone's delegations in all views."""
+    return (
+        0 if header is None else header.cuts + sum(each.published.cuts for each in header.overlays)
+    )
 
 
 class LocalZones:
-    """Answers a resolver's questions from our own zones, as seen by the view *view_name*.
-    *partition* selects the view-specific records and the zones to hide."""
+    """Our own zones for the resolver of the view *view_name*. *partition* selects the view-specific
+    records and the zones to hide."""
 
     def __init__(
         self,
@@ -76,10 +97,8 @@ class LocalZones:
         self._answering, self.view_name, self.partition = answering, view_name, partition
         self._hidden = frozenset(partition.hidden)
 
-    def look_up(self, question: Question, asker: PoolClient) -> Sections | None:
-        """Look up *question* in our own zones, with DNSSEC proofs. The result is an answer, an
-        alias chain that leaves our zones, or a referral; None if the name is outside our zones.
-        Pools select their members for *asker*."""
+    def look_up(self, question: Question, asker: PoolClient = ANYBODY) -> OwnData | None:
+        """Return what our zones have for *question*. Pools select their members for *asker*."""
         reader = self._answering.reader
         if reader is None:
             return None
@@ -88,26 +107,6 @@ class LocalZones:
             snapshot: ZoneSnapshot = reader
             if self.partition.records_of or self._hidden:
                 snapshot = OverlayReader(reader, self.partition.records_of, self._hidden)
-            routes = self._answering.settings.routes_of(self.view_name)
-            found = look_up(snapshot, question.qname, question.qtype, True, True, routes, asker)
-            return None if found.rcode == REFUSED else found
+            return find_own_data(snapshot, question, asker, self._answering.settings.expired)
         finally:
             reader.reset()
-
-    def answers(self, question: Question) -> bool:
-        """Return whether one of our own zones is authoritative for *question*."""
-        found = self.look_up(question, ANYBODY)
-        return found is not None and found.is_authoritative
-
-
-def referral_only(sections: Sections) -> Sections | None:
-    """Return *sections*, an answer from our own zones, reduced to its referral: the aliases in the
-    answer section are dropped. Return None if there is no referral, because the name that remains
-    to be resolved (`sections.onward`) is outside our zones."""
-    _, authority, additional = sections.entries
-    if not any(entry.rrset.rrtype == NS for entry in authority):
-        return None
-    found = Sections()
-    found.onward, found.is_authoritative = sections.onward, False
-    found.entries = ([], authority, additional)
-    return found

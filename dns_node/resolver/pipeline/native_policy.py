@@ -18,8 +18,8 @@ from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.policy.rpz_match import PolicyZone
 from dns_node.resolver.policy.rpz_rules import ActionKind
 from dns_node.resolver.policy.rpz_table import Table
+from dns_node.resolver.policy.special_names import SpecialZone
 from dns_node.wire.names import name_text
-from dns_node.wire.rrset import WireName
 
 _Network = tuple[bytes, int]
 
@@ -48,7 +48,13 @@ def native_policy(
     }
     if view is None:
         settings["local"] = policy.local_names.names, policy.local_names.domains
-        settings["special"] = _special_zones(policy), sorted(policy.settings.routes)
+        special = policy.special
+        zones_by_apex = {apex: _special(zone) for apex, zone in special.zones.items()}
+        settings["special"] = (
+            zones_by_apex,
+            sorted(policy.settings.routes),
+            _special(special.short_names),
+        )
     zones = (*policy.zones, *safe_search)
     tables = [_native_table(native, zone.table) for zone in zones if zone.table is not None]
     return native.Policy(msgspec.msgpack.encode(settings), tables, view, policy.settings.sets)
@@ -86,12 +92,8 @@ def _loaded_zones(zones: tuple[PolicyZone, ...], layers: Mapping[PolicyZone, int
     ]
 
 
-def _special_zones(policy: Policy) -> dict[WireName, object]:
-    zones = {} if policy.special is None else policy.special.zones
-    return {
-        apex: zone and (zone.data, zone.below, zone.has_parent, zone.soa.owner, zone.soa.rrset)
-        for apex, zone in zones.items()
-    }
+def _special(zone: SpecialZone | None) -> object:
+    return zone and (zone.data, zone.below, zone.has_parent, zone.soa.owner, zone.soa.rrset)
 
 
 @lru_cache

@@ -1,7 +1,6 @@
 """A client's question that is being resolved."""
 
 from dns_node.dns.answer.respond import Recurse
-from dns_node.dns.answer.sections import Sections
 from dns_node.query_log.events import Source
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.iterator.handover import Handover
@@ -21,13 +20,12 @@ class PendingQuestion:
     budget spent so far."""
 
     __slots__ = (
-        "admitted", "began_s", "budget", "found", "has_local", "local", "octets", "question",
+        "admitted", "began_s", "budget", "has_local", "local", "octets", "question",
         "matches", "recurse", "policy_check", "send", "handover", "source", "upstream", "has_due",
     )  # fmt: skip
 
     def __init__(self, recurse: Recurse, octets: bytes, local: Local, send: Send, began_s: float):
         self.recurse = recurse
-        self.found: Sections | None = recurse.local  # until the first resolution begins
         self.question = Question(recurse.name, recurse.query.qtype, recurse.query.qclass)
         self.octets = octets
         self.local = local

@@ -15,6 +15,7 @@ from dns_node.dns.answer.respond import Client, Recurse, Reply, respond_limited,
 from dns_node.dns.answer.round_robin import rotate_addresses
 from dns_node.dns.answer.sections import Sections
 from dns_node.query_log.events import Source
+from dns_node.resolver import responsibility
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.cache.cached_replies import (
     Messages,
@@ -26,9 +27,10 @@ from dns_node.resolver.cache.message_cache import MessageKey
 from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.iterator.resolver import Resolver
+from dns_node.resolver.own_zones import OwnData
 from dns_node.resolver.pipeline.admission import Admission, Excess
 from dns_node.resolver.pipeline.client_reply import compose_reply
-from dns_node.resolver.pipeline.local_zones import LocalZones, referral_only
+from dns_node.resolver.pipeline.local_zones import LocalZones
 from dns_node.resolver.pipeline.pending_question import PendingQuestion, is_fruitless, refusal
 from dns_node.resolver.pipeline.policy_counts import LOCAL_TAG, PolicyCounts
 from dns_node.resolver.pipeline.shared_questions import Questions, SharedQuestion
@@ -256,7 +258,7 @@ class Pipeline:
             is_do,
             is_cd,
             is_exempt,
-            is_in_own_zone=self.zones.answers,
+            own_zones=self.zones.look_up,
             is_alias=recurse.name != query.qname,
         )
         pending.policy_check, pending.matches = self.policy.check(request), request.matches
@@ -275,8 +277,7 @@ class Pipeline:
             pending.has_local |= shared.has_local
             times, resolver = self.time_servers, self.resolver
             if times is not None and times.should_retry(step.question, outcome, resolver):
-                look_up = partial(self.zones.look_up, asker=ANYBODY)
-                times.retry(step.question, resolver, look_up, self._clock.seconds(), proceed)
+                times.retry(step.question, resolver, self._clock.seconds(), proceed)
             else:
                 proceed(outcome, shared)
 
@@ -309,17 +310,12 @@ class Pipeline:
             return
         shared = self.questions.open(step.question, is_cd, take, shared_by=self.resolver)
         shared.client = pending.client
-        local, pending.found = pending.found, None
-        # With views, *local* may come from other records than this resolver sees (Client Subnet).
-        if step.question != pending.question or self._answering.settings.views:
-            local = None
         asker = self.asker(pending.recurse.client, pending.recurse.query.message_id)
         resolution = self.resolution(
             shared,
             step.question,
             is_cd=is_cd,
             budget=pending.budget,
-            local=local,
             asker=asker,
             handover=handover,
         )
@@ -342,31 +338,31 @@ class Pipeline:
         is_prefetch: bool = False,
         wants_steps: bool = False,
         budget: Budget | None = None,
-        local: Sections | None = None,
         asker: PoolClient = ANYBODY,
         handover: Handover | None = None,
     ) -> Resolution:
         """Return a new resolution of *question*, not yet started, for the clients that wait on
         *shared*.
 
-        The resolution reads the current contents of our own zones as needed. If the caller has just
-        looked up *question* in those zones, *local* is the result. Pools select their members for
-        *asker*.
+        The resolution reads the current contents of our own zones as needed. Pools select their
+        members for *asker*.
         """
         # Keep the zones that match this resolver, even if the view gets a new one.
         zones = self.zones
 
-        def look_up(of: Question) -> Sections | None:
-            if of is question and local is not None:
-                return referral_only(local)
-            sections = zones.look_up(of, asker)
-            if sections is not None and zones.view_name != zones.partition.records_of:
+        def look_up(of: Question) -> OwnData | None:
+            own = zones.look_up(of, asker)
+            if own is None or own.is_copy:
+                return own
+            if zones.view_name != zones.partition.records_of:
                 self._look_at_zones()
                 shared.is_outdated = self.zones is not zones
-            if sections is not None and sections.is_authoritative:
+            if self.resolver.responsible(of, own).source is responsibility.Source.OWN_ZONE:
                 shared.has_local = True
-                shared.is_personal |= sections.depends_on_view or sections.depends_on_location
-            return sections
+                shared.is_personal |= (
+                    own.sections.depends_on_view or own.sections.depends_on_location
+                )
+            return own
 
         return self.resolver.resolve(
             question,
@@ -375,7 +371,7 @@ class Pipeline:
             wants_steps=wants_steps,
             is_refresh=is_refresh,
             is_prefetch=is_prefetch,
-            local=look_up,
+            own_zones=look_up,
             budget=budget,
             client=shared.client,
             handover=handover,
@@ -521,9 +517,7 @@ class Pipeline:
         if len(self.admission) >= self.admission.limits.questions // 2:
             return False  # clients first
         recurse = Recurse(query_of(key), key.qname, Sections(), Client("127.0.0.1", 53))
-        request = PolicyRequest(
-            question, None, key.is_do, key.is_cd, is_in_own_zone=self.zones.answers
-        )
+        request = PolicyRequest(question, None, key.is_do, key.is_cd, own_zones=self.zones.look_up)
         policy_check = self.policy.check(request)
         self._continue_refresh(
             recurse, policy_check, policy_check.begin(), False, request.matches, handover, LOCAL_TAG

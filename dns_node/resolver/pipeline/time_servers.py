@@ -17,7 +17,6 @@ from msgspec.structs import replace
 
 from dns_node.resolver.from_config import wire_name
 from dns_node.resolver.iterator.resolver import Resolver
-from dns_node.resolver.iterator.resolver_state import LocalData
 from dns_node.resolver.pipeline.shared_questions import Questions, SharedQuestion, TakeOutcome
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.wire.codes import SERVFAIL
@@ -78,7 +77,6 @@ class TimeServers:
         self,
         question: Question,
         resolver: Resolver,
-        local: LocalData,
         now_s: float,
         take: TakeOutcome,
     ) -> None:
@@ -87,12 +85,9 @@ class TimeServers:
         def on_outcome(outcome: Outcome, shared: SharedQuestion) -> None:
             take(outcome if outcome.rcode == SERVFAIL else _for_one_use(outcome), shared)
 
-        settings = replace(resolver.settings, ignores_dates=True)
-        lenient = Resolver(settings, resolver.rng, resolver.is_own, sets=resolver.domain_sets)
-        if lenient.validator is not None and resolver.validator is not None:
-            lenient.validator.load_anchor_rows(resolver.validator.anchors.rows())
+        lenient = resolver.variant(replace(resolver.settings, ignores_dates=True), now_s)
         shared = self.questions.open(question, False, on_outcome)
-        self.questions.begin(shared, lenient.resolve(question, now_s, local=local))
+        self.questions.begin(shared, lenient.resolve(question, now_s))
 
 
 def _for_one_use(outcome: Outcome) -> Outcome:

@@ -30,13 +30,12 @@ from dns_node.resolver.pipeline.admission import Admission
 from dns_node.resolver.pipeline.background_questions import (
     begin_in_background,
     check_servers,
-    look_up_more_servers,
 )
 from dns_node.resolver.pipeline.bootstrap import Bootstrap
 from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
 from dns_node.resolver.pipeline.device_pipelines import DevicePipelines
 from dns_node.resolver.pipeline.housekeeping import Housekeeper
-from dns_node.resolver.pipeline.local_zones import ZoneWatch
+from dns_node.resolver.pipeline.local_zones import LocalZones, ZoneWatch
 from dns_node.resolver.pipeline.native_pipeline import NativePipeline
 from dns_node.resolver.pipeline.other_workers import OtherWorkers
 from dns_node.resolver.pipeline.pipeline import FAULT, Pipeline
@@ -324,12 +323,16 @@ class Resolving:
 
     def check_zone_changes(self) -> None:
         """React to changes in our own zones. Flush cached replies if a zone was added or removed,
-        since their aliases may lead into it. Give a separate resolver to each view that has gained
+        since their aliases may lead into it. Withdraw what was learnt about the names of a zone
+        whose delegations have changed. Give a separate resolver to each view that has gained
         overlay records."""
         if self.pipelines is None:
             return
-        if self._watch.have_changed():
+        changes = self._watch.take_changes()
+        if changes.has_other_zones:
             self._on_rules_changed()
+        if changes.delegating:
+            self.check_trust(*changes.delegating)
         if self._watch.with_records() != self._with_records:
             self._assign_resolvers(self.pipelines)
             self._assign_scopes()
@@ -476,7 +479,7 @@ class Resolving:
         self._housekeeper.start()
         with contextlib.suppress(StoreError):  # The worker's periodic check reports this.
             # Record the current zones as the baseline for detecting changes.
-            self._watch.have_changed()
+            self._watch.take_changes()
 
     def _resolver(
         self, settings: ResolverSettings, partition: CachePartition, cache: RRsetCache | None = None
@@ -493,15 +496,14 @@ class Resolving:
             cache=cache,
             on_reserve=self._note_reserve,
             sets=self.answering.settings.domain_sets,
+            own_zones=LocalZones(self.answering, "", partition).look_up,
         )
         resolver.outage.shared = self.answering.block.outage
         if resolver.validator is not None:
             self._anchors.add(resolver.validator)
         before = None if self.pipeline is None else self.pipeline.resolver.validator
         if resolver.validator is not None and before is not None:
-            for name, until_s in before.negative_anchors.current(self.now_s):
-                if until_s is not None:  # Added by the NTA command, which applies to all views.
-                    resolver.validator.negative_anchors.add(name, until_s)
+            resolver.validator.negative_anchors.add_temporary(before.negative_anchors, self.now_s)
         resolver.group = group_of(settings, _tag(resolver, partition))
         return resolver
 
@@ -632,7 +634,8 @@ class Resolving:
             self.sharing.look(now_s, resolvers)
         for pipeline in self.pipelines.by_view.values():
             pipeline.is_asked |= pipeline.resolver.sync_core(now_s)
-            look_up_more_servers(pipeline, now_s)
+            for resolution in pipeline.resolver.look_up_more_servers(now_s):
+                begin_in_background(pipeline.questions, resolution)
 
     def _reset(self, pipelines: Pipelines) -> None:
         """Forget everything after the clock was set back.  Cached failures, pauses and deadlines

@@ -9,7 +9,7 @@ policy restores NXDOMAIN (section 5). The optional CO flag is neither sent nor e
 from dns_node.resolver.question import Outcome, Security
 from dns_node.resolver.validator.proofs import collect
 from dns_node.wire.codes import NOERROR
-from dns_node.wire.rrtypes import NSEC, NSEC3, NXNAME, SOA
+from dns_node.wire.rrtypes import NSEC, NSEC3, SOA
 
 
 def is_compact_nxdomain(outcome: Outcome) -> bool:
@@ -20,8 +20,4 @@ def is_compact_nxdomain(outcome: Outcome) -> bool:
     denials = [each for each in outcome.authority if each.rrset.rrtype in (NSEC, NSEC3)]
     if zone is None or any(each.security is not Security.SECURE for each in denials):
         return False
-    proofs = collect(zone, denials)
-    has_nxname = [record.has(NXNAME) for record in proofs.nsecs]
-    has_nxname += [record.has(NXNAME) for record in proofs.nsec3s]
-    # One record is not enough: it could be that of another name, added to a real NODATA proof.
-    return bool(has_nxname) and all(has_nxname)
+    return collect(zone, denials).are_compact_nxdomain

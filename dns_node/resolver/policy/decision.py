@@ -1,10 +1,9 @@
 """The input and output types of a policy check."""
 
-from collections.abc import Callable
-
 import msgspec
 
 from dns_node.dns.answer.respond import Client
+from dns_node.resolver.own_zones import OwnZones, no_zones
 from dns_node.resolver.policy.rpz_rules import ActionKind
 from dns_node.resolver.question import Outcome, Question, Security
 from dns_node.wire.codes import SERVFAIL
@@ -19,7 +18,7 @@ class PolicyRequest(msgspec.Struct, frozen=True, gc=False):
     """The input of a policy check: a question, the client, and the query's DO and CD flags.
     *client* is None when a cached answer is being refreshed. Policy zones are skipped if
     *is_exempt* is set. The check adds to *matches* the rules that it follows or watches.
-    *is_in_own_zone* tests the target of a local alias, because zones come before local names.
+    *own_zones* looks names up in the zones that the client sees.
     *is_alias* says that the client has asked for an alias of the name, in our own zones."""
 
     question: Question
@@ -28,7 +27,7 @@ class PolicyRequest(msgspec.Struct, frozen=True, gc=False):
     is_cd: bool = False
     is_exempt: bool = False
     matches: list[Match] = []
-    is_in_own_zone: Callable[[Question], bool] | None = None
+    own_zones: OwnZones = no_zones
     is_alias: bool = False
 
 

@@ -22,9 +22,10 @@ from dns_node.config.local_names import (
 )
 from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets, RoutedDomains
 from dns_node.resolver.policy.compact_denial import is_compact_nxdomain
-from dns_node.resolver.policy.decision import Answered, Decision, PolicyRequest, Resolve, is_bogus
+from dns_node.resolver.policy.decision import Answered, Decision, Resolve, is_bogus
 from dns_node.resolver.policy.special_names import SpecialNames
 from dns_node.resolver.question import ExtendedError, Outcome, OwnedRRset, Question, Security
+from dns_node.resolver.responsibility import Source
 from dns_node.wire.codes import NOERROR, NXDOMAIN, SERVFAIL
 from dns_node.wire.edns_codes import OTHER_ERROR
 from dns_node.wire.names import ROOT, ancestors, is_wildcard, parent, parse_name, reverse_name
@@ -97,11 +98,15 @@ class LocalNames:
         return self._nodes.get(owner, {})
 
     def answer(
-        self, request: PolicyRequest, special: SpecialNames | None, filtered: Callable[[], _Steps]
+        self,
+        question: Question,
+        source_of: Callable[[Question], Source],
+        special: SpecialNames,
+        filtered: Callable[[], _Steps],
     ) -> _Steps:
-        """Answer *request*. If the name has no local address or alias, and no local record of the
-        type, *filtered* answers with the remaining policy."""
-        question = request.question
+        """Answer *question*. *source_of* says who would be responsible without local names. If the
+        name has no local address or alias, and no local record of the type, *filtered* answers with
+        the remaining policy."""
         aliases: list[OwnedRRset] = []
         outcome = self._look_up(question)
         while outcome and outcome.answer and outcome.answer[0].rrset.rrtype != question.qtype:
@@ -109,12 +114,12 @@ class LocalNames:
                 return Answered(_LOOP)
             aliases += outcome.answer
             question = Question(aliases[-1].rrset.rdatas[0], question.qtype)
-            if request.is_in_own_zone and request.is_in_own_zone(question):
+            if source_of(question) is Source.OWN_ZONE:
                 return Answered(_after(aliases, (yield Resolve(question))))
             outcome = self._look_up(question)
         if outcome is not None:
             return Answered(_after(aliases, outcome))
-        outcome = special.answer(question) if special else None
+        outcome = special.answer(question) if source_of(question) is Source.SPECIAL_NAME else None
         if outcome or aliases or self._has_address(question.qname):
             outcome = outcome or (yield Resolve(question))
             return Answered(_after(aliases, self._reconcile(question, outcome)))

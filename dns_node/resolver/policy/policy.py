@@ -11,7 +11,7 @@ from math import ceil
 
 import msgspec
 
-from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
+from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets, RoutedDomains
 from dns_node.resolver.policy.aaaa_filter import filter_aaaa
 from dns_node.resolver.policy.any_type import answer_any
 from dns_node.resolver.policy.compact_denial import is_compact_nxdomain
@@ -29,6 +29,7 @@ from dns_node.resolver.policy.rpz import FindNameServers, Rpz, Steps
 from dns_node.resolver.policy.rpz_match import PolicyZone, matches_of_question
 from dns_node.resolver.policy.special_names import SpecialNames
 from dns_node.resolver.question import Outcome, OwnedRRset, Question
+from dns_node.resolver.responsibility import Responsible, Source, find_responsible
 from dns_node.wire.codes import NXDOMAIN
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
@@ -46,6 +47,7 @@ class PolicySettings(msgspec.Struct, frozen=True):
 
     has_special_names: bool = True
     without_special_names: tuple[WireName, ...] = ()
+    resolves_short_names: bool = True
     routes: tuple[WireName, ...] = ()
     private_networks: tuple[str, ...] = ()
     private_names: tuple[WireName, ...] = ()
@@ -155,13 +157,13 @@ class Policy:
         self.expiry = expiry
         self.version = 0
         self.local_names = LocalNames()
-        self.special: SpecialNames | None = None
-        if settings.has_special_names:
-            self.special = _shared_special_names(settings.sets)(
-                without=settings.without_special_names,
-                routes=settings.routes,
-                has_dns64=has_dns64,
-            )
+        self.special = _shared_special_names(settings.sets)(
+            without=settings.without_special_names if settings.has_special_names else (ROOT,),
+            routes=settings.routes,
+            has_dns64=has_dns64,
+            has_short_names=not settings.resolves_short_names,
+        )
+        self._routes = RoutedDomains(frozenset(settings.routes), settings.sets)
         self._dns64: Dns64 | None = None
         if has_dns64:
             self._dns64 = Dns64(settings.dns64_prefixes)
@@ -190,7 +192,7 @@ class Policy:
             bool(self.settings.without_aaaa)
             and request.question.qtype in (AAAA, ANY)
             and not request.is_exempt
-            and (self._is_local(request) or self.find_special(request.question) is None)
+            and self.responsible(request).source is not Source.SPECIAL_NAME
         )
 
     def _without_aaaa(self, request: PolicyRequest) -> Steps:
@@ -217,30 +219,33 @@ class Policy:
         """Return whether a client IP rule matches *address*."""
         return self._rpz.has_client_rule(address)
 
-    def find_special(self, question: Question) -> WireName | None:
-        """Return the special-use domain that covers *question* if policy answers it locally,
-        otherwise None."""
-        return None if self.special is None else self.special.find_apex(question)
+    def responsible(self, request: PolicyRequest) -> Responsible:
+        """Return who is responsible for the question of *request*."""
+        return self._responsible(request, request.question, self._is_local(request))
+
+    def _responsible(
+        self, request: PolicyRequest, question: Question, is_local: bool
+    ) -> Responsible:
+        own, special = request.own_zones(question), self.special.find_apex(question)
+        return find_responsible(
+            question, own, self._routes or (), special=special, is_local_name=is_local
+        )
 
     def _steps(self, request: PolicyRequest) -> Steps:
         parts: Generator[Question, Decision, Decision]
-        is_local = self._is_local(request)
-        if self.special is not None and not is_local:
-            outcome = self.special.answer(request.question)
-            if outcome is not None and not self._is_for_dns64(request):
-                return Answered(outcome)
-        if request.question.qtype == ANY:
+        if (
+            request.question.qtype == ANY
+            and self.responsible(request).source is not Source.SPECIAL_NAME
+        ):
             parts = answer_any(request.question)
         elif self._dns64 is not None and self._is_for_dns64(request):
             parts = self._dns64.answer(request.question)
-        elif is_local:
-            return (yield from self._local(request))
         else:
-            return (yield from self._filtered(request))
+            return (yield from self._answer(request))
         try:
             question = next(parts)
             while True:
-                decision = yield from self._resolve_subquery(
+                decision = yield from self._answer(
                     msgspec.structs.replace(request, question=question)
                 )
                 question = parts.send(decision)
@@ -252,21 +257,23 @@ class Policy:
         # The node's own lookups are exempt, or else an ALIAS record would publish a local address.
         return not request.is_exempt and self.local_names.covers(request.question.qname)
 
-    def _local(self, request: PolicyRequest) -> Steps:
-        return self.local_names.answer(request, self.special, lambda: self._filtered(request))
-
     def _is_for_dns64(self, request: PolicyRequest) -> bool:
         return self._dns64 is not None and self._dns64.concerns(request)
 
-    def _resolve_subquery(self, request: PolicyRequest) -> Steps:
-        """Answer a question that DNS64 or the ANY handling asks on behalf of the client, applying
-        local names, special-use names, policy zones and rebinding protection."""
-        if self._is_local(request):
-            return (yield from self._local(request))
-        if self.special is not None:
-            outcome = self.special.answer(request.question)
-            if outcome is not None:
-                return Answered(outcome)
+    def _answer(self, request: PolicyRequest) -> Steps:
+        """Answer one question from local names or special-use names, or else resolve it."""
+        source, question = self.responsible(request).source, request.question
+        if source is Source.LOCAL_NAME:
+            return (
+                yield from self.local_names.answer(
+                    question,
+                    lambda each: self._responsible(request, each, False).source,
+                    self.special,
+                    lambda: self._filtered(request),
+                )
+            )
+        if source is Source.SPECIAL_NAME and (outcome := self.special.answer(question)):
+            return Answered(outcome)
         return (yield from self._filtered(request))
 
     def _filtered(self, request: PolicyRequest) -> Steps:

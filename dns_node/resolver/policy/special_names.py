@@ -5,19 +5,20 @@ These are localhost, invalid, test (RFC 6761), local (RFC 6762), onion (RFC 7686
 resolver.arpa (RFC 9462) and default.service.arpa (RFC 9665) from the registry of locally served
 zones. With DNS64, ipv4only.arpa is added (RFC 8880).
 
-The configuration can exclude names from this treatment. A route at or below a special name, or
-above a reverse zone, excludes the names that it covers.
+The configuration can exclude names from this treatment, and can add the names without a dot.
+`find_responsible` decides whether a route or one of our zones comes first.
 """
 
 from collections.abc import Iterable
 from typing import Final
 
+from dns_node.config.route_names import SHORT_NAMES_KEY
 from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets, RoutedDomains
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.wire.codes import NOERROR, NXDOMAIN
 from dns_node.wire.names import ROOT, ancestors, is_subdomain, parse_name
 from dns_node.wire.rrset import RRset, WireName
-from dns_node.wire.rrtypes import AAAA, ANY, DS, NS, PTR, SOA, A
+from dns_node.wire.rrtypes import AAAA, ANY, DS, HTTPS, NS, PTR, SOA, A
 
 TTL_S: Final = 10_800
 """The TTL of all these records and negative answers (RFC 6303 section 3)."""
@@ -57,6 +58,12 @@ _EMPTY: Final = (
     "default.service.arpa.",
 )
 
+PRIVATE_USE_DOMAINS: Final = frozenset(
+    parse_name(text)
+    for text in (*_EMPTY, "corp.", "home.", "internal.", "lan.", "local.", "localdomain.", "test.")
+)
+"""The domains for which the Internet has no signed names."""
+
 IPV4ONLY: Final = parse_name("ipv4only.arpa.")
 _IPV4ONLY_ADDRESSES: Final = (bytes((192, 0, 0, 170)), bytes((192, 0, 0, 171)))
 
@@ -72,7 +79,7 @@ def soa_of(apex: WireName) -> RRset:
     return RRset(SOA, TTL_S, (apex + contact + numbers,))
 
 
-class _Zone:
+class SpecialZone:
     """One locally served zone. *data* holds the records by owner name. *below* holds the records
     for every other name in the zone, or is None if other names don't exist."""
 
@@ -116,9 +123,9 @@ class SpecialNames:
     """Answers questions about special-use names and locally served zones, for one resolver.
 
     Names at and below those in *without* are resolved normally instead. *routes* are suffixes with
-    configured servers. A route at or below a special name is resolved normally too. A route above
-    special names takes over only the reverse zones among them, except those of the loopback
-    addresses.
+    configured servers. A route above special names takes over only the reverse zones among them,
+    except those of the loopback addresses. With *has_short_names*, names without a dot have no
+    addresses, unless they have a route.
     """
 
     def __init__(
@@ -128,39 +135,43 @@ class SpecialNames:
         routes: Iterable[WireName] = (),
         sets: DomainSets = NO_SETS,
         has_dns64: bool = False,
+        has_short_names: bool = False,
     ):
         zones = _zones(has_dns64)
-        self.zones: dict[WireName, _Zone | None] = dict(zones)
-        self.routes = RoutedDomains(frozenset(routes), sets)
+        self.zones: dict[WireName, SpecialZone | None] = dict(zones)
+        routed = RoutedDomains(frozenset(routes), sets)
+        is_routed = SHORT_NAMES_KEY in routed.keys
+        self.short_names = _absent(ROOT) if has_short_names and not is_routed else None
         without = tuple(without)
         for suffix in without:
             if any(apex in zones for apex in ancestors(suffix)):
                 self.zones[suffix] = None
         for apex in zones:
             trees = () if apex in _LOOPBACK_ZONES else _REVERSE_TREES.intersection(ancestors(apex))
-            is_routed = any(self.routes.covers(apex, tree) for tree in trees)
+            is_routed = any(routed.covers(apex, tree) for tree in trees)
             if is_routed or any(is_subdomain(apex, suffix) for suffix in without):
                 self.zones[apex] = None
 
     def answer(self, question: Question) -> Outcome | None:
         """Return the answer to *question*, None for names that are not special."""
-        zone = self._find(question.qname)
+        zone = self._find(question)
         return None if zone is None else zone.answer(question)
 
     def find_apex(self, question: Question) -> WireName | None:
-        """Return the apex of the special-use zone that answers *question*, or None."""
-        zone = self._find(question.qname)
-        return zone.apex if zone and zone.answer(question) else None
+        """Return the special-use domain that has an answer to *question*, or None."""
+        zone = self._find(question)
+        if zone is None or zone.answer(question) is None:
+            return None
+        return question.qname if zone is self.short_names else zone.apex
 
-    def _find(self, qname: WireName) -> _Zone | None:
-        zones = self.zones
-        for name in ancestors(qname):
-            if name in zones:
-                return None if self.routes.covers(qname, name) else zones[name]
-        return None
+    def _find(self, question: Question) -> SpecialZone | None:
+        names = list(ancestors(question.qname))
+        zone = next((self.zones[name] for name in names if name in self.zones), None)
+        is_short = len(names) == 2 and question.qtype in (A, AAAA, HTTPS)
+        return self.short_names if zone is None and is_short else zone
 
 
-def _zones(has_dns64: bool) -> dict[WireName, _Zone]:
+def _zones(has_dns64: bool) -> dict[WireName, SpecialZone]:
     zones = [_absent(parse_name(text)) for text in _ABSENT]
     zones.append(_localhost())
     zones += [_empty(text) for text in _EMPTY]
@@ -169,23 +180,23 @@ def _zones(has_dns64: bool) -> dict[WireName, _Zone]:
     return {zone.apex: zone for zone in zones}
 
 
-def _absent(apex: WireName) -> _Zone:
+def _absent(apex: WireName) -> SpecialZone:
     # The name does not exist in the root zone, whose SOA is sent.
-    return _Zone(apex, {}, has_parent=False, soa_owner=ROOT)
+    return SpecialZone(apex, {}, has_parent=False, soa_owner=ROOT)
 
 
 def _apex_data(apex: WireName) -> Node:
     return {SOA: soa_of(apex).rdatas, NS: (apex,)}
 
 
-def _localhost() -> _Zone:
+def _localhost() -> SpecialZone:
     addresses: Node = {A: (bytes((127, 0, 0, 1)),), AAAA: (bytes(15) + b"\1",)}
-    return _Zone(
+    return SpecialZone(
         LOCALHOST, {LOCALHOST: addresses | _apex_data(LOCALHOST)}, addresses, has_parent=False
     )
 
 
-def _empty(text: str) -> _Zone:
+def _empty(text: str) -> SpecialZone:
     apex = parse_name(text)
     data: Data = {apex: _apex_data(apex)}
     if text == _LOOPBACK_6:
@@ -193,8 +204,8 @@ def _empty(text: str) -> _Zone:
     elif text == _LOOPBACK_4:
         _put(data, apex, parse_name("1.0.0.127.in-addr.arpa."), LOCALHOST)
     elif text == _RESOLVER_ARPA:
-        return _Zone(apex, data, below={})  # NODATA for all names (RFC 9462 section 6.4)
-    return _Zone(apex, data)
+        return SpecialZone(apex, data, below={})  # NODATA for all names (RFC 9462 section 6.4)
+    return SpecialZone(apex, data)
 
 
 def _put(data: Data, apex: WireName, owner: WireName, target: WireName) -> None:
@@ -205,9 +216,9 @@ def _put(data: Data, apex: WireName, owner: WireName, target: WireName) -> None:
             data.setdefault(name, {})
 
 
-def _ipv4only() -> list[_Zone]:
-    found = [_Zone(IPV4ONLY, {IPV4ONLY: {A: _IPV4ONLY_ADDRESSES} | _apex_data(IPV4ONLY)})]
+def _ipv4only() -> list[SpecialZone]:
+    found = [SpecialZone(IPV4ONLY, {IPV4ONLY: {A: _IPV4ONLY_ADDRESSES} | _apex_data(IPV4ONLY)})]
     for last in (170, 171):
         apex = parse_name(f"{last}.0.0.192.in-addr.arpa.")
-        found.append(_Zone(apex, {apex: {PTR: (IPV4ONLY,)} | _apex_data(apex)}))
+        found.append(SpecialZone(apex, {apex: {PTR: (IPV4ONLY,)} | _apex_data(apex)}))
     return found

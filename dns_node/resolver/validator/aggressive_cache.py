@@ -205,16 +205,16 @@ class AggressiveCache:
                 zone.put((record.owner_hash,), kept)
 
     def synthesize(
-        self, question: Question, now_s: float, route: WireName = ROOT
+        self, question: Question, now_s: float, boundary: WireName = ROOT
     ) -> SynthesizedAnswer | None:
         """Synthesize the answer to *question* from cached NSEC or NSEC3 records, or return None if
-        they don't cover it. Only zones at or below the suffix *route* are used."""
+        they don't cover it. Only zones at or below *boundary* are used."""
         qname, qtype = question.qname, question.qtype
         if not self._zones or qtype in (ANY, RRSIG):
             return None
         start = parent(qname) if qtype == DS and qname[0] else qname
         apex = next((name for name in ancestors(start) if name in self._zones), None)
-        if apex is None or len(apex) < len(route):
+        if apex is None or len(apex) < len(boundary):
             return None
         zone = self._zones[apex]
         if now_s >= zone.soa_expires_s or not self._is_valid(apex, zone):

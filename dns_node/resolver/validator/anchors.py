@@ -351,6 +351,13 @@ class NegativeAnchors:
         self._until_s[name] = until_s
         self._update_core()
 
+    def add_temporary(self, other: "NegativeAnchors", now_s: float) -> None:
+        """Add those anchors of *other* that expire. They come from the NTA command, and so are the
+        same for all settings."""
+        for name, until_s in other.current(now_s):
+            if until_s is not None:
+                self.add(name, until_s)
+
     def remove(self, name: WireName) -> bool:
         """Remove the negative anchor at *name*; return whether there was one."""
         present = name in self._until_s

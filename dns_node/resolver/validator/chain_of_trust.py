@@ -9,10 +9,12 @@ from collections.abc import Iterable, Iterator, Sequence
 
 import msgspec
 
+from dns_node.dns.dnssec.denial import Absence
 from dns_node.dns.dnssec.keys import Algorithms, ZoneKey
 from dns_node.dns.dnssec.records import DsRecord, MalformedRdataError, parse_ds, parse_signature
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Question, Security
+from dns_node.resolver.responsibility import PUBLIC_TRUST, Trust
 from dns_node.resolver.trace import RawLine
 from dns_node.resolver.validator.anchors import Anchors, NegativeAnchors
 from dns_node.resolver.validator.claim import Claim, Validating, Wanted
@@ -34,8 +36,8 @@ from dns_node.wire.edns_codes import (
     RRSIGS_MISSING,
     UNSUPPORTED_NSEC3_ITERATIONS_VALUE,
 )
-from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
-from dns_node.wire.rrset import WireName
+from dns_node.wire.names import ROOT, ancestors, is_subdomain, name_text, parent
+from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import CNAME, DNSKEY, DS, NSEC, NSEC3
 
 RENEW_AFTER_S = 30.0
@@ -89,8 +91,13 @@ class ValidatorState(msgspec.Struct):
 class ChainOfTrust:
     """Establishes the keys and security status of the zones that one validation needs."""
 
-    def __init__(self, state: ValidatorState, budget: Budget, now_s: float):
+    def __init__(
+        self, state: ValidatorState, budget: Budget, now_s: float, trust: Trust = PUBLIC_TRUST
+    ):
         self.state, self.budget, self.now_s = state, budget, now_s
+        self._trust = trust
+        # The DS in our own zone acts as a trust anchor, unless one is configured for that name.
+        self._cut = trust.cut if trust.cut != state.anchors.closest(trust.cut or ROOT) else None
         self.steps: list[RawLine] = []
         # Within one validation, results with a TTL of 0 are used too.
         self._found: dict[WireName, ZoneStatus] = {}
@@ -124,14 +131,29 @@ class ChainOfTrust:
     def _anchor(self, name: WireName) -> WireName | ZoneStatus:
         """Return the name of the closest trust anchor for *name*. If there is none, or a negative
         trust anchor is at least as close, return an INSECURE `ZoneStatus` instead."""
-        anchor = self.state.anchors.closest(name)
-        if anchor is None:
+        anchor = self._closest_anchor(name)
+        if anchor is None or (anchor == self._cut and self._trust.ds is None):
             return ZoneStatus(name, Security.INSECURE, self.now_s, self.now_s)
         negative = self.state.negative_anchors.closest(name, self.now_s)
-        if negative is None or len(negative) < len(anchor):
+        if negative is None or len(negative) < len(self.state.anchors.closest(name) or b""):
             return anchor
         error = ExtendedError(NEGATIVE_TRUST_ANCHOR, f"at {name_text(negative)}")
         return ZoneStatus(name, Security.INSECURE, self.now_s, self.now_s, error=error)
+
+    def _closest_anchor(self, name: WireName) -> WireName | None:
+        anchor, cut = self.state.anchors.closest(name), self._cut
+        is_closer = cut is not None and len(cut) > len(anchor or b"") and is_subdomain(name, cut)
+        return cut if is_closer else anchor
+
+    def private_status(self, signer: WireName, name: WireName) -> Validating[ZoneStatus | None]:
+        """Return the status of an insecure, private domain between *signer* and *name*, if there is
+        one. The servers of a route may have signed a zone above its domain."""
+        for domain in self._trust.may_be_private:
+            if len(domain) > len(signer) and is_subdomain(name, domain):
+                status = yield from self.status_of(domain)
+                if status.security is Security.INSECURE:
+                    return status
+        return None
 
     def may_speak_for(self, zone: WireName, name: WireName) -> bool:
         """Return whether the records of *zone* count for *name*, which is at or below it. They
@@ -139,7 +161,7 @@ class ChainOfTrust:
         negative = self.state.negative_anchors.closest(name, self.now_s)
         if negative is not None and len(negative) > len(zone):
             return False
-        anchor = self.state.anchors.closest(name)
+        anchor = self._closest_anchor(name)
         return anchor is None or len(anchor) <= len(zone)
 
     def known(self, zone: WireName) -> ZoneStatus | None:
@@ -168,7 +190,7 @@ class ChainOfTrust:
 
     def renew(self, status: ZoneStatus) -> Validating[ZoneStatus]:
         """Re-evaluate the status of a zone, unless *status* is less than RENEW_AFTER_S old."""
-        anchor = self.state.anchors.closest(status.zone)
+        anchor = self._closest_anchor(status.zone)
         if anchor is None or self.now_s - status.made_s < RENEW_AFTER_S:
             return status
         return (yield from self._determine_status(status.zone, anchor, None, is_fresh=True))
@@ -255,7 +277,7 @@ class ChainOfTrust:
             if isinstance(found, ZoneStatus):
                 made = found
             else:
-                made = yield from self._keys(zone, found, zone == anchor, asks)
+                made = yield from self._keys(zone, found, zone == anchor != self._cut, asks)
             is_bad = self._suspect_zone == zone
             if is_bad or status is None or made.security is not Security.BOGUS or not made.is_cut:
                 status = made
@@ -284,6 +306,8 @@ class ChainOfTrust:
     ) -> Validating[ZoneStatus | _SignedDsRecords]:
         """Return the trust anchors or validated DS records that authenticate the keys of *zone*. If
         there are none, return the zone's resulting status instead."""
+        if zone == self._cut and self._trust.ds is not None:
+            return _parse_ds_records(self._trust.ds)
         if zone == anchor:
             records = self.state.anchors.ds_records(zone)
             return _SignedDsRecords(records, TTL_S_MAX)
@@ -347,13 +371,7 @@ class ChainOfTrust:
             return self._bogus(zone, checked.error, checked.describe("its DS"))
         if is_alias:
             return self._no_cut(zone, checked.owned.rrset.ttl_s)
-        records = []
-        for rdata in checked.owned.rrset.rdatas:
-            try:
-                records.append(parse_ds(rdata))
-            except MalformedRdataError:
-                continue
-        return _SignedDsRecords(tuple(records), checked.owned.rrset.ttl_s)
+        return _parse_ds_records(checked.owned.rrset)
 
     def _no_ds(self, zone: WireName, claim: Claim, status: ZoneStatus) -> Validating[ZoneStatus]:
         proofs = yield from self.check_proofs(claim.authority, status)
@@ -366,6 +384,12 @@ class ChainOfTrust:
         if proof.is_too_costly:
             error = ExtendedError(UNSUPPORTED_NSEC3_ITERATIONS_VALUE, name_text(status.zone))
             return self._insecure(zone, ttl_s, error)
+        may_be_private = (
+            zone in self._trust.may_be_private and self.state.anchors.closest(zone) == ROOT
+        )
+        if may_be_private and (proof.absence is Absence.NAME or proofs.are_compact_nxdomain):
+            self.steps.append(("{name:found} is private: it does not exist publicly", (zone,)))
+            return self._insecure(zone, ttl_s)
         if proof.is_insecure_cut:
             return self._insecure(zone, ttl_s)
         return self._no_cut(zone, ttl_s)
@@ -448,6 +472,16 @@ class ChainOfTrust:
 
     def _failure_ttl_s(self) -> float:
         return min(max(1.0, self.state.failure_ttl_s), FAILURE_TTL_S_MAX)
+
+
+def _parse_ds_records(rrset: RRset) -> _SignedDsRecords:
+    records = []
+    for rdata in rrset.rdatas:
+        try:
+            records.append(parse_ds(rdata))
+        except MalformedRdataError:
+            continue
+    return _SignedDsRecords(tuple(records), rrset.ttl_s)
 
 
 def _between(apex: WireName, name: WireName) -> Iterator[WireName]:

@@ -221,6 +221,8 @@ class ClaimValidation:
         held_by = parent(name) if is_of_parent else name
         if signer is not None and self._chain.may_speak_for(signer, held_by):
             status = yield from self._chain.status_of(signer, is_claimed=True)
+            if status.security is Security.BOGUS:
+                status = (yield from self._chain.private_status(signer, held_by)) or status
         else:
             status = yield from self._chain.enclosing(held_by, self._claim.zone)
         if status.security is Security.BOGUS:

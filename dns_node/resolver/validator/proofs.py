@@ -13,7 +13,7 @@ from dns_node.resolver.validator.nsec3_proofs import Nsec3Proofs, is_too_costly
 from dns_node.resolver.validator.signature import is_expanded, parse_signatures
 from dns_node.wire.names import is_subdomain, parent
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import NSEC, NSEC3, SOA
+from dns_node.wire.rrtypes import NSEC, NSEC3, NXNAME, SOA
 
 
 def signer_of(
@@ -75,6 +75,13 @@ class Proofs(msgspec.Struct, frozen=True, gc=False):
     nsec3s: tuple[Nsec3, ...] = ()
     owned: tuple[OwnedRRset, ...] = ()
     error: int | None = None
+
+    @property
+    def are_compact_nxdomain(self) -> bool:
+        """Whether all records mark their names as nonexistent (RFC 9824). One is not enough: it
+        could be that of another name, added to a real NODATA proof."""
+        records: tuple[Nsec | Nsec3, ...] = (*self.nsecs, *self.nsec3s)
+        return bool(records) and all(record.has(NXNAME) for record in records)
 
     def absence(self, qname: WireName, qtype: int, budget: Budget) -> Proof | None:
         """Return the proof that *qname* does not exist or has no records of *qtype*, or None if the

@@ -15,6 +15,7 @@ from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.shared_memory import SharedState
 from dns_node.resolver.cache.shared_store import Kind
 from dns_node.resolver.question import OwnedRRset, Question, Security
+from dns_node.resolver.responsibility import PUBLIC_TRUST, Trust
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.table_sizes import table_sizes
 from dns_node.resolver.trace import joined, trace_line
@@ -94,7 +95,9 @@ class Validator:
             for dnskeys, seen_s in self.native.take_observations():
                 self._state.observe(dnskeys, (), seen_s)
 
-    def validate(self, claim: Claim, budget: Budget, now_s: float) -> Validation:
+    def validate(
+        self, claim: Claim, budget: Budget, now_s: float, trust: Trust = PUBLIC_TRUST
+    ) -> Validation:
         """Validate the response *claim*. This generator yields a request for each DS or DNSKEY
         RRset that it needs, and returns the result."""
         if not self.settings.validates:
@@ -102,7 +105,7 @@ class Validator:
                 Security.INDETERMINATE, claim.answer, claim.authority, rcode=claim.rcode
             )
         self._apply_observations()
-        chain = ChainOfTrust(self._state, budget, now_s)
+        chain = ChainOfTrust(self._state, budget, now_s, trust)
         validation = ClaimValidation(chain, claim)
         validated = yield from validation.result()
         if self.settings.synthesizes and validated.security is Security.SECURE:
@@ -122,16 +125,16 @@ class Validator:
             self._aggressive_cache.learn(apex, signed_by(apex), (), now_s)
 
     def synthesize(
-        self, question: Question, now_s: float, route: WireName = ROOT
+        self, question: Question, now_s: float, boundary: WireName = ROOT
     ) -> SynthesizedAnswer | None:
         """Return the answer to *question* from cached proofs (RFC 8198), None when they prove
         nothing.
 
-        Proofs from above *route*, the forwarded or stub zone that contains the name, are ignored.
+        Proofs from zones above *boundary* are ignored.
         """
         if self.negative_anchors.closest(question.qname, now_s) is not None:
             return None
-        return self._aggressive_cache.synthesize(question, now_s, route)
+        return self._aggressive_cache.synthesize(question, now_s, boundary)
 
     def cached_status(self, zone: WireName, now_s: float) -> ZoneStatus | None:
         """Return the cached status of *zone*, or None."""
@@ -143,21 +146,26 @@ class Validator:
         is_exempt = self.negative_anchors.closest(name, now_s) is not None
         return anchor is not None and len(anchor) <= len(zone) and not is_exempt
 
-    def explain(self, name: WireName, now_s: float) -> tuple[Message, ...]:
+    def explain(
+        self, name: WireName, now_s: float, trust: Trust = PUBLIC_TRUST
+    ) -> tuple[Message, ...]:
         """Return the known status of the zones at and above *name*, from the top down, as lines for
         `WHY`."""
         if not self.settings.validates:
             return (trace_line("validation is off"),)
         anchor = self.anchors.closest(name)
-        if anchor is None:
+        if trust.cut is not None and len(trust.cut) > len(anchor or b""):
+            anchor = trust.cut
+            if trust.ds is None:
+                return (
+                    trace_line("not validated: our own zone has no DS for {name:found}", anchor),
+                )
+            lines = [trace_line("validated with our own zone's DS for {name:found}", anchor)]
+        elif anchor is None:
             return (trace_line("there is no trust anchor at or above {name:found}", name),)
-        lines = [
-            trace_line(
-                "trust anchor {name:found}: {tags:public}",
-                anchor,
-                _tags(self.anchors.ds_records(anchor)),
-            )
-        ]
+        else:
+            tags = _tags(self.anchors.ds_records(anchor))
+            lines = [trace_line("trust anchor {name:found}: {tags:public}", anchor, tags)]
         negative = self.negative_anchors.closest(name, now_s)
         for zone in reversed(tuple(ancestors(name))):
             if zone == negative:

@@ -6,8 +6,12 @@ use crate::domain_sets::RoutedDomains;
 use crate::find::find_cut;
 use crate::name::Owner;
 use crate::overlay::Overlay;
-use crate::rrtypes::DS;
+use crate::rrtypes::{DNSKEY, DS};
 use crate::snapshot::Zone;
+
+/// The top-level domains that are not in the root zone (`dns_node.wire.private_domains`).
+const UNDELEGATED: &str = "consul corp domain example home internal intranet invalid lab lan \
+                           local localdomain localhost private test";
 
 /// Return our zone that answers for the name at *depth* of *owner*; None when there is none, or one
 /// of *routes* is closer.
@@ -38,13 +42,31 @@ pub fn closest_zone_for(
     leads_onward: bool,
 ) -> Result<Option<Zone>, Damage> {
     let depth = owner.depth();
-    if qtype != DS || depth == 0 {
-        return closest_zone(view, owner, depth, routes);
-    }
-    match closest_zone(view, owner, depth - 1, routes)? {
-        None if !leads_onward => view.enclosing_zone(owner, depth),
+    let is_of_parent = qtype == DS && depth > 0;
+    match closest_zone(view, owner, depth - usize::from(is_of_parent), routes)? {
+        None if is_of_parent && !leads_onward => view.enclosing_zone(owner, depth),
+        Some(zone) if leads_onward && is_public_copy(view, &zone, owner)? => Ok(None),
         zone => Ok(zone),
     }
+}
+
+/// Whether *zone*, which encloses *owner*, is a copy of the root or of a signed top-level domain.
+#[inline]
+fn is_public_copy(view: &Overlay<'_, '_>, zone: &Zone, owner: &mut Owner) -> Result<bool, Damage> {
+    if zone.depth != 1 || !zone.header.is_secondary {
+        return Ok(is_root_copy(zone));
+    }
+    if !view.apex(zone, owner)?.map_or(Ok(false), |node| node.has(DNSKEY))? {
+        return Ok(false);
+    }
+    let apex = owner.name_at(1);
+    Ok(!UNDELEGATED.split(' ').any(|label| label.as_bytes() == &apex[1..apex.len() - 1]))
+}
+
+/// Whether *zone* is a copy of the root zone. The resolver needs it only in place of root servers.
+#[inline]
+pub fn is_root_copy(zone: &Zone) -> bool {
+    zone.depth == 0 && zone.header.is_secondary
 }
 
 /// Whether a route is closer to the name at *depth* than *zone*, which encloses it, and than the

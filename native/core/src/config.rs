@@ -407,6 +407,9 @@ pub struct PolicySection {
     /// Whether special-use names (localhost, test, onion, …) and the locally served zones
     /// (10.in-addr.arpa, home.arpa, …) are answered by the node itself (RFC 6303, RFC 6761).
     pub special_names: bool,
+    /// Whether the addresses of names without a dot are looked up on the Internet. false: such a
+    /// name gets NXDOMAIN, unless a zone, a local name or a route answers for it.
+    pub resolve_short_names: bool,
     /// Whether addresses in `private_networks` are removed from resolved answers, so that names on
     /// the Internet can't lead to internal hosts.
     pub rebinding_protection: bool,
@@ -445,6 +448,7 @@ impl Default for PolicySection {
     fn default() -> Self {
         PolicySection {
             special_names: true,
+            resolve_short_names: true,
             rebinding_protection: false,
             dns64: Networks::of(&[]),
             block_lists_refresh_s: 86400,

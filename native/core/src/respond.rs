@@ -1,6 +1,7 @@
 //! `respond`: what a worker does with one request (`dns_node.dns.answer.respond`).
 
 use crate::client::Client;
+use crate::closest_zone::{closest_zone_for, is_root_copy};
 use crate::data_file::Damage;
 use crate::decision::Decision;
 use crate::dns64::may_rewrite;
@@ -207,17 +208,24 @@ impl Exchange<'_> {
             return Ok(Decision::Punt);
         }
         let qname = scratch.names.put_question(query.qname());
-        if !self.settings.expired.is_empty()
-            && may_be_expired(scratch.names.get(qname), &self.settings.expired)
-        {
-            return Ok(Decision::Punt);
-        }
-        let entries = recycle(std::mem::take(&mut scratch.entries));
-        let mut sections = Sections::new(&mut scratch.names, entries);
         let leads_onward = self.may_recurse && query.flags & RD != 0;
         let routes = self.view.routes.as_ref().unwrap_or(&self.settings.routes);
         let keys = if leads_onward { routes.as_slice() } else { &[] };
         let routes = RoutedDomains { keys, sets: &self.settings.domain_sets };
+        if !self.settings.expired.is_empty() {
+            let owner = scratch.owners.name();
+            if !owner.set(scratch.names.get(qname)) {
+                return Err(Damage("the question"));
+            }
+            if let Some(zone) = closest_zone_for(view, owner, query.qtype, routes, leads_onward)? {
+                let apex = owner.name_at(zone.depth);
+                if self.settings.expired.binary_search_by(|each| each[..].cmp(apex)).is_ok() {
+                    return Ok(Decision::Punt);
+                }
+            }
+        }
+        let entries = recycle(std::mem::take(&mut scratch.entries));
+        let mut sections = Sections::new(&mut scratch.names, entries);
         let (message_id, port) = (u16::from_be_bytes(query.message_id), self.client.port);
         let view_name = self.records_of.as_bytes();
         let asker = Asker { view_name, message_id, port, locate: &|| self.location() };
@@ -276,19 +284,7 @@ impl Exchange<'_> {
 
 fn has_zone(view: &Overlay<'_, '_>, owner: &mut Owner) -> Result<bool, Damage> {
     let depth = owner.depth();
-    Ok(view.enclosing_zone(owner, depth)?.is_some())
-}
-
-/// Whether *qname* is at or below an apex in *expired*.
-fn may_be_expired(qname: &[u8], expired: &[Vec<u8>]) -> bool {
-    let mut rest = qname;
-    while let [size, after @ ..] = rest {
-        if expired.binary_search_by(|apex| apex.as_slice().cmp(rest)).is_ok() {
-            return true;
-        }
-        rest = after.get(usize::from(*size)..).unwrap_or_default();
-    }
-    false
+    Ok(view.enclosing_zone(owner, depth)?.is_some_and(|zone| !is_root_copy(&zone)))
 }
 
 /// Write all sections; false when a required RRset does not fit.

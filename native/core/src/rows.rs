@@ -51,6 +51,8 @@ pub struct ZoneHeader {
     pub pools_id: Option<NonZeroU32>,
     /// Whether any view has a layer.
     pub has_views: bool,
+    /// Whether the zone is transferred from primary servers (`dns_node.dns.zone.owner`).
+    pub is_secondary: bool,
 }
 
 impl ZoneHeader {
@@ -65,6 +67,8 @@ impl ZoneHeader {
         if value.len() < ZONE_OCTETS {
             return Err(SHORT);
         }
+        let kind_octets = usize::from(value.get(ZONE_OCTETS).copied().unwrap_or_default());
+        let origin = value.get(ZONE_OCTETS + 1 + kind_octets + 2..).unwrap_or_default();
         Ok(ZoneHeader {
             zone_id: u32_at(value, 0)?,
             negative_ttl_s: u32_at(value, 10)?,
@@ -74,6 +78,7 @@ impl ZoneHeader {
             layer_id: None,
             pools_id: None,
             has_views: false,
+            is_secondary: origin.starts_with(b"secondary "),
         })
     }
 

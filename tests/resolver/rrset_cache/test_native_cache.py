@@ -65,7 +65,7 @@ def random_operation(rng, question, route, now_s):
         call("put_refresh_failure", question, now_s, errors, is_cd=flag): 8,
         call("find", owner, rrtype, now_s, credibility_min=credibility, **search): 20,
         call("find_alias", owner, now_s, rrtype=rrtype, **search): 10,
-        call("find_refresh_failure", question, now_s, is_cd=flag, route=route): 8,
+        call("find_refresh_failure", question, now_s, is_cd=flag, boundary=route): 8,
         call("read_shared", answer_keys(question), now_s): 5,
         call("sweep", now_s, rng.randrange(40)): 3,
         call("take_learnt"): 2,
@@ -88,7 +88,7 @@ def compare_lookups(reference, core, question, route, now_s, needs_validated):
     assert core.look_up(question, now_s, needs_validated, route) == expected
     state = SimpleNamespace(
         resolver=SimpleNamespace(cache=reference),
-        delegations=SimpleNamespace(route=lambda _: route),
+        responsible=lambda _: SimpleNamespace(boundary=route),
         now_s=now_s,
         validates=needs_validated,
     )
@@ -102,7 +102,7 @@ def compare_failures(reference, cache, question, now_s, is_cd):
     failure = reference.find_failure(question, now_s, is_cd=is_cd)
     assert cache.find_failure(question, now_s, is_cd=is_cd) == failure
     holds = [
-        reference.find_refresh_failure(question, now_s, is_cd=is_cd, route=route)
+        reference.find_refresh_failure(question, now_s, is_cd=is_cd, boundary=route)
         for route in ancestors(question.qname)
     ]
     assert cache.native.has_failure(question, now_s, is_cd) == any([failure, *holds])

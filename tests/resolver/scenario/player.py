@@ -13,11 +13,10 @@ import dns.rdata
 import dns.rdatatype
 import msgspec
 
-from dns_node.dns.answer.lookup import look_up
-from dns_node.dns.answer.sections import Sections
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.native_module import find_module
 from dns_node.resolver.iterator.resolver import Resolver
+from dns_node.resolver.own_zones import OwnData, find_own_data
 from dns_node.resolver.pipeline.admission import Admission, Excess, client_of
 from dns_node.resolver.pipeline.pending_question import is_fruitless, refusal
 from dns_node.resolver.question import (
@@ -182,7 +181,7 @@ class Player:
             is_cd=is_cd,
             wants_steps=self.wants_steps,
             is_refresh=is_refresh,
-            local=self._look_up_own if self.own_zones else None,
+            own_zones=self._look_up_own if self.own_zones else None,
             client=client_of(address) if address else client,
         )
         exchange = self.last = Exchange(resolution, self.now_s, address)
@@ -202,16 +201,13 @@ class Player:
         self.exchanges.append(exchange)
         self._running.append(exchange)
 
-    def _look_up_own(self, question: Question) -> Sections | None:
+    def _look_up_own(self, question: Question) -> OwnData | None:
         """Return what our own zones say, as the worker's shell asks them."""
         zones = [
             zone_from_text(name, text, number)
             for number, (name, text) in enumerate(self.own_zones.items(), 1)
         ]
-        view = DictView(*zones)
-        if view.enclosing_zone(question.qname) is None:
-            return None
-        return look_up(view, question.qname, question.qtype, True)
+        return find_own_data(DictView(*zones), question)
 
     def finish(self, exchange: Exchange) -> Outcome:
         """Let time pass until the exchange has its outcome."""

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::cached_reply::{CachedReply, PREFETCH};
 use crate::clock::{self, Now};
+use crate::closest_zone::is_root_copy;
 use crate::counters::{uncounted_queries, Counter};
 use crate::decision::Decision;
 use crate::name::Owner;
@@ -245,10 +246,12 @@ fn source_of(task: &Task) -> Source {
     }
 }
 
-/// Return whether *name* is in one of our zones. If the store can't tell, Python has to decide.
+/// Return whether *name* is in one of our zones; a copy of the root zone counts only for the root.
+/// If the store can't tell, Python has to decide.
 fn has_zone_of(store: &Store, name: &[u8]) -> bool {
     let mut owner = Owner::default();
     let Some(snapshot) = store.snapshot().filter(|_| owner.set(name)) else { return true };
     let depth = owner.depth();
-    !matches!(snapshot.enclosing_zone(&mut owner, depth), Ok(None))
+    let zone = snapshot.enclosing_zone(&mut owner, depth);
+    !zone.is_ok_and(|zone| zone.is_none_or(|(zone, _)| depth > 0 && is_root_copy(&zone)))
 }

@@ -31,7 +31,11 @@ impl ResolutionState {
     pub(super) async fn begin_descent(&self, question: &Question) -> Result<Descent> {
         // The DS is in the parent zone (RFC 4035 section 3.1.4.1).
         let start = if question.qtype == DS { parent(&question.qname) } else { &question.qname };
-        let delegation = match self.resolver.delegations.deepest(start, self.now()) {
+        let deepest = self.resolver.delegations.deepest(start, self.now());
+        if deepest.as_ref().is_none_or(|known| *known.apex == *ROOT && !known.is_forwarder) {
+            self.require_external(ROOT).await; // Python reads our copy of the root zone.
+        }
+        let delegation = match deepest {
             Some(delegation) => delegation,
             None => self.prime(self.resolver.delegations.table_for(question)).await?,
         };

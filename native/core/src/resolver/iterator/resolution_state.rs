@@ -224,7 +224,7 @@ impl ResolutionState {
     }
 
     /// Continue only if *name* is outside our own zones. Otherwise the resolution falls back.
-    pub(super) async fn require_external(&self, name: &[u8]) {
+    pub async fn require_external(&self, name: &[u8]) {
         let mut name = Some(name.to_vec());
         poll_fn(|_| match name.take() {
             None => Poll::Ready(()),

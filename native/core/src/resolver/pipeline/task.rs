@@ -102,6 +102,10 @@ impl Task {
             if !ResolutionState::is_supported(&request.question) {
                 return Err(Fallback::Question);
             }
+            if purpose == Purpose::Prefetch {
+                // Our zones come before special names. A client's query has been through them.
+                state.require_external(&request.question.qname).await;
+            }
             policy
                 .check(&request, &state.now_s, async |question| state.resolve(question).await)
                 .await

@@ -6,8 +6,10 @@ use serde::Deserialize;
 
 use crate::domain_sets::{DomainSets, RoutedDomains};
 use crate::resolver::policy::rpz_rules::RRset;
-use crate::resolver::question::{ancestors, Name, Outcome, Question, Security, NOERROR, NXDOMAIN};
-use crate::rrtypes::DS;
+use crate::resolver::question::{
+    ancestors, parent, Name, Outcome, Question, Security, NOERROR, NXDOMAIN, ROOT,
+};
+use crate::rrtypes::{A, AAAA, DS, HTTPS};
 
 type Node = BTreeMap<u16, Vec<Vec<u8>>>;
 
@@ -29,6 +31,8 @@ pub struct SpecialNames {
     zones: HashMap<Name, Option<Zone>>,
     /// The keys of the routes, sorted. A route within a zone is resolved normally too.
     routes: Vec<Name>,
+    /// The zone that answers for the addresses of names without a dot, unless they are resolved.
+    short_names: Option<Zone>,
     /// The domains of the routes for sets.
     #[serde(skip)]
     pub sets: DomainSets,
@@ -38,8 +42,12 @@ impl SpecialNames {
     /// Return the answer to *question*, or None for names that are not special.
     pub fn answer(&self, question: &Question) -> Option<Outcome> {
         let Question { qname, qtype } = question;
-        let (apex, zone) = ancestors(qname).find_map(|name| self.zones.get_key_value(name))?;
-        let zone = zone.as_ref()?;
+        let is_short =
+            || matches!(*qtype, A | AAAA | HTTPS) && qname != ROOT && parent(qname) == ROOT;
+        let special = ancestors(qname).find_map(|name| self.zones.get_key_value(name));
+        let (apex, zone) = special
+            .and_then(|(apex, zone)| Some((apex, zone.as_ref()?)))
+            .or_else(|| Some((qname, self.short_names.as_ref().filter(|_| is_short())?)))?;
         let routes = RoutedDomains { keys: &self.routes, sets: &self.sets };
         if ancestors(qname).any(|name| name.len() >= apex.len() && routes.contains(name)) {
             return None;

@@ -11,7 +11,7 @@ use crate::resolver::question::{
 };
 use crate::resolver::validator::anchors::Anchors;
 use crate::resolver::validator::claim::{aged, require, Fetch};
-use crate::resolver::validator::denial::Proof;
+use crate::resolver::validator::denial::{Absence, Proof};
 use crate::resolver::validator::ds_selection::{choose_ds, matching_keys};
 use crate::resolver::validator::keys::{is_supported, ZoneKey};
 use crate::resolver::validator::names::{between, name_text};
@@ -263,6 +263,8 @@ impl<'a, 'f> ChainOfTrust<'a, 'f> {
         if proof.is_insecure_cut() {
             return Ok(self.insecure(zone, proofs.ttl_s(), None));
         }
+        // Python knows whether a domain that does not exist is private.
+        require(proof.absence != Absence::Name && !proofs.are_compact_nxdomain())?;
         Ok(self.no_cut(zone, proofs.ttl_s()))
     }
 

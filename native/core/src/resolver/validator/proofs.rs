@@ -12,7 +12,7 @@ use crate::resolver::validator::names::label_count;
 use crate::resolver::validator::nsec3_proofs::Nsec3Proofs;
 use crate::resolver::validator::records::{parse_nsec, parse_nsec3, Nsec, Nsec3};
 use crate::resolver::validator::signature::{is_expanded, parse_signatures};
-use crate::rrtypes::{NSEC, NSEC3, SOA};
+use crate::rrtypes::{NSEC, NSEC3, NXNAME, SOA};
 
 /// Return the signer that the RRSIGs of *owned* name: *preferred*, or else the closest. It is at or
 /// above the owner, and strictly above with *is_of_parent*. Nothing is verified.
@@ -110,6 +110,14 @@ impl Proofs {
             return Ok(Some(Proof::of(Absence::Name)));
         }
         Ok(self.nsec3_proofs(qname, budget)?.permits_wildcard(qname, encloser))
+    }
+
+    /// Return whether all records mark their names as nonexistent (RFC 9824). One is not enough: it
+    /// could be that of another name, added to a real NODATA proof.
+    pub fn are_compact_nxdomain(&self) -> bool {
+        let nsecs = self.nsecs().into_iter().map(|record| record.types);
+        let mut bit_maps = nsecs.chain(self.nsec3s().map(|record| record.types)).peekable();
+        bit_maps.peek().is_some() && bit_maps.all(|types| types.has(NXNAME))
     }
 
     /// Return the lowest TTL.
