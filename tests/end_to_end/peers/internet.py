@@ -13,7 +13,7 @@ from tests.end_to_end.peers.questions import FAILURE, Question, Result, result_o
 from tests.end_to_end.peers.servers import correct_reply
 from tests.end_to_end.peers.sites import NSEC_SIGNED, TOP_LEVEL_DOMAINS, Site, add
 from tests.resolver.scenario import signed
-from tests.resolver.scenario.zones import parent_of
+from tests.resolver.scenario.zones import Zone, parent_of
 
 
 @dataclass(frozen=True)
@@ -41,6 +41,21 @@ def _build_kind(site: Site) -> None:
     KINDS[site.kind].build(site)
 
 
+def delegate_and_sign(site: Site, above: list[Zone]) -> None:
+    """Sign the zones of *site*, and delegate each from its parent in the site or in *above*."""
+    # Children come first, because a parent signs their DS records.
+    for zone in sorted(site.zones, key=lambda zone: -len(zone.apex)):
+        parent = parent_of(zone, site.zones + above)
+        if parent:
+            add(parent, *site.delegations[zone.apex])
+        if "signed" not in zone.options:
+            continue
+        signed.sign(zone, time.time())
+        if parent and "no-ds" not in zone.options:
+            for rdata in signed.ds_records(zone):
+                parent.put(zone.apex, 3600, DS, rdata.to_text())
+
+
 class Internet:
     """A backbone with the root, the top-level domains and a CDN, and a site for each kind."""
 
@@ -60,23 +75,10 @@ class Internet:
         self.sites = [Site(kind, seed, number) for number, kind in enumerate(kinds, 2)]
         for site in self.sites:
             build(site)
-            self._delegate_and_sign(site)
-        self._delegate_and_sign(self.backbone)
+            delegate_and_sign(site, self.backbone.zones)
+        delegate_and_sign(self.backbone, [])
         self.hints = "".join(f"{line}\n" for line in self.backbone.delegations[dns.name.root])
         self.anchor = signed.ds_records(root)[0]
-
-    def _delegate_and_sign(self, site: Site) -> None:
-        # Children come first, because a parent signs their DS records.
-        for zone in sorted(site.zones, key=lambda zone: -len(zone.apex)):
-            parent = parent_of(zone, site.zones + self.backbone.zones)
-            if parent:
-                add(parent, *site.delegations[zone.apex])
-            if "signed" not in zone.options:
-                continue
-            signed.sign(zone, time.time())
-            if parent and "no-ds" not in zone.options:
-                for rdata in signed.ds_records(zone):
-                    parent.put(zone.apex, 3600, DS, rdata.to_text())
 
     def right_answer(self, site: Site, question: Question) -> Result:
         """Return the result that follows from the zones, whatever their servers send."""

@@ -7,7 +7,8 @@ import contextlib
 import os
 import subprocess
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -63,6 +64,18 @@ class Forwarding:
         return [each + tls_suffix if self.certificate else each for each in self.upstreams]
 
 
+@dataclass(frozen=True)
+class Additions:
+    """Further configuration for the node, BIND and Unbound."""
+
+    settings: dict[str, Any] = field(default_factory=dict)
+    zone_files: tuple[Path, ...] = ()
+    bind_options: str = ""
+    bind_views: tuple[str, ...] = ("",)
+    """The statements of each view."""
+    unbound: str = ""
+
+
 NODE = Resolver("node", 531, 541, "198.18.0.1", "2001:db8::1")
 UNBOUND = Resolver("Unbound", 532, 542, "198.18.0.2", "2001:db8::2")
 BIND = Resolver("BIND", 533, 543, "198.18.0.3", "2001:db8::3")
@@ -73,6 +86,7 @@ RESOLVERS = (NODE, *PEERS)
 ALL_RESOLVERS = (*RESOLVERS, KNOT)
 """Knot Resolver takes part only in the comparison of faults."""
 NO_FORWARDING = Forwarding()
+NO_ADDITIONS = Additions()
 
 
 @contextlib.contextmanager
@@ -83,17 +97,23 @@ def running(
     workers: int,
     peers: Iterable[Resolver] = PEERS,
     forwarding: Forwarding = NO_FORWARDING,
+    additions: Additions = NO_ADDITIONS,
 ) -> Iterator[Cluster]:
     """Run a node and *peers* while the context is open, and yield the node before it is ready."""
     (folder / "hints").write_text(internet.hints)
     (folder / "anchor").write_text(f". 3600 IN DS {internet.anchor}\n")
-    configure = {UNBOUND: _unbound, BIND: _bind, RECURSOR: _recursor, KNOT: _knot}
+    configure = {
+        UNBOUND: partial(_unbound, additions=additions),
+        BIND: partial(_bind, additions=additions),
+        RECURSOR: _recursor,
+        KNOT: _knot,
+    }
     commands = [configure[peer](folder, internet, forwarding) for peer in peers]
-    node = _node(folder, workers, forwarding)
+    node = _node(folder, workers, forwarding, additions)
     node.wrapper = list(namespace.prefix)
     try:
-        node.start(0, zones=[])
-        with _running_programs(namespace, folder, commands):
+        node.start(0, zones=list(additions.zone_files))
+        with running_programs(namespace, folder, commands):
             yield node
     finally:
         node.stop()
@@ -101,7 +121,7 @@ def running(
 
 def running_validators(namespace: Namespace, folder: Path) -> contextlib.AbstractContextManager:
     """Return a context that runs a validating forwarder as a client of each resolver."""
-    return _running_programs(namespace, folder, [_validator(folder, each) for each in RESOLVERS])
+    return running_programs(namespace, folder, [_validator(folder, each) for each in RESOLVERS])
 
 
 def running_router(
@@ -119,13 +139,14 @@ pid-file=
 log-facility=-
 {servers}
 """)
-    return _running_programs(namespace, folder, [["dnsmasq", "-k", "-C", str(path)]])
+    return running_programs(namespace, folder, [["dnsmasq", "-k", "-C", str(path)]])
 
 
 @contextlib.contextmanager
-def _running_programs(
+def running_programs(
     namespace: Namespace, folder: Path, commands: list[list[str]]
 ) -> Iterator[None]:
+    """Run *commands* while the context is open. Their output goes to the file `log`."""
     prefix = list(namespace.prefix)
     if PEERS_TREE:
         prefix += ["unshare", "--mount", "sh", "-ec", _ENTER_TREE, "sh", PEERS_TREE, str(folder)]
@@ -140,16 +161,21 @@ def _running_programs(
         yield
 
 
-def _node(folder: Path, workers: int, forwarding: Forwarding) -> Cluster:
+def _node(folder: Path, workers: int, forwarding: Forwarding, additions: Additions) -> Cluster:
     recursion: dict[str, Any] = {
         "root_hints": f"{folder}/hints",
         "trust_anchors": f"{folder}/anchor",
+        **additions.settings.get("recursion", {}),
     }
     if upstreams := forwarding.addresses(NODE, f":853#{UPSTREAM_NAME}"):
         recursion.update(
             mode="forwarding", upstreams=upstreams, reserve_upstreams=forwarding.reserves
         )
-    settings = {"access": {"recursion": ["127.0.0.0/8"]}, "recursion": recursion}
+    settings = {
+        **additions.settings,
+        "access": {"recursion": ["127.0.0.0/8"]},
+        "recursion": recursion,
+    }
     listener = {"query_loc": f"127.0.0.1:{NODE.port}"}
     node = Cluster(folder / "node", 1, workers, settings, {0: listener})
     if forwarding.certificate:
@@ -157,13 +183,15 @@ def _node(folder: Path, workers: int, forwarding: Forwarding) -> Cluster:
     return node
 
 
-def _unbound(folder: Path, internet: Internet, forwarding: Forwarding) -> list[str]:
+def _unbound(
+    folder: Path, internet: Internet, forwarding: Forwarding, additions: Additions
+) -> list[str]:
     lines = [f"outgoing-interface: {UNBOUND.ipv4}", f"outgoing-interface: {UNBOUND.ipv6}"]
     if forwarding.certificate:
         lines += [f'tls-cert-bundle: "{forwarding.certificate}"', "tls-upstream: yes"]
     if upstreams := forwarding.addresses(UNBOUND, f"@853#{UPSTREAM_NAME}"):
         lines += ["forward-zone:", 'name: "."', *(f"forward-addr: {each}" for each in upstreams)]
-    return _unbound_at(folder, UNBOUND.port, "\n".join(lines))
+    return _unbound_at(folder, UNBOUND.port, "\n".join([*lines, additions.unbound]))
 
 
 def _unbound_at(folder: Path, port: int, lines: str) -> list[str]:
@@ -204,10 +232,16 @@ forward-addr: 127.0.0.1@{resolver.port}"""
     return _unbound_at(folder, resolver.validator_port, lines)
 
 
-def _bind(folder: Path, internet: Internet, forwarding: Forwarding) -> list[str]:
+def _bind(
+    folder: Path, internet: Internet, forwarding: Forwarding, additions: Additions
+) -> list[str]:
     fields, _, digest = internet.anchor.to_text().rpartition(" ")
     upstreams = "; ".join(forwarding.addresses(BIND))
     forwarders = f"forward only; forwarders {{ {upstreams}; }};" if upstreams else ""
+    views = "\n".join(
+        f'view v{number} {{ zone "." {{ type hint; file "hints"; }}; {statements} }};'
+        for number, statements in enumerate(additions.bind_views)
+    )
     path = folder / "named.conf"
     path.write_text(f"""options {{
     directory "{folder}";
@@ -221,10 +255,11 @@ def _bind(folder: Path, internet: Internet, forwarding: Forwarding) -> list[str]
     dnssec-validation yes;
     max-cache-size 64m;
     {forwarders}
+    {additions.bind_options}
 }};
 controls {{ }};
 trust-anchors {{ . static-ds {fields} "{digest}"; }};
-zone "." {{ type hint; file "hints"; }};
+{views}
 """)
     return ["named", "-g", "-n", "1", "-c", str(path)]
 
