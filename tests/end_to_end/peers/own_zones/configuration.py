@@ -7,7 +7,7 @@ from pathlib import Path
 
 import dns.name
 from dns.name import Name
-from dns.rdatatype import DS, SOA, A
+from dns.rdatatype import DS, NS, SOA, A
 
 from tests.end_to_end.peers.own_zones.scene import OFFICE, Route, Scene, Setup
 from tests.end_to_end.peers.resolvers import Additions
@@ -105,13 +105,20 @@ def _bind_view(scene: Scene, own: list[Setup], routes: list[Route]) -> str:
     for zone in (each.zone for each in own):
         file = f"own-{zone.apex}zone"
         lines.append(f'zone "{zone.apex}" {{ type primary; file "{file}"; forwarders {{ }}; }};')
+        cuts = list(filter(zone.is_cut, zone.nodes))
         if zone.apex in insecure:  # An exception would also cover the anchors below it.
             insecure.remove(zone.apex)
-            insecure += [cut for cut in filter(zone.is_cut, zone.nodes) if cut not in anchors]
+        else:  # A stub zone hides the parent's DS records from the validator.
+            cuts = [each.domain for each in routes if each.kind == "stub" and each.domain in cuts]
+        anchors |= {cut: ds[0] for cut in cuts if (ds := zone.find(cut, DS))}
+        insecure += [cut for cut in cuts if cut not in anchors]
     for route in routes:
-        how = f"type forward; forward only; forwarders {{ {route.address}; }};"
-        if route.kind == "stub":
-            how = f"type static-stub; server-addresses {{ {route.address}; }}; forwarders {{ }};"
+        stub = f"type static-stub; server-addresses {{ {route.address}; }};"
+        how = f"{stub} forwarders {{ }};"
+        if route.kind == "forward":
+            # A zone that denies the domain would hide a forward zone, but not a stub zone.
+            how = stub if route.is_private else "type forward;"
+            how += f" forward only; forwarders {{ {route.address}; }};"
         lines.append(f'zone "{route.domain}" {{ {how} }};')
     for zone in scene.copies:
         primaries = f"primaries {{ 127.0.0.1 port {PRIMARY_PORT}; }};"
@@ -136,9 +143,9 @@ def _unbound(scene: Scene, own: list[Setup], routes: list[Route]) -> str:
     for zone in (each.zone for each in own):
         lines.append(f'auth-zone:\nname: "{zone.apex}"\nzonefile: "own-{zone.apex}zone"')
         lines.append("for-downstream: no")
-        for cut in filter(zone.is_cut, zone.nodes):
-            glue = next(node for name, node in zone.nodes.items() if name.parent() == cut)
-            servers[cut] = "stub", glue[A][0]
+        # Without stub zones, the upstream would win over the zone and its delegations.
+        for cut in zone.apex, *filter(zone.is_cut, zone.nodes):
+            servers[cut] = "stub", zone.find(zone.find(cut, NS)[0].target, A)[0]
     servers |= {each.domain: (each.kind, each.address) for each in routes}
     for name, (kind, address) in servers.items():
         lines.append(f'{kind}-zone:\nname: "{name}"\n{kind}-addr: {address}')

@@ -73,7 +73,8 @@ async def _compare(
         await _wait_for_zones(NODE.port, own + copies)
         await _wait_for_zones(BIND.port, own)
         results = await asyncio.gather(*map(ask_all, RESOLVERS))
-    return [Comparison(*row) for row in zip(scene.asks, *results, strict=True)]
+    rows = zip(scene.asks, *results, strict=True)
+    return [Comparison(*row) for row in rows if not row[0].question.client.is_cd]
 
 
 async def _wait_for_zones(port: int, apexes: list[dns.name.Name]) -> None:

@@ -2,6 +2,7 @@
 
 import random
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 import dns.flags
@@ -24,6 +25,7 @@ PRIVATE_DOMAINS = {
     "internal": "s{}.internal.",
     "lan": "s{}.lan.",
     "home": "s{}.home.arpa.",
+    "top": "s{}.",
     "reverse": "{}.10.in-addr.arpa.",
 }
 KINDS = (
@@ -42,11 +44,13 @@ ZONE_QUESTIONS = (
     "denied A", "@ DS", "@ SOA", "@ DNSKEY", "www DS",
 )  # fmt: skip
 QUESTIONS_PER_SETUP = 30
+CLIENTS = (Client.PLAIN, Client.DO) * 4 + (Client.CD_DO,)
+"""A client with CD accepts any data, and only serves to fill the cache."""
 
 
 @dataclass(frozen=True)
 class Route:
-    """A route. *is_private*: its domain is not in the public DNS, nor below an own zone."""
+    """A route. *is_private*: the zone above denies that its domain exists."""
 
     domain: Name
     kind: str
@@ -90,7 +94,7 @@ class _PrivateSite(Site):
 class Scene:
     """An Internet and the set-ups of one seed. Every third seed forwards to an upstream."""
 
-    def __init__(self, seed: int):
+    def __init__(self, seed: int, kinds: Sequence[str] = KINDS):
         self._seed = seed
         self._rng = random.Random(seed)
         self.workers = 1 + seed % 2
@@ -98,7 +102,7 @@ class Scene:
         self.asks: list[Ask] = []
         self.copies: list[Zone] = []
         self.sites: list[Site] = []
-        self.internet = Internet(seed, ("arpa", *KINDS, "victim"), self._build, LINES[0])
+        self.internet = Internet(seed, ("arpa", *kinds, "victim"), self._build, LINES[0])
         self.sites += [self.internet.backbone, *self.internet.sites]
         public = [
             zone for site in (self.internet.backbone, *self.internet.sites) for zone in site.zones
@@ -144,9 +148,13 @@ class Scene:
                 self.sites[-1].servers[0].zones.clear()
             zones = own
             setup.zone, setup.is_for_all = own[0], rng.random() < 0.6
-            if rng.random() < 0.5:
-                child = rng.choice(own[1:])
-                zones = zones + self._route(setup, child.apex, _options(child), rng)
+            chance, child = rng.random(), rng.choice(own[1:])
+            if chance < 0.5:
+                zones = own + self._route(setup, child.apex, _options(child), rng)
+            elif chance < 0.75:
+                above = rng.choice([each for each in own if b"wrong" not in each.apex.labels])
+                domain = dns.name.from_text("routed", above.apex)
+                zones = own + self._route(setup, domain, rng.choice(ANY_SIGNING), rng)
         elif role == "route":
             options = rng.choice(("", "signed", "signed", "signed alg=15"))
             zones += self._route(setup, setup.apex, options, rng)
@@ -164,7 +172,7 @@ class Scene:
         zones = self._private_tree(setup, domain, options, 1)
         kind, site = rng.choice(("forward", "stub")), self.sites[-1]
         address = _resolver(site, zones) if kind == "forward" else site.servers[0].ipv4
-        is_private = setup.zone is None and not setup.is_public
+        is_private = domain[0] == b"routed" or not (setup.zone or setup.is_public)
         is_for_all = setup.is_for_all and rng.random() < 0.6
         setup.route = Route(domain, kind, address, is_private, is_for_all)
         return zones
@@ -184,7 +192,8 @@ class Scene:
             add(aliases, f"{label}-{number} CNAME {label}.{rng.choice(zones).apex}")
             texts.append(f"{label}-{number}.{aliases.apex} A")
         label, parent = apex[0].decode(), apex.parent()
-        texts += [f"{each}.{parent} A" for each in (label[:-1] + "-0", label + "0", "stray")]
+        strays = label[:-1] + "-0", label + "-0", "stray"
+        texts += [f"{dns.name.from_text(each, parent)} A" for each in strays]
         texts += [f"{parent} A", f"{parent} DS", f"{apex} DS", f"stray.{apex[-2].decode()}0. A"]
         texts += [f"to-{zone.apex[0].decode()}.{apex} A" for zone in zones[1:4]]
         for name, rrtype in map(str.split, texts):
@@ -193,7 +202,7 @@ class Scene:
             )
 
     def _ask(self, setup: Setup, name: Name, rrtype: int) -> Ask:
-        question = Question(name, rrtype, self._rng.choice((Client.PLAIN, Client.DO)))
+        question = Question(name, rrtype, self._rng.choice(CLIENTS))
         return Ask(setup, question, self._rng.choice((OFFICE, OFFICE, OUTSIDE)))
 
     def _copy(self, original: Zone, cut: Name, state: str) -> Zone:
