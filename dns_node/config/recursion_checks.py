@@ -9,7 +9,6 @@ from dns_node.config.recursion import RecursionSection, RouteSection
 from dns_node.config.upstream import SCHEMES, Upstream
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import Problem
-from dns_node.wire.private_domains import PRIVATE_DOMAINS
 from dns_node.wire.transport import TLS, UDP, Transport
 
 
@@ -37,8 +36,6 @@ def check_recursion(
     for each in _server_lists(recursion, views):
         found += [*_check_families(recursion, each), *_check_loops(each, nodes)]
         found += _check_clear_text(each)
-    for path, routes in _route_lists(recursion, views):
-        found += _check_validation(recursion, path, routes)
     return list(dict.fromkeys(found))
 
 
@@ -152,20 +149,3 @@ def _answers_at(node: NodeEntry, place: Address) -> bool:
         and (listener.port, listener.is_ipv6) == (place.port, place.is_ipv6)
         for listener in (*node.query_loc, *node.tls_loc, *node.https_loc, *node.quic_loc)
     )
-
-
-def _check_validation(
-    recursion: RecursionSection, path: str, routes: tuple[RouteSection, ...]
-) -> Iterator[Problem]:
-    if not recursion.validation or recursion.trust_anchors:
-        return
-    for route in routes:
-        name = route.suffix.removesuffix(".")
-        is_exempt = not route.validation or any(
-            anchor == "." or f".{route.suffix}".endswith(f".{anchor}")
-            for anchor in recursion.negative_trust_anchors
-        )
-        if name.rpartition(".")[2] in PRIVATE_DOMAINS and not is_exempt:
-            what = f"answers for {name} fail DNSSEC validation, since the name is not public."
-            hint = 'Give its route validation=off, which is "validation": false in JSON.'
-            yield Problem(path, what, hint)

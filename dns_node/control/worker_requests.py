@@ -9,6 +9,7 @@ from typing import Literal
 
 from msgspec import Struct, field
 
+from dns_node.config.recursion import RouteSection
 from dns_node.query_log.query_filter import QueryFilter
 
 
@@ -75,6 +76,28 @@ class CheckExistence(_Request, frozen=True, tag="exists"):
     timeout_s: float = field(name="patience_s")
 
 
+class TryRoute(_Request, frozen=True, tag="try route"):
+    """Asks a worker for the `RouteResult` of *route* for the clients of *view*, within *timeout_s*.
+    With *is_only_validation*, its servers are not asked if unsigned answers would be accepted."""
+
+    route: RouteSection
+    timeout_s: float
+    view: str = ""
+    is_only_validation: bool = False
+
+
+class RouteResult(Struct, frozen=True):
+    """Whether a name in the route's domain *is_answered*, whether the route *fails_validation*, and
+    the *reason* for a failure, if known. *is_bogus*: an answer has failed already. *is_hidden*: one
+    of our zones answers in place of the route."""
+
+    is_answered: bool = False
+    fails_validation: bool = False
+    reason: str = ""
+    is_bogus: bool = False
+    is_hidden: bool = False
+
+
 class ListPolicyZones(_Request, frozen=True, tag="policy"):
     """Report the policy zones in use."""
 
@@ -112,6 +135,7 @@ ResolverRequest = (
     | AnswerQuery
     | FindHostName
     | CheckExistence
+    | TryRoute
     | ListPolicyZones
     | ListUpstreams
     | ListLostServers

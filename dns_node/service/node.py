@@ -97,6 +97,7 @@ class NodeApi:
             keys=lambda: member.keys.keys,
             awaits_keys=self.awaits_keys,
             find_known=KnownDomains(self.ask_workers, self.clock.monotonic).find,
+            ask_workers=self.ask_workers,
             is_mute=member.is_mute,
             host=host,
         )

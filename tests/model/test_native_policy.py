@@ -44,7 +44,7 @@ NAMES = [start + domain for domain in DOMAINS for start in ("", "www.", "ad1.www
 RARE_NAMES = [
     "", "localhost", "a.localhost", "a.local", "test", "home.arpa", "a.home.arpa", "ipv4only.arpa",
     "_dns.resolver.arpa", "1.0.0.127.in-addr.arpa", "1.10.in-addr.arpa", r"a\.b\200.shop.com",
-    "*.ads.com", "a." * 122 + "ads.com",
+    "*.ads.com", "printer", "a." * 122 + "ads.com",
 ]  # fmt: skip
 RDATAS = {
     "A": ["8.8.8.8", "8.8.4.4", "9.9.9.9", "10.0.0.1", "172.31.0.1", "172.32.0.1", "32.2.10.0"],
@@ -101,6 +101,7 @@ def random_zone(rng, apex):
 def random_policy(rng, safe_search):
     settings = PolicySettings(
         has_special_names=rng.random() < 0.9,
+        resolves_short_names=rng.random() < 0.5,
         routes=rng.choice([(), (parse_name("a.home.arpa."), parse_name("in-addr.arpa."))]),
         private_networks=rng.choice([(), PRIVATE, PRIVATE, ("::/0",)]),
         private_names=(parse_name("shop.com."),),

@@ -33,7 +33,7 @@ class Evaluate:
         self.verdicts = 0
         self.anchors = SimpleNamespace(closest=lambda name: b"\0")
 
-    def validate(self, claim, budget, now_s):
+    def validate(self, claim, budget, now_s, trust):
         for need in self.needs:
             self.met.append((yield Wanted(need)))
         self.verdicts += 1
@@ -58,7 +58,7 @@ class Evaluate:
     def is_validated_from(self, zone, name, now_s):
         return False
 
-    def explain(self, name, now_s):
+    def explain(self, name, now_s, trust):
         return ()
 
 

@@ -147,9 +147,10 @@ def test_one_upstream_that_strips_signatures_beside_a_good_one_raises_no_alarm()
     assert node.resolve_new(1) == {0}
 
 
-def test_a_private_route_that_lacks_its_negative_trust_anchor_is_named():
-    node = Node(f"route corp. forward {ROUTER}\nzone corp. at {ROUTER} undelegated\n  * A 10.0.0.1")
-    assert node.resolve_new(UNANSWERED_MIN, "corp.") == {2}
+def test_an_unsigned_route_for_a_name_that_exists_publicly_is_named():
+    zone = f"zone corp.example. at {ROUTER} undelegated\n  * A 10.0.0.1"
+    node = Node(f"route corp.example. forward {ROUTER}\n{zone}")
+    assert node.resolve_new(UNANSWERED_MIN, "corp.example.") == {2}
     assert node.resolve_new(1) == {0}
     assert node.alarms() == [Cause.UNSIGNED_ROUTE]
 

@@ -164,9 +164,9 @@ def test_one_lookup_finds_all_servers_that_the_hoster_has_glue_for():
 def test_more_servers_of_a_zone_in_use_are_looked_up_in_the_background():
     world, resolver = hosted_world("a.example.", "b.example.")
     world.play(resolver, question("a.site."))
-    assert not list(resolver.look_up_more_servers(world.now_s, None)), "it was asked only once"
+    assert not list(resolver.look_up_more_servers(world.now_s)), "it was asked only once"
     assert took(world.play(resolver, question("b.site.")), 0.15)
-    [lookup] = resolver.look_up_more_servers(world.now_s, None)
+    [lookup] = resolver.look_up_more_servers(world.now_s)
     [ask] = lookup.begin(world.now_s)
     reply = world.hosts[ask.server.address].answer(ask.query, ask.transport)
     lookup.feed(Replied(ask.number, reply, 0.01), world.now_s)

@@ -22,7 +22,7 @@ down CNAME www.cut
 cut NS ns.cut
 ns.cut A 192.0.2.77
 """
-zone_of_ours = partial(find_own_data, DictView(zone_from_text("ours.", "$TTL 60" + OURS, 1)))
+zone_of_ours = partial(find_own_data, DictView(zone_from_text("ours.", OURS, 1)))
 
 
 def ask(name: str):

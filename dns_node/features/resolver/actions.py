@@ -354,10 +354,10 @@ def _explain_failure(rcode: str, errors: list[tuple[int, str]]) -> tuple[str, st
     failure = failure_text(rcode, extended_error_text(*errors[0]) if errors else None)
     if any(code in _NOT_VALID for code, _ in errors):
         return failure, (
-            "DNSSEC validation failed. Private names in a public domain need a route with validation=off. If a "
-            "public domain has broken signatures, add it to recursion.negative_trust_anchors. If "
-            "all names fail, use upstreams that pass signatures on, or turn off "
-            "recursion.validation."
+            "DNSSEC validation failed. Private names in a public domain need a route with "
+            "validation=off. If a public domain has broken signatures, add it to "
+            "recursion.negative_trust_anchors. If all names fail, use upstreams that pass "
+            "signatures on, or turn off recursion.validation."
         )
     if rcode == "REFUSED":
         return failure, "Check that access.query, access.recursion and the views admit this client."

@@ -3,22 +3,25 @@
 from dataclasses import replace
 from typing import Any, Final
 
-from msgspec import Struct
+from msgspec import Struct, convert
+from twisted.internet.defer import ensureDeferred
 
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.route_names import is_set_key
 from dns_node.config.section import read_section
 from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import Upstream
+from dns_node.control.worker_requests import RouteResult, TryRoute
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.resolver.from_config import bootstrap_settings, resolver_settings
-from dns_node.resolver.pipeline.server_trial import Candidate, Verdict, try_servers
+from dns_node.resolver.pipeline.server_trial import ONLY_OWN_NAMES, Candidate, Verdict, try_servers
 from dns_node.resolver.question import Server, UrlServer
 from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.reports.failing_routes import WORKER_S, describe_failure
 from dns_node.wire.names import ROOT, name_text
 
 SERVERS_MAX: Final = 32
@@ -58,7 +61,8 @@ class TriedServers(Struct):
     is_survey=True,
 )
 async def try_upstreams(call: Call[object, Trial]) -> TriedServers:
-    """Send one test query to each server, and report the results. Changes nothing."""
+    """Send test queries to each server, and report the results. The servers of routes are asked
+    through the resolver. Changes nothing."""
     now, node = call.api.settings.recursion, call.api.launch.node
     section = _read(call.body)
     candidates = _candidates(section, now)
@@ -67,10 +71,14 @@ async def try_upstreams(call: Call[object, Trial]) -> TriedServers:
     obstacles = {one: why for one in candidates if (why := _find_obstacle(one, now, own))}
     asked = [one for one in candidates if one not in obstacles]
     lookups = bootstrap_settings(replace(now, routes=section.routes or now.routes))
+    trials = _route_trials(section, asked)
+    resolved = {one: ensureDeferred(_try_route(call, trial)) for one, trial in trials.items()}
     found = (
         await try_servers(call.api.world, call.api.reactor, asked, lookups, own) if asked else ()
     )
     verdicts = dict(zip(asked, found, strict=True))
+    for one, result in resolved.items():
+        verdicts[one] = _as_for_clients(verdicts[one], trials[one], await result)
     rows = []
     for one in candidates:
         verdict = verdicts.get(one) or Verdict(False, obstacles[one])
@@ -79,6 +87,43 @@ async def try_upstreams(call: Call[object, Trial]) -> TriedServers:
             TriedServer(_text(one.server), suffix, verdict.works, verdict.text, verdict.time_ms)
         )
     return TriedServers(call.api.node_id, rows)
+
+
+def _route_trials(section: RecursionSection, asked: list[Candidate]) -> dict[Candidate, TryRoute]:
+    """Return, for each *asked* server of a domain, the test of a route with only that server."""
+    found = {}
+    for route in section.routes:
+        for server in route.servers:
+            alone = replace(route, servers=(server,))
+            (one,) = _route_candidates(RecursionSection(routes=(alone,)))
+            if one in asked and one.suffix != ROOT:
+                found[one] = TryRoute(alone, one.timeout_s)
+    return found
+
+
+async def _try_route(call: Call[object, Trial], trial: TryRoute) -> RouteResult | None:
+    """Return the result of *trial*, or None if this node has no resolver."""
+    replies = await call.api.ask_workers(trial, trial.timeout_s + WORKER_S, 0)
+    results = (convert(each, RouteResult) for each in replies.values() if "is_answered" in each)
+    return next(results, None)
+
+
+def _as_for_clients(direct: Verdict, trial: TryRoute, result: RouteResult | None) -> Verdict:
+    """Return the verdict that follows from the resolver's *result*. The *direct* query knows best
+    why a server does not answer."""
+    if result is None:
+        return direct
+    if result.is_hidden:
+        return Verdict(False, "Not asked: a zone of this cluster answers for this domain.")
+    if result.is_answered and not result.fails_validation:
+        return direct if direct.works else Verdict(True, "It answers.", direct.time_ms)
+    if result.fails_validation and (direct.works or result.is_bogus):
+        text = f"It answers, but {describe_failure(trial, result).text}"
+        return Verdict(False, text, direct.time_ms)
+    if direct.works and direct.text != ONLY_OWN_NAMES:
+        text = f"It answers, but clients get SERVFAIL: {result.reason or 'its replies are errors'}."
+        return Verdict(False, text, direct.time_ms)
+    return direct
 
 
 def _text(server: Server) -> str:
@@ -109,19 +154,23 @@ def _candidates(section: RecursionSection, now: RecursionSection) -> list[Candid
             needs_signatures=is_root_validated,
         )
         for server in settings.upstreams
-    ] + [
+    ] + _route_candidates(section)
+    if len(found) > SERVERS_MAX:
+        raise ActionError.of(Code.INVALID, f"At most {SERVERS_MAX} servers can be tried at once.")
+    return list(dict.fromkeys(found))
+
+
+def _route_candidates(section: RecursionSection) -> list[Candidate]:
+    return [
         Candidate(
             server,
             server.transport_for(route.transport),
             ROOT if is_set_key(route.suffix) else route.suffix,
             route.is_stub,
         )
-        for route in settings.routes
+        for route in resolver_settings(section).routes
         for server in route.servers
     ]
-    if len(found) > SERVERS_MAX:
-        raise ActionError.of(Code.INVALID, f"At most {SERVERS_MAX} servers can be tried at once.")
-    return list(dict.fromkeys(found))
 
 
 def _find_obstacle(candidate: Candidate, now: RecursionSection, own: OwnAddresses) -> str:

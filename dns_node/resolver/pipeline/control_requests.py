@@ -22,6 +22,7 @@ from dns_node.control.worker_requests import (
     ManageAnchors,
     ManageCache,
     ResolverRequest,
+    TryRoute,
 )
 from dns_node.resolver.cache.invalidations import Invalidation
 from dns_node.resolver.cache.negative_answers import WHOLE_NAME
@@ -36,6 +37,7 @@ from dns_node.resolver.pipeline.existing_names import check_existence
 from dns_node.resolver.pipeline.explain import explain
 from dns_node.resolver.pipeline.housekeeping import SLOTS_MAX
 from dns_node.resolver.pipeline.own_queries import answer_in_no_view, find_host_name
+from dns_node.resolver.pipeline.route_trial import try_route
 from dns_node.resolver.pipeline.view_pipelines import Pipelines
 from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.resolver.question import Server, UrlServer
@@ -94,6 +96,8 @@ def _dispatch(resolving: Resolving, request: ResolverRequest, answer: SendReply)
             explain(resolving, request, answer)
         case CheckExistence():
             check_existence(pipelines.of_any_client(settings), resolving, request, answer)
+        case TryRoute():
+            try_route(resolving, request, answer)
         case ManageCache():
             answer(_manage_cache(resolving, pipelines, request))
         case ListUpstreams():

@@ -36,14 +36,21 @@ from dns_node.resolver.pipeline.explain_views import (
 )
 from dns_node.resolver.pipeline.pipeline import Pipeline
 from dns_node.resolver.pipeline.shared_questions import SharedQuestion
-from dns_node.resolver.policy.decision import Answered, Decision, Dropped, PolicyRequest, Resolve
+from dns_node.resolver.policy.decision import (
+    Answered,
+    Decision,
+    Dropped,
+    PolicyRequest,
+    Resolve,
+    is_bogus,
+)
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.resolver.responsibility import Source
 from dns_node.resolver.trace import BLOCKED, COST, DIAGNOSIS, joined, trace_line
 from dns_node.resolver.upstreams.server_sets import SetReport
 from dns_node.system.world import Clock, World
 from dns_node.wire.codes import RD, REFUSED
-from dns_node.wire.edns_codes import NSEC_MISSING, RRSIGS_MISSING
+from dns_node.wire.edns_codes import RRSIGS_MISSING, SIGNATURE_EXPIRED, SIGNATURE_NOT_YET_VALID
 from dns_node.wire.names import ROOT, name_text, parse_name
 from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrtypes import CNAME, SOA
@@ -252,7 +259,7 @@ class _Explanation:
             yield trace_line("the route for {name:found} is more specific, and applies", domain)
         elif source is Source.SPECIAL_NAME and domain not in self._pipeline.policy.special.zones:
             yield trace_line(
-                "names without a dot are not resolved: recursion.policy.resolve_short_names is false"
+                "the name has no dot, and recursion.policy.resolve_short_names is false"
             )
         elif source is Source.SPECIAL_NAME:
             yield trace_line(
@@ -332,26 +339,25 @@ class _Explanation:
     def _private_lines(self, outcome: Outcome) -> Iterator[Message]:
         """Yield the remedy if a route's servers or a private upstream have sent an unsigned answer
         for a domain that is signed on the Internet."""
-        if not any(error.code in (RRSIGS_MISSING, NSEC_MISSING) for error in outcome.errors):
+        codes = {error.code for error in outcome.errors}
+        if not is_bogus(outcome) or codes & {SIGNATURE_EXPIRED, SIGNATURE_NOT_YET_VALID}:
             return
-        resolver, view = (
-            self._pipeline.resolver,
-            self._asking.settings.views.section(self._asking.client.view_name),
-        )
+        resolver = self._pipeline.resolver
         used = resolver.server_set_for(self._question)
         upstreams = used.delegation.servers if used and not used.is_root else ()
+        private = [each.server.endpoint for each in upstreams if each.is_private]
         if (key := resolver.route_key(self._question)) != ROOT:
             command = f"ROUTE set {route_text(key)} validation=off"
-        elif private := [each.server for each in upstreams if each.is_private]:
-            command = f"ROUTE add DOMAIN {private[0].endpoint} validation=off"
+        elif private and RRSIGS_MISSING in codes:
+            command = f"ROUTE add DOMAIN {private[0]} validation=off"
         else:
             return
+        view = self._asking.settings.views.section(self._asking.client.view_name)
         if view is not None and view.routes is not None:
             command += f" view={view.name}"
         text = "remedy: if these are private names, turn off their validation: {command}"
-        yield trace_line(
-            text, command, code=DIAGNOSIS, fallback="remedy: a route with validation=off"
-        )
+        short = "remedy: private names need a route with validation=off"
+        yield trace_line(text, command, code=DIAGNOSIS, fallback=short)
 
     def _named(self, lost: SetReport) -> SetReport:
         """Return *lost*, the report about a set of failing servers, labelled with the client's view

@@ -21,7 +21,8 @@ from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.resolver.upstreams.random_numbers import RandomBits
 from dns_node.resolver.upstreams.streams import Streams
 from dns_node.system.world import World
-from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, RA, TC
+from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, RA, REFUSED, TC
+from dns_node.wire.edns_codes import EDE, NOT_READY
 from dns_node.wire.names import ROOT, name_text
 from dns_node.wire.rrtypes import NS, RRSIG, SOA
 from dns_node.wire.transport import Transport
@@ -29,6 +30,7 @@ from dns_node.wire.transport import Transport
 TIMEOUT_S: Final = 3.0
 NAMED_TIMEOUT_S: Final = 8.0
 PAYLOAD_OCTETS: Final = 1232
+ONLY_OWN_NAMES: Final = "It answers only for the names that it knows."
 
 _log = logging.getLogger("dns_node.recursion")
 
@@ -119,6 +121,12 @@ def evaluate(candidate: Candidate, event: Event) -> tuple[bool, str]:
     except WireError:
         return False, "Its reply is malformed."
     name = "the root zone" if candidate.suffix == ROOT else name_text(candidate.suffix)[:-1]
+    error = b"" if reply.edns is None else reply.edns.options.get(EDE, b"")
+    if candidate.suffix != ROOT and (reply.rcode, int.from_bytes(error[:2])) == (
+        REFUSED,
+        NOT_READY,
+    ):
+        return True, ONLY_OWN_NAMES  # This is what dnsmasq sends if it has no upstream.
     if reply.rcode not in (NOERROR, NXDOMAIN):
         rcode = dns.rcode.to_text(dns.rcode.Rcode.make(reply.rcode))
         return False, f"It answers {rcode} when asked for {name}."

@@ -20,6 +20,7 @@ from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
+from dns_node.control.worker_requests import TryRoute
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.service.changes.domain_guard import may_make_zones
@@ -39,6 +40,7 @@ from dns_node.service.reports.consequences import (
     find_unseen,
 )
 from dns_node.service.reports.extent import Extent, compute_extent
+from dns_node.service.reports.failing_routes import AskWorkers, find_trials, warn_of_failing_routes
 from dns_node.service.reports.hiding_warnings import describe_hiding
 from dns_node.service.reports.replaced import as_in_force, find_replaced
 from dns_node.service.reports.unanswered import find_hiding, is_harmless, is_quick
@@ -90,8 +92,9 @@ class Reports:
         host: Callable[[], Host],
         world: World,
         reactor: Any,
+        ask_workers: AskWorkers | None,
     ):
-        self._world, self._reactor = world, reactor
+        self._world, self._reactor, self._ask_workers = world, reactor, ask_workers
         self._machine, self._settings, self._now_ms = machine, settings, now_ms
         self._validation, self._host = validation, host
         self.recent = RecentHistory()
@@ -111,8 +114,12 @@ class Reports:
         if not answer.has_changed:
             return answer
         if actor.interface not in _UNEXAMINED_INTERFACES:
+            trials: list[TryRoute] = []
             with suppress(StoreError):  # The change is already applied.
-                answer = await self._examine(actor, answer, options)
+                answer = await self._examine(actor, answer, options, trials)
+            if trials and self._ask_workers is not None:
+                warnings = await warn_of_failing_routes(self._ask_workers, trials)
+                answer = structs.replace(answer, consequences=(*answer.consequences, *warnings))
             # The console's reply goes to the same screen as the log.
             if answer.consequences and actor.interface != "console":
                 _log_warnings(actor, answer)
@@ -121,8 +128,11 @@ class Reports:
                 answer = await self._measure(actor, answer)
         return answer
 
-    async def _examine(self, actor: Actor, answer: Done, options: Options) -> Done:
-        """Add to *answer* what follows from its history row, in another thread if that is slow."""
+    async def _examine(
+        self, actor: Actor, answer: Done, options: Options, trials: list[TryRoute]
+    ) -> Done:
+        """Add to *answer* what follows from its history row, in another thread if that is slow. Add
+        the tests of new routes to *trials*."""
         settings, is_thorough = self._settings(), actor.interface in _CONSOLES
         is_detailed = actor.interface in _DETAILED_INTERFACES
         # Only rules depend on the time.
@@ -139,6 +149,7 @@ class Reports:
                 )
             found += self._validation.mistakes(change)
             if is_detailed:
+                trials.extend(find_trials(row) if row.settings else ())
                 shown = actor.read_filter(now_ms)
                 replaced = find_replaced(snapshot, row, shown, options, settings)
             has_effect = None

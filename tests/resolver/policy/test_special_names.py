@@ -2,11 +2,20 @@
 
 import pytest
 
+from dns_node.resolver.policy.decision import PolicyRequest
+from dns_node.resolver.policy.policy import Policy, PolicySettings
 from dns_node.resolver.policy.special_names import SpecialNames
+from dns_node.resolver.responsibility import Source
 from dns_node.wire.names import parse_name
 from tests.resolver.policy.outcomes import lines, question
 
 NAMES = SpecialNames()
+
+
+def is_special(text, qtype="A", without=(), routes=(), **more):
+    settings = PolicySettings(without_special_names=tuple(without), routes=tuple(routes), **more)
+    request = PolicyRequest(question(text, qtype))
+    return Policy(settings).responsible(request).source is Source.SPECIAL_NAME
 
 
 def ask(text, qtype="A", names=NAMES):
@@ -88,9 +97,9 @@ def test_rfc9462_4_resolver_arpa_has_no_designated_resolvers_to_tell():
 )
 @pytest.mark.parametrize("key", ["without", "routes"])
 def test_names_can_be_excluded_below_and_above_a_special_name(key, listed, resolved, kept):
-    names = SpecialNames(**{key: [parse_name(listed)]})
-    assert ask(resolved, "PTR", names) is None
-    assert ask(kept, "PTR", names)[0] == 3
+    settings = {key: [parse_name(listed)]}
+    assert not is_special(resolved, "PTR", **settings)
+    assert is_special(kept, "PTR", **settings)
 
 
 def test_names_that_only_end_like_special_ones_are_resolved():
@@ -106,11 +115,28 @@ def test_names_that_only_end_like_special_ones_are_resolved():
 
 def test_a_route_takes_its_names_out_and_leaves_the_rest():
     routes = [parse_name(text) for text in ("1.10.in-addr.arpa.", "test.", "example.com.", ".")]
-    names = SpecialNames(routes=routes)
-    assert ask("5.1.10.in-addr.arpa.", "PTR", names) is None
-    assert ask("5.2.10.in-addr.arpa.", "PTR", names)[0] == 3
-    assert ask("a.test.", "A", names) is None
-    assert ask("a.invalid.", "A", names)[0] == 3, "a route for all names is not one for these"
+    assert not is_special("5.1.10.in-addr.arpa.", "PTR", routes=routes)
+    assert is_special("5.2.10.in-addr.arpa.", "PTR", routes=routes)
+    assert not is_special("a.test.", routes=routes)
+    assert is_special("a.invalid.", routes=routes), "a route for all names is not one for these"
+
+
+@pytest.mark.parametrize(
+    ("name", "qtype", "routes", "stays"),
+    [
+        ("printer.", "A", (), True),
+        ("printer.", "HTTPS", (), True),
+        ("com.", "DS", (), False),
+        ("com.", "SOA", (), False),
+        ("printer.lan.", "A", (), False),
+        ("lan.", "A", ("lan.",), False),
+        ("printer.", "A", (r"\@short-names.",), False),
+    ],
+)
+def test_addresses_of_names_without_a_dot_can_stay_inside(name, qtype, routes, stays):
+    routes = list(map(parse_name, routes))
+    assert is_special(name, qtype, routes=routes, resolves_short_names=False) == stays
+    assert not is_special(name, qtype, routes=routes)
 
 
 def test_the_configuration_may_leave_names_out():

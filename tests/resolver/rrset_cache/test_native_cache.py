@@ -56,7 +56,7 @@ def random_operation(rng, question, route, now_s):
     owned = OwnedRRset(owner, random_rrset(rng, rrtype or A, ttl_s), security)
     negative = NegativeAnswer(owner, rrtype, (secure(SOA), owned)[: rng.randrange(3)], security)
     until_s = math.inf if flag else now_s + rng.uniform(-2, 9)
-    search = {"allows_stale": flag, "route": route}
+    search = {"allows_stale": flag, "boundary": route}
     weights = {
         call("put", owned, credibility, now_s, until_s): 40,
         call("put_negative", negative, ttl_s, credibility, now_s): 20,
@@ -82,7 +82,7 @@ def contents(cache):
 
 def compare_lookups(reference, core, question, route, now_s, needs_validated):
     """Check the lookups of the native resolver; return the kind of the cached result."""
-    options = {"needs_validated": needs_validated, "route": route}
+    options = {"needs_validated": needs_validated, "boundary": route}
     fresh = from_cache(reference, question, now_s, **options)
     expected = replace(fresh, is_due=False) if fresh and fresh.rcode != YXDOMAIN else None
     assert core.look_up(question, now_s, needs_validated, route) == expected

@@ -16,7 +16,7 @@ import msgspec
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.native_module import find_module
 from dns_node.resolver.iterator.resolver import Resolver
-from dns_node.resolver.own_zones import OwnData, find_own_data
+from dns_node.resolver.own_zones import OwnData
 from dns_node.resolver.pipeline.admission import Admission, Excess, client_of
 from dns_node.resolver.pipeline.pending_question import is_fruitless, refusal
 from dns_node.resolver.question import (
@@ -33,10 +33,10 @@ from dns_node.resolver.settings import CacheSettings, Limits, ResolverSettings
 from dns_node.resolver.upstreams.message import is_reply
 from dns_node.wire.names import parse_name
 from dns_node.wire.transport import UDP
-from tests.dns.answer.dict_view import DictView, zone_from_text
 from tests.resolver.scenario import signed
 from tests.resolver.scenario.behaviour import Query, Servers
 from tests.resolver.scenario.exchange import Asked, Exchange, Traffic
+from tests.resolver.scenario.own_zones import find_own
 from tests.resolver.scenario.script import Script, ScriptError, Statement
 from tests.resolver.scenario.zones import Zone, delegate, parent_of, zone_of
 
@@ -74,6 +74,9 @@ class Player:
         """The addresses at which the node answers itself."""
         self.own_zones: dict[str, str] = {}
         """The text of our own zones, by name."""
+        self.copies: dict[str, Statement] = {}
+        self.anchored: set[str] = set()
+        """The zones that have a trust anchor besides the root."""
 
     def play(self) -> dict[str, float]:
         """Play all statements; return what was measured for each `limit` of the scenario."""
@@ -119,7 +122,7 @@ class Player:
                 continue
             parent = parent_of(zone, self.zones)
             for rdata in signed.ds_records(zone):
-                if parent is None:
+                if parent is None or zone.apex.to_text() in self.anchored:
                     self.anchors.append(f"{zone.apex} DS {rdata}")
                 elif not {"no-ds", "undelegated"} & set(zone.options):
                     parent.put(zone.apex, 3600, dns.rdatatype.DS, rdata.to_text())
@@ -181,7 +184,7 @@ class Player:
             is_cd=is_cd,
             wants_steps=self.wants_steps,
             is_refresh=is_refresh,
-            own_zones=self._look_up_own if self.own_zones else None,
+            own_zones=self._look_up_own if self.own_zones or self.copies else None,
             client=client_of(address) if address else client,
         )
         exchange = self.last = Exchange(resolution, self.now_s, address)
@@ -203,11 +206,7 @@ class Player:
 
     def _look_up_own(self, question: Question) -> OwnData | None:
         """Return what our own zones say, as the worker's shell asks them."""
-        zones = [
-            zone_from_text(name, text, number)
-            for number, (name, text) in enumerate(self.own_zones.items(), 1)
-        ]
-        return find_own_data(DictView(*zones), question)
+        return find_own(self.zones, self.own_zones, self.copies, question)
 
     def finish(self, exchange: Exchange) -> Outcome:
         """Let time pass until the exchange has its outcome."""

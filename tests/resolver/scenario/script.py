@@ -48,8 +48,8 @@ class Script:
 
 
 VERBS = {
-    "set", "listen", "local", "upstream", "route", "nta", "zone", "server", "heal", "client>",
-    "client<", "refresh>", "flood", "asks", "queries", "why", "wait",
+    "set", "listen", "local", "copy", "upstream", "route", "nta", "zone", "server", "heal",
+    "client>", "client<", "refresh>", "flood", "asks", "queries", "why", "wait", "anchor",
 }  # fmt: skip
 
 

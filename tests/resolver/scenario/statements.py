@@ -64,6 +64,14 @@ def _local(player: Player, statement: Statement) -> None:
     player.own_zones[name] = soa + "\n".join(statement.block)
 
 
+def _copy(player: Player, statement: Statement) -> None:
+    player.copies[statement.words[0]] = statement
+
+
+def _anchor(player: Player, statement: Statement) -> None:
+    player.anchored.update(statement.words)
+
+
 def _server(player: Player, statement: Statement) -> None:
     player.servers.rules.insert(0, rule_of(statement))
 
@@ -220,4 +228,5 @@ VERBS: dict[str, Callable[[Player, Statement], None]] = {
     "nta": _nta, "zone": _zone, "server": _server, "heal": _heal, "client>": _ask,
     "client<": _replied, "refresh>": _refresh, "flood": _flood,
     "asks": _asks, "queries": _queries, "why": _why, "wait": _wait,
+    "copy": _copy, "anchor": _anchor,
 }  # fmt: skip

@@ -1,0 +1,77 @@
+"""Warns of saved routes whose names will fail DNSSEC validation."""
+
+import json
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from typing import Any, Final
+
+from msgspec import convert
+from twisted.internet.defer import ensureDeferred, gatherResults
+
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.recursion import RouteSection
+from dns_node.config.route_names import ROUTES, is_set_key, route_text
+from dns_node.config.shared_settings import read_shared
+from dns_node.control.worker_requests import RouteResult, TryRoute
+from dns_node.diagnostics.messages import Hint, Message
+from dns_node.store.history import HistoryRow
+from dns_node.wire.names import ROOT, parse_name
+
+TIMEOUT_S: Final = 2.0
+WORKER_S: Final = 5.0
+"""Timeout for a worker's reply. A newly started worker has to load its resolver first."""
+ROUTES_MAX: Final = 20
+"""Maximum number of routes that are tested for one change."""
+
+AskWorkers = Callable[[TryRoute, float, int], Awaitable[Mapping[int, dict[str, Any]]]]
+"""Sends a request to workers and returns their replies (`NodeApi.ask_workers`)."""
+
+
+def find_trials(row: HistoryRow) -> list[TryRoute]:
+    """Return a test for each validated route with servers that the change in *row* has written."""
+    found = []
+    for change in row.setting_changes():
+        if change.key in (ROUTES, VIEWS):
+            before = set(_routes(change.key, change.before))
+            found += [each for each in _routes(change.key, change.after) if each not in before]
+    return [
+        TryRoute(route, TIMEOUT_S, view, is_only_validation=True)
+        for view, route in found
+        if route.validation and route.servers
+        if (key := parse_name(route.suffix)) != ROOT and not is_set_key(key)
+    ][:ROUTES_MAX]
+
+
+def _routes(setting: str, stored: str | None) -> Iterator[tuple[str, RouteSection]]:
+    """Yield each route in the *stored* part of a *setting*, with the name of its view."""
+    items = json.loads(stored or "[]")
+    for view in items if setting == VIEWS else [{"routes": items}]:
+        for route in read_shared(ROUTES, json.dumps(view.get("routes") or [])):
+            yield view.get("name", ""), route
+
+
+async def warn_of_failing_routes(ask_workers: AskWorkers, trials: list[TryRoute]) -> list[Message]:
+    """Run the *trials* in a worker, and return a warning for each route that will fail."""
+
+    async def run(trial: TryRoute) -> Message | None:
+        replies = await ask_workers(trial, WORKER_S, 0)
+        result = convert(next(iter(replies.values()), {}), RouteResult)
+        return describe_failure(trial, result) if result.fails_validation else None
+
+    return list(filter(None, await gatherResults([ensureDeferred(run(each)) for each in trials])))
+
+
+def describe_failure(trial: TryRoute, result: RouteResult) -> Message:
+    """Return the warning for a route whose names fail validation."""
+    domain = route_text(parse_name(trial.route.suffix))
+    command = f"ROUTE set {domain} validation=off" + (trial.view and f" view={trial.view}")
+    return Message.warning(
+        "route_fails_validation",
+        "the names in {domain:word} will fail DNSSEC validation: {reason}.",
+        Hint(
+            f"If they are private, write: {command}",
+            page="If they are private, turn off the validation of this route.",
+        ),
+        domain=domain,
+        reason=result.reason
+        or "the domain is signed on the Internet, but the route's servers sent no signatures",
+    )
