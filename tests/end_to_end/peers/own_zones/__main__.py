@@ -4,33 +4,9 @@ import argparse
 import sys
 from collections import Counter
 
-from tests.end_to_end.peers.own_zones.rules import ACCEPTS_FORGED, UNEXPLAINED, evaluate
-from tests.end_to_end.peers.own_zones.run import NEEDS, run
-from tests.end_to_end.peers.own_zones.scene import Scene
-from tests.end_to_end.peers.questions import FAILURE
+from tests.end_to_end.peers.own_zones.rules import ACCEPTS_FORGED, UNEXPLAINED
+from tests.end_to_end.peers.own_zones.run import NEEDS, compare
 from tests.needs import how_to_get, missing
-
-
-def compare(seed: int) -> Counter[str]:
-    """Print the differences for *seed* with their set-ups, and return counts by outcome."""
-    scene = Scene(seed)
-    counts: Counter[str] = Counter()
-    described = []
-    for each in run(scene):
-        counts["questions"] += 1
-        if each.is_forged(each.node) or each.node == FAILURE and each.is_about_forgery:
-            counts[f"forged answers {'refused' if each.node == FAILURE else 'accepted'}"] += 1
-        if outcome := evaluate(each):
-            counts[outcome] += 1
-        if outcome in (ACCEPTS_FORGED, UNEXPLAINED):
-            print(f"Seed {seed}: {outcome} {each}")
-            if each.ask.setup not in described:
-                described.append(each.ask.setup)
-    for setup in described:
-        own = f"own zone for {'all' if setup.is_for_all else 'the view'}" if setup.zone else ""
-        print(f"Seed {seed}, {setup.kind}: {own}", setup.route, *setup.notes, sep="\n  ")
-    print(f"Seed {seed}: workers: {scene.workers}, upstreams: {len(scene.upstreams)}", flush=True)
-    return counts
 
 
 def main() -> int:

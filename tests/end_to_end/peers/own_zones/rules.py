@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from tests.end_to_end.peers.own_zones.scene import FORGED, Ask
 from tests.end_to_end.peers.questions import FAILURE, Result
 
+ACCEPTED = "forged answers accepted"
+REFUSED = "forged answers refused"
 ACCEPTS_FORGED = "The node accepts a forged answer that a peer refuses."
 UNEXPLAINED = "The difference from BIND has no reason in the table."
 
@@ -38,6 +40,7 @@ class Comparison:
 
 
 TOLERATED: dict[str, Callable[[Comparison], bool]] = {}
+"""The conditions of intended differences, by reason. `configuration` avoids all known ones."""
 
 
 def evaluate(each: Comparison) -> str | None:

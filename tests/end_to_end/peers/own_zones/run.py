@@ -3,6 +3,8 @@
 import asyncio
 import contextlib
 import threading
+from collections import Counter
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
@@ -17,9 +19,16 @@ from tests.end_to_end.hierarchy.namespace import Namespace
 from tests.end_to_end.peers.clients import ask, ask_until
 from tests.end_to_end.peers.network import Network
 from tests.end_to_end.peers.own_zones.configuration import PRIMARY_PORT, additions, primary_command
-from tests.end_to_end.peers.own_zones.rules import Comparison
-from tests.end_to_end.peers.own_zones.scene import OFFICE, Scene
-from tests.end_to_end.peers.questions import Client, Question, Result
+from tests.end_to_end.peers.own_zones.rules import (
+    ACCEPTED,
+    ACCEPTS_FORGED,
+    REFUSED,
+    UNEXPLAINED,
+    Comparison,
+    evaluate,
+)
+from tests.end_to_end.peers.own_zones.scene import KINDS, OFFICE, Scene
+from tests.end_to_end.peers.questions import FAILURE, Client, Question, Result
 from tests.end_to_end.peers.resolvers import (
     BIND,
     NODE,
@@ -35,12 +44,29 @@ NEEDS = ("root", "netns", "ipv6", "unbound", "named")
 RESOLVERS = (NODE, BIND, UNBOUND)
 
 
-def run(scene: Scene) -> list[Comparison]:
-    """Return the results of new resolvers for the questions of *scene*."""
-    return run_in_namespace(scene.internet, partial(_compare, scene))
+def compare(seed: int, kinds: Sequence[str] = KINDS) -> Counter[str]:
+    """Print the differences for *seed* with their set-ups, and return counts by outcome."""
+    scene = Scene(seed, kinds)
+    counts: Counter[str] = Counter()
+    described = []
+    for each in run_in_namespace(scene.internet, partial(_ask_resolvers, scene)):
+        counts["questions"] += 1
+        counts[ACCEPTED] += each.is_forged(each.node)
+        counts[REFUSED] += each.is_about_forgery and each.node == FAILURE
+        if outcome := evaluate(each):
+            counts[outcome] += 1
+        if outcome in (ACCEPTS_FORGED, UNEXPLAINED):
+            print(f"Seed {seed}: {outcome} {each}")
+            if each.ask.setup not in described:
+                described.append(each.ask.setup)
+    for setup in described:
+        own = f"own zone for {'all' if setup.is_for_all else 'the view'}" if setup.zone else ""
+        print(f"Seed {seed}, {setup.kind}: {own}", setup.route, *setup.notes, sep="\n  ")
+    print(f"Seed {seed}: workers: {scene.workers}, upstreams: {len(scene.upstreams)}", flush=True)
+    return counts
 
 
-async def _compare(
+async def _ask_resolvers(
     scene: Scene, namespace: Namespace, folder: Path, stop: threading.Event
 ) -> list[Comparison]:
     async def ask_all(resolver: Resolver) -> list[Result | None]:
