@@ -87,6 +87,7 @@ class NodeApi:
         self.sources = Sources.of_node(launch.node)
         self._member, self._workers, self._reported = member, workers, reported
         self._replica, self._members = member.replica, member.changes
+        domains = KnownDomains(self.ask_workers, self.clock.monotonic)
         self.store = ReplicatedStore(
             member.replica,
             lambda: member.machine,
@@ -96,8 +97,8 @@ class NodeApi:
             reactor=reactor,
             keys=lambda: member.keys.keys,
             awaits_keys=self.awaits_keys,
-            find_known=KnownDomains(self.ask_workers, self.clock.monotonic).find,
-            ask_workers=self.ask_workers,
+            find_known=domains.find,
+            try_routes=domains.try_routes,
             is_mute=member.is_mute,
             host=host,
         )

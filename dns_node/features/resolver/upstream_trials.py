@@ -21,7 +21,8 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.reports.failing_routes import WORKER_S, describe_failure
+from dns_node.service.changes.known_domains import WORKER_S
+from dns_node.service.reports.failing_routes import describe_failure
 from dns_node.wire.names import ROOT, name_text
 
 SERVERS_MAX: Final = 32

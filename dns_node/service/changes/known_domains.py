@@ -1,11 +1,13 @@
-"""Checks through this node's resolver which domains exist, with short timeouts."""
+"""Checks through this node's resolver which domains exist and which routes work, with short
+timeouts."""
 
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from typing import Any, Final
 
+from msgspec import convert
 from twisted.internet.defer import ensureDeferred, gatherResults
 
-from dns_node.control.worker_requests import CheckExistence
+from dns_node.control.worker_requests import CheckExistence, RouteResult, TryRoute
 from dns_node.service.changes.domain_guard import Existence, Known
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
@@ -23,7 +25,9 @@ seconds. This keeps them from slowing down the creation of thousands of zones.""
 ASKED_MAX: Final = 100
 """Maximum number of domains looked up for one change."""
 
-AskWorkers = Callable[[CheckExistence, float, int], Awaitable[Mapping[int, dict[str, Any]]]]
+AskWorkers = Callable[
+    [CheckExistence | TryRoute, float, int], Awaitable[Mapping[int, dict[str, Any]]]
+]
 """Sends a request to workers and returns their replies (`NodeApi.ask_workers`)."""
 
 
@@ -38,9 +42,7 @@ class KnownDomains:
     async def find(self, apexes: Collection[WireName], *, is_needed: bool) -> Known:
         """Return the *apexes* that exist. *is_needed* means that a decision depends on the result,
         so the time budget for optional lookups does not apply."""
-        began_s = self._now_s()
-        earned_s = (began_s - self._credited_s) * SHARE
-        self._credit_s, self._credited_s = min(CREDIT_S, self._credit_s + earned_s), began_s
+        began_s = self._earn_credit()
         if not apexes or began_s < self._silent_until_s or not (is_needed or self._credit_s > 0):
             return {}
         asked = list(apexes)[:ASKED_MAX]
@@ -51,6 +53,25 @@ class KnownDomains:
         if None in replies and ended_s >= began_s + TIMEOUT_S:
             self._silent_until_s = ended_s + PAUSE_S
         return {apex: Existence(reply) for apex, reply in zip(asked, replies, strict=True) if reply}
+
+    async def try_routes(self, trials: Collection[TryRoute]) -> dict[TryRoute, RouteResult]:
+        """Return the results of those *trials* that the time budget and the workers allow."""
+        began_s = self._earn_credit()
+        if self._credit_s <= 0:
+            return {}
+        asked = [ensureDeferred(self._ask_workers(each, WORKER_S, 0)) for each in trials]
+        replies = zip(trials, await gatherResults(asked), strict=True)
+        self._credit_s -= self._now_s() - began_s
+        return {
+            each: convert(one, RouteResult) for each, by_id in replies for one in by_id.values()
+        }
+
+    def _earn_credit(self) -> float:
+        """Add the credit for the time since the last call, and return the current time."""
+        now_s = self._now_s()
+        earned_s = (now_s - self._credited_s) * SHARE
+        self._credit_s, self._credited_s = min(CREDIT_S, self._credit_s + earned_s), now_s
+        return now_s
 
     async def _ask(self, apex: WireName) -> str | None:
         """Return the `Existence` value for *apex*, '' if it does not exist, or None on timeout."""

@@ -47,7 +47,7 @@ from dns_node.service.changes.visibility_waits import ServingWait, VisibilityWai
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.reports.answer import Answer, Done, Refused, Unknown, Visibility
 from dns_node.service.reports.consequences import Consequence, NamesHidden, RecordsHidden
-from dns_node.service.reports.failing_routes import AskWorkers
+from dns_node.service.reports.failing_routes import TryRoutes
 from dns_node.service.reports.pending_upgrade import name_members, needed_schema_of
 from dns_node.service.reports.readable_answer import filter_answer
 from dns_node.service.requests.host import Host
@@ -88,7 +88,7 @@ class ReplicatedStore:
     *settings()* the effective settings. *validation* holds the features' guards. *keys()* returns
     the cluster keys that this node has, by id, and *awaits_keys()* whether missing keys are about
     to arrive. *find_known* checks which domains exist for clients of the resolver, and
-    *ask_workers* tests new routes. *is_mute(node)* returns whether a member is known not to serve
+    *try_routes* tests new routes. *is_mute(node)* returns whether a member is known not to serve
     DNS. *host* describes this node's machine.
     """
 
@@ -104,7 +104,7 @@ class ReplicatedStore:
         keys: Callable[[], Mapping[str, bytes]] = dict,
         awaits_keys: Callable[[], bool] = lambda: False,
         find_known: FindKnown = _no_known_domains,
-        ask_workers: AskWorkers | None = None,
+        try_routes: TryRoutes | None = None,
         is_mute: Callable[[str], bool] = lambda node: False,
         host: Host = Host(),  # noqa: B008 - It is immutable.
     ):
@@ -121,7 +121,7 @@ class ReplicatedStore:
             lambda: self.host,
             world,
             reactor,
-            ask_workers,
+            try_routes,
         )
         self._visibility = VisibilityWaits(
             replica, is_mute, lambda: settings().cluster.command_timeout_s, reactor.seconds

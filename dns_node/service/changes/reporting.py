@@ -40,7 +40,7 @@ from dns_node.service.reports.consequences import (
     find_unseen,
 )
 from dns_node.service.reports.extent import Extent, compute_extent
-from dns_node.service.reports.failing_routes import AskWorkers, find_trials, warn_of_failing_routes
+from dns_node.service.reports.failing_routes import TryRoutes, find_trials, warn_of_failing_routes
 from dns_node.service.reports.hiding_warnings import describe_hiding
 from dns_node.service.reports.replaced import as_in_force, find_replaced
 from dns_node.service.reports.unanswered import find_hiding, is_harmless, is_quick
@@ -92,9 +92,9 @@ class Reports:
         host: Callable[[], Host],
         world: World,
         reactor: Any,
-        ask_workers: AskWorkers | None,
+        try_routes: TryRoutes | None,
     ):
-        self._world, self._reactor, self._ask_workers = world, reactor, ask_workers
+        self._world, self._reactor, self._try_routes = world, reactor, try_routes
         self._machine, self._settings, self._now_ms = machine, settings, now_ms
         self._validation, self._host = validation, host
         self.recent = RecentHistory()
@@ -117,8 +117,8 @@ class Reports:
             trials: list[TryRoute] = []
             with suppress(StoreError):  # The change is already applied.
                 answer = await self._examine(actor, answer, options, trials)
-            if trials and self._ask_workers is not None:
-                warnings = await warn_of_failing_routes(self._ask_workers, trials)
+            if trials and self._try_routes is not None:
+                warnings = await warn_of_failing_routes(self._try_routes, trials)
                 answer = structs.replace(answer, consequences=(*answer.consequences, *warnings))
             # The console's reply goes to the same screen as the log.
             if answer.consequences and actor.interface != "console":

@@ -1,11 +1,8 @@
 """Warns of saved routes whose names will fail DNSSEC validation."""
 
 import json
-from collections.abc import Awaitable, Callable, Iterator, Mapping
-from typing import Any, Final
-
-from msgspec import convert
-from twisted.internet.defer import ensureDeferred, gatherResults
+from collections.abc import Awaitable, Callable, Collection, Iterator
+from typing import Final
 
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.recursion import RouteSection
@@ -17,13 +14,11 @@ from dns_node.store.history import HistoryRow
 from dns_node.wire.names import ROOT, parse_name
 
 TIMEOUT_S: Final = 2.0
-WORKER_S: Final = 5.0
-"""Timeout for a worker's reply. A newly started worker has to load its resolver first."""
 ROUTES_MAX: Final = 20
 """Maximum number of routes that are tested for one change."""
 
-AskWorkers = Callable[[TryRoute, float, int], Awaitable[Mapping[int, dict[str, Any]]]]
-"""Sends a request to workers and returns their replies (`NodeApi.ask_workers`)."""
+TryRoutes = Callable[[Collection[TryRoute]], Awaitable[dict[TryRoute, RouteResult]]]
+"""Tests routes through this node's resolver (`KnownDomains.try_routes`)."""
 
 
 def find_trials(row: HistoryRow) -> list[TryRoute]:
@@ -49,15 +44,10 @@ def _routes(setting: str, stored: str | None) -> Iterator[tuple[str, RouteSectio
             yield view.get("name", ""), route
 
 
-async def warn_of_failing_routes(ask_workers: AskWorkers, trials: list[TryRoute]) -> list[Message]:
-    """Run the *trials* in a worker, and return a warning for each route that will fail."""
-
-    async def run(trial: TryRoute) -> Message | None:
-        replies = await ask_workers(trial, WORKER_S, 0)
-        result = convert(next(iter(replies.values()), {}), RouteResult)
-        return describe_failure(trial, result) if result.fails_validation else None
-
-    return list(filter(None, await gatherResults([ensureDeferred(run(each)) for each in trials])))
+async def warn_of_failing_routes(try_routes: TryRoutes, trials: list[TryRoute]) -> list[Message]:
+    """Run the *trials*, and return a warning for each route that will fail."""
+    results = (await try_routes(trials)).items()
+    return [describe_failure(trial, result) for trial, result in results if result.fails_validation]
 
 
 def describe_failure(trial: TryRoute, result: RouteResult) -> Message:
