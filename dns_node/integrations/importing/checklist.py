@@ -81,7 +81,7 @@ class Checklist:
         return lines or ["The import has found nothing more to do."]
 
     def _describe(self, task: SwitchTask) -> str:
-        zones = sorted(zone.removesuffix(".") or "." for zone in self._zones[task])
+        zones = sorted(zone.removesuffix(".") or "the root zone" for zone in self._zones[task])
         more = f" and {len(zones) - NAMED_MAX:,} more" if zones[NAMED_MAX:] else ""
         return task.value + (
             f" This concerns {', '.join(zones[:NAMED_MAX])}{more}." if zones else ""

@@ -39,7 +39,7 @@ def test_statements_that_make_no_difference_are_not_reported():
 
 @pytest.mark.parametrize("zone", [
     "zone bind chaos { type primary; file a; };",
-    'zone "." { type mirror; };',
+    "zone org { type mirror; };",
     ZONE % 'database "ldap";',
     ZONE % "masterfile-format map;",
     ZONE % "template t;",
@@ -47,6 +47,29 @@ def test_statements_that_make_no_difference_are_not_reported():
 def test_a_zone_whose_data_is_elsewhere_is_left_out_and_reported(zone):
     found = main(zone)
     assert found.left and not found.zones
+
+
+@pytest.mark.parametrize("place", ["%s", "view v { match-clients { 10/8; }; %s };"])
+def test_a_mirror_of_the_root_needs_no_primaries(place):
+    (zone,) = main(place % 'zone "." { type mirror; };').zones
+    assert zone.apex == b"\0" and zone.is_private == ("view" in place)
+    assert {OtherServer("192.5.5.241"), OtherServer("192.0.32.132")} < set(zone.primaries)
+    assert OtherServer("198.41.0.4") not in zone.primaries
+
+
+@pytest.mark.parametrize(("name", "kind", "primary", "is_reported"), [
+    (".", "mirror", "192.0.2.1", False),
+    ("org", "mirror", "192.0.2.1", False),
+    ("corp", "mirror", "192.0.2.1", True),
+    ("example.org", "mirror", "192.0.2.1", True),
+    (".", "slave", "192.5.5.241", False),
+    (".", "secondary", "192.0.2.1", True),
+])  # fmt: skip
+def test_a_copy_is_reported_if_its_validation_differs(name, kind, primary, is_reported):
+    zone = f'zone "{name}" {{ type {kind}; primaries {{ {primary}; }}; }};'
+    found = main("options { recursion no; };" + zone)
+    assert [each.primaries for each in found.zones] == [(OtherServer(primary),)]
+    assert bool(found.left) == is_reported
 
 
 def test_servers_get_the_key_of_the_most_specific_server_statement():

@@ -40,7 +40,9 @@ from dns_node.integrations.importing.model.configuration import (
     zone_problem,
 )
 from dns_node.integrations.importing.model.differences import Difference, Gap
+from dns_node.integrations.importing.model.public_copies import ROOT_PRIMARIES, may_be_public_copy
 from dns_node.transfers.tsig_key import TsigKeyText
+from dns_node.wire.names import ROOT
 
 _ALL: Final = Clients(EVERYBODY)
 _REFUSING: Final = Statement(("view", "refused"), ((Statement(("recursion", "no"), (), ""),),), "")
@@ -327,15 +329,22 @@ class _Reader:
     ) -> Iterator[ConfiguredZone]:
         leave = report_into(self.left)
         primaries = [one for name in _PRIMARIES for one in self.servers.expand(parts.get(name))]
+        is_mirror = parts["type"].value.lower() == "mirror"
+        if is_mirror and zone.apex == ROOT and parts.keys().isdisjoint(_PRIMARIES):
+            primaries = list(ROOT_PRIMARIES)
         if not primaries:
             leave(zone.where, "it names no primaries, so it is left out.", zone.apex)
             return
         if len({server.key for server in primaries}) > 1:
             what = "its primaries have different keys; here all are asked like the first."
             leave(zone.where, what, zone.apex)
-        if parts["type"].value.lower() == "mirror":
+        if is_mirror and not may_be_public_copy(zone.apex):
             what = "this mirror becomes a secondary zone, which is not validated."
             leave(zone.where, what, zone.apex)
+        if zone.apex == ROOT and not is_mirror and set(primaries).isdisjoint(ROOT_PRIMARIES):
+            what = "the resolver validates this zone, and asks the root servers if that fails."
+            hint = "For a private root, set recursion.root_hints and recursion.trust_anchors."
+            self.left.append(zone_problem(zone.where, zone.apex, what, hint))
         if "notify" in parts and parts["notify"].value.lower() in ("primary-only", "master-only"):
             zone = replace(zone, notified=())
         yield replace(zone, primaries=tuple(primaries))
