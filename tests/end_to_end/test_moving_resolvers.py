@@ -16,7 +16,9 @@ from dns_node.integrations.importing.import_state import (
 )
 from dns_node.integrations.importing.model.differences import Gap, describe_gaps
 from tests.end_to_end.old_resolvers.home import Home, OldResolver, ask, serve_folder
+from tests.end_to_end.other_servers import OldServer
 from tests.end_to_end.resetting import reset
+from tests.end_to_end.waiting import eventually
 from tests.integrations.importing.resolver_files import (
     ADGUARD_HOME,
     LAPTOP,
@@ -40,6 +42,7 @@ no-hosts
 pid-file=
 user=root
 bogus-priv
+domain-needed
 server=127.0.0.1#{upstream}
 server=/office.example/127.0.0.1#{router}
 server=/open.office.example/#
@@ -86,6 +89,14 @@ forward-zone:
   name: "office.example"
   forward-addr: 127.0.0.1@{router}
 """
+ROOT_SERVER = """options {
+    directory "FOLDER"; pid-file none; session-keyfile none; recursion no; notify no;
+    listen-on port PORT { 127.0.0.1; }; listen-on-v6 { none; }; dnssec-validation no;
+    allow-transfer { any; };
+};
+controls { };
+zone "." { type primary; file "root"; };
+"""
 NAMES = """lan nas.lan NAS.LAN printer.lan photos.lan missing.lan _ipp._tcp.lan ads.example
     x.ads.example shop.example www.shop.example git.shop.example pc.office.example
     pc.open.office.example below.git.shop.example"""
@@ -93,6 +104,7 @@ QUESTIONS = [
     *product(NAMES.split(), ("A", "AAAA", "MX", "TXT", "SRV")),
     # For other types, dnsmasq denies that these names exist; the node only denies the type.
     *((name, "A") for name in ("apps.lan", "a.b.apps.lan")),
+    ("kitchen-tablet", "A"),
     *((f"{host}.168.192.in-addr.arpa", "PTR") for host in ("10.1", "11.1", "99.1", "5.7")),
 ]
 
@@ -140,6 +152,30 @@ def test_the_node_answers_like_the_old_resolver(
         answers = {each: (ask(old.port, *each), ask(home.port, *each)) for each in QUESTIONS}
         differences = [f"{each}: {pair}" for each, pair in answers.items() if pair[0] != pair[1]]
         assert not differences, "\n".join(differences)
+
+
+@pytest.mark.needs("named")
+def test_a_copy_of_the_root_joins_other_secondary_zones_and_hides_no_local_name(
+    home: Home, tmp_path: Path
+) -> None:
+    root = OldServer(tmp_path / "root", "named.conf", ROOT_SERVER, awaited=".")
+    (root.folder / "root").write_text(". 60 SOA a. a. 1 60 60 6000 60\n. NS a.\na. A 127.0.0.254\n")
+    other = {"zone": "other.example", "primaries": [f"127.0.0.1:{root.port}"]}
+    server = 'server:\n  module-config: iterator\n  local-data: "%s. A 192.168.1.10"\n'
+    copy = f'auth-zone:\n  name: "."\n  primary: 127.0.0.1@{root.port}\n'
+    with ExitStack() as stack:
+        root.start()
+        stack.callback(root.stop)
+        home.cluster.done(0, "SETTINGS", "transfers.secondaries", json.dumps([other]))
+        home.take("unbound.conf", server % "nas.lan" + copy)
+        eventually(lambda: home.cluster.document(0, "ZONES")["zones"], 60, "the copy")
+        home.wait_for({("missing.org", "127.0.0.1"): ("NXDOMAIN", [])})
+        home.take("unbound.conf", server % "tv.lan")
+        home.wait_for({("tv.lan", "127.0.0.1"): ("NOERROR", ["192.168.1.10"])})
+        assert [zone["name"] for zone in home.cluster.document(0, "ZONES")["zones"]] == ["."]
+        settings = home.cluster.document(0, "SETTINGS list")["settings"]
+        (entries,) = (each["value"] for each in settings if each["name"] == "transfers.secondaries")
+        assert [each["zone"] for each in entries] == [".", "other.example"]
 
 
 def test_a_household_moves_from_pi_hole_and_adds_a_hosts_file(home: Home, lists: str) -> None:

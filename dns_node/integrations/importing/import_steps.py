@@ -5,7 +5,6 @@ import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message, warning_line
@@ -39,15 +38,13 @@ from dns_node.integrations.importing.rights import (
     notify_entries,
 )
 from dns_node.integrations.importing.route_sets import Sets, group_routes
-from dns_node.integrations.importing.secondaries import list_secondaries, with_others
+from dns_node.integrations.importing.secondaries import SECONDARIES, list_secondaries, with_others
 from dns_node.integrations.importing.set_import import import_sets
 from dns_node.integrations.importing.setting_gaps import addresses_of, check_suggestions
 from dns_node.integrations.importing.settings import in_file, with_valid_settings
 from dns_node.integrations.importing.verify.comparison import find_signed
 from dns_node.system.privileges import acting_as
 from dns_node.wire.names import name_text
-
-SECONDARIES: Final = "transfers.secondaries"
 
 
 def import_all(

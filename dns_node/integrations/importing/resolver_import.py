@@ -26,6 +26,7 @@ from dns_node.integrations.importing.local_name_merge import by_name, edited_rec
 from dns_node.integrations.importing.model.clients import EVERYBODY, LOOPBACK, Addresses, Clients
 from dns_node.integrations.importing.model.configuration import OtherConfiguration, OtherView
 from dns_node.integrations.importing.model.interfaces import list_interfaces
+from dns_node.integrations.importing.model.public_copies import may_be_public_copy
 from dns_node.integrations.importing.node_client import Change, RunningNode
 from dns_node.integrations.importing.resolvers.client_layers import Destination
 from dns_node.integrations.importing.resolvers.cluster_plan import (
@@ -37,9 +38,18 @@ from dns_node.integrations.importing.resolvers.nested_zones import (
     compose_nested_zones,
     with_private_zones,
 )
-from dns_node.integrations.importing.resolvers.other_resolver import OtherResolver, shown_url
-from dns_node.integrations.importing.resolvers.valid_settings import check_value, make_valid
+from dns_node.integrations.importing.resolvers.other_resolver import (
+    RESOLVE_SHORT_NAMES,
+    OtherResolver,
+    shown_url,
+)
+from dns_node.integrations.importing.resolvers.valid_settings import (
+    NAMING_KEYS,
+    check_value,
+    make_valid,
+)
 from dns_node.integrations.importing.route_sets import Sets
+from dns_node.integrations.importing.secondaries import SECONDARIES
 from dns_node.integrations.importing.setting_gaps import addresses_of, check_clients, gap_without
 from dns_node.integrations.importing.views_setting import (
     NOBODY,
@@ -48,7 +58,7 @@ from dns_node.integrations.importing.views_setting import (
     with_listing,
 )
 from dns_node.system.privileges import acting_as
-from dns_node.wire.names import ancestors, name_text, parse_name
+from dns_node.wire.names import ROOT, ancestors, name_text, parse_name
 from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrset import WireName
 
@@ -78,7 +88,7 @@ class ResolverImport:
         self._changes: dict[str, Any] = {}
         self.domain_sets: Sets = {}
         self._replaced_zones: list[str] = []
-        self._hosted = set(map(parse_name, self._node.zone_names() - self._last.zones))
+        self._hosted = set(map(parse_name, self._own_zones() - self._last.zones))
         earlier = set(map(parse_name, self._last.zones))
         self._nested = tuple(compose_nested_zones(found, self._hosted, earlier))
         self._private = OtherConfiguration(())
@@ -96,7 +106,8 @@ class ResolverImport:
         self.domain_sets = plan.domain_sets
         for name, value in self._wanted_settings(plan.settings).items():
             self._plan_setting(name, value)
-        self._check_uncounted_clients()
+        for name in (UNCOUNTED_CLIENTS, RESOLVE_SHORT_NAMES):
+            self._skip_if_refused(name)
         if found.serves_clients:
             self._plan_setting(RECURSION, own)
         zones = (*plan.configuration.zones, *self._nested)
@@ -105,7 +116,8 @@ class ResolverImport:
             with_private_zones(plan.configuration, self._nested, found, addresses_of(clients))
         )
         is_limited = not addresses_of(self._node.setting(QUERY).value).is_public
-        needs_limit = configuration.zones or (is_limited and found.serves_clients)
+        has_zones = configuration.zones or plan.settings.get(SECONDARIES)
+        needs_limit = has_zones or (is_limited and found.serves_clients)
         if needs_limit and not self._limit_queries(clients):
             configuration = self._private
         return replace(configuration, left=(*found.problems(), *self._check_access()))
@@ -173,17 +185,28 @@ class ResolverImport:
             ruled_devices={each["device"] for each in self._last.settings.get(DEVICE_RULES, ())},
         )
 
-    def _check_uncounted_clients(self) -> None:
-        """Report and skip the uncounted clients if the cluster refuses them, as it does while a
-        member runs an older release."""
-        if not (clients := self._changes.get(UNCOUNTED_CLIENTS)):
+    def _own_zones(self) -> set[str]:
+        """Return the cluster's zones without its copies of public zones, which hide no names."""
+        zones = self._node.zone_names()
+        for entry in self._node.setting(SECONDARIES).value:
+            apex = parse_name(entry["zone"])
+            is_candidate = may_be_public_copy(apex) and name_text(apex) in zones
+            if is_candidate and (apex == ROOT or self._node.signer(apex) != "no"):
+                zones.remove(name_text(apex))
+        return zones
+
+    def _skip_if_refused(self, name: str) -> None:
+        """Report and skip the setting *name* if the cluster refuses it, as it does while a member
+        runs an older release."""
+        default = find_setting(name).default
+        if (value := self._changes.get(name, default)) == default:
             return
         try:
-            replace(self._node, is_dry_run=True).put_setting(UNCOUNTED_CLIENTS, clients)
+            replace(self._node, is_dry_run=True).put_setting(name, value)
         except InputError as error:
-            del self._changes[UNCOUNTED_CLIENTS], self._last.settings[UNCOUNTED_CLIENTS]
+            del self._changes[name], self._last.settings[name]
             for problem in error.problems:
-                self._found.leave(UNCOUNTED_CLIENTS, str(problem.what), str(problem.hint))
+                self._found.leave(name, str(problem.what), str(problem.hint))
 
     def _submit(self, node: RunningNode) -> Change:
         if self._replaced_zones:  # Their records are kept as local names.
@@ -207,11 +230,26 @@ class ResolverImport:
         and without its disabled lists if the cluster uses them for itself."""
         gone = (name for name in self._last.settings if name not in (QUERY, RECURSION))
         settings = {name: find_setting(name).default for name in gone} | planned
+        if SECONDARIES in self._last.settings:
+            settings[SECONDARIES] = self._with_earlier_copies(settings[SECONDARIES])
         in_use = self._lists_from_elsewhere().intersection(settings[DISABLED])
         settings[DISABLED] = [url for url in settings[DISABLED] if url not in in_use]
         for name in _LISTS:  # Not remembered as imported, so that they stay on next time too.
             settings[name] = [url for url in settings[name] if url not in in_use]
         return settings
+
+    def _with_earlier_copies(self, entries: Sequence[Any]) -> list[Any]:
+        """Return the secondary zones *entries*, and those that the source no longer has. Without
+        its entry, a copy would become an own zone, which hides local names and is never updated."""
+        present = self._node.setting(SECONDARIES).value
+        gone = set(map(_identity, present)) - set(map(_identity, entries))
+        kept = [each for each in self._last.settings[SECONDARIES] if _identity(each) in gone]
+        self._run.notes += (
+            f'the old server no longer copies the zone "{each["zone"]}". To stop that here, remove '
+            f"its entry from {SECONDARIES}, and then remove the zone."
+            for each in kept
+        )
+        return [*entries, *kept]
 
     def _lists_from_elsewhere(self) -> set[str]:
         """Return the cluster's lists that did not come from this source."""
@@ -319,7 +357,7 @@ class ResolverImport:
 
     def _without_hidden(self, entries: list[Entry]) -> list[Entry]:
         """Return *entries* without those for which a zone of the cluster answers; report them."""
-        zones = set(map(parse_name, self._node.zone_names() - set(self._replaced_zones)))
+        zones = set(map(parse_name, self._own_zones() - set(self._replaced_zones)))
         nested = {zone.apex for zone in self._nested}  # Their entries give the reverse names.
         zones |= nested
         routes, visible = self._found.routes, []
@@ -396,7 +434,8 @@ def _lacks(value: Any, wanted: Any) -> bool:
 def _identity(item: Any) -> str:
     """Return what tells an item of a list from the others: a route's suffix, a device's name."""
     if isinstance(item, Mapping):
-        return str(item.get("suffix") or item.get("name")).lower().removesuffix(".")
+        name = item.get("suffix") or item.get("name") or item.get("zone")
+        return str(name).lower().removesuffix(".")
     return str(item)
 
 
@@ -405,9 +444,7 @@ def _shown(value: Any) -> str:
     if not isinstance(value, list):
         return json.dumps(value)
     items: Iterator[str] = (
-        shown_url(each)
-        if isinstance(each, str)
-        else each.get("suffix") or each.get("name") or each.get("device")
+        shown_url(each) if isinstance(each, str) else next(filter(None, map(each.get, NAMING_KEYS)))
         for each in value[:_SHOWN_MAX]
     )
     more = f", and {counted(len(value) - _SHOWN_MAX, 'other')}" if value[_SHOWN_MAX:] else ""

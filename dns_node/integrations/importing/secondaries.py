@@ -15,6 +15,7 @@ from dns_node.transfers.catalog import member_owner
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name
 
+SECONDARIES: Final = "transfers.secondaries"
 ENTRIES_MAX: Final = 50
 """Maximum number of zones with the same primaries that get individual entries; larger groups use a
 catalog zone."""

@@ -13,6 +13,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.integrations.importing.groups import compose_entries, find_groups
 from dns_node.integrations.importing.local_name_merge import merge_names
 from dns_node.integrations.importing.model.clients import Addresses
+from dns_node.integrations.importing.model.public_copies import ROOT_PRIMARIES
 from dns_node.integrations.importing.resolvers.client_layers import Destination
 from dns_node.integrations.importing.resolvers.cluster_plan import (
     ClusterPlan,
@@ -142,7 +143,8 @@ def test_a_rule_that_means_less_here_is_reported(tmp_path: Path, rule: str) -> N
     ("unbound.conf", f"{UNBOUND}view:\n  name: inner", "view"),
     ("AdGuardHome.yaml", f"{ADGUARD_HOME}new_key: a-secret", "new_key"),
     ("AdGuardHome.yaml", ADGUARD_HOME.replace("tls://dns.example", "sdns://a-secret"), "sdns"),
-    ("dnsmasq.conf", "local=//", "without a dot"),
+    ("dnsmasq.conf", "address=//192.0.2.1", "without a dot"),
+    ("dnsmasq.conf", "domain-needed\nserver=//192.0.2.1", "domain-needed"),
     ("pihole.toml", '[dns]\nupstreams = ["172.18.0.2#5335"]', "recursion.validation"),
     ("AdGuardHome.yaml", ADGUARD_HOME.replace("2160h", "9999h"), "365"),
     ("pihole.toml", '[dns]\nnewKey = "a-secret"', "dns.newKey"),
@@ -498,3 +500,51 @@ def test_adguard_homes_upstream_for_unqualified_names_becomes_a_route(tmp_path):
     assert new.settings["recursion.routes"] == [
         {"suffix": "@short-names", "servers": ["192.168.7.1"]}
     ]
+
+
+@pytest.mark.parametrize(("name", "text", "is_resolved", "is_routed"), [
+    ("dnsmasq.conf", DNSMASQ, True, False),
+    ("dnsmasq.conf", "domain-needed", False, False),
+    ("dnsmasq.conf", "local=//", False, False),
+    ("dnsmasq.conf", "server=//", False, False),
+    ("dnsmasq.conf", "server=//192.0.2.1\nlocal=//", False, True),  # As in dnsmasq 2.90.
+    ("dnsmasq.conf", "server=//192.0.2.1\ndomain-needed", False, False),
+    ("pihole.toml", "[dns]\ndomainNeeded = true", False, False),
+    ("pihole.toml", "[dns]\ndomainNeeded = false", True, False),
+    ("dhcp", "config dnsmasq\noption domainneeded '1'", False, False),
+    ("dhcp", "config dnsmasq\noption domainneeded '0'", True, False),
+], ids=lambda value: str(value)[-20:])  # fmt: skip
+def test_names_without_a_dot_stay_inside_if_they_did(
+    tmp_path: Path, name: str, text: str, is_resolved: bool, is_routed: bool
+) -> None:
+    settings = Imported(tmp_path, name, text).settings
+    assert settings.get("recursion.policy.resolve_short_names", True) == is_resolved
+    assert bool(settings["recursion.routes"]) == is_routed
+
+
+def test_pi_hole_5_keeps_names_without_a_dot_inside(tmp_path: Path) -> None:
+    archive = zipped({"setupVars.conf": "DNS_FQDN_REQUIRED=true", "adlist.json": "[]"})
+    settings = Imported(tmp_path, "teleporter.zip", archive).settings
+    assert settings["recursion.policy.resolve_short_names"] is False
+
+
+@pytest.mark.parametrize(("zone", "options", "primaries"), [
+    (".", "primary: 192.0.2.1 master: 2001:db8::1@54", ["192.0.2.1:53", "[2001:db8::1]:54"]),
+    (".", "master: F.root-servers.net", ["192.5.5.241:53", "[2001:500:2f::f]:53"]),
+    (".", 'url: "https://a.example/root.zone"', [s.with_port for s in ROOT_PRIMARIES]),
+    ("org.", "primary: 192.0.2.1 for-downstream: no", ["192.0.2.1:53"]),
+    (".", "primary: root.corp", None),
+    (".", "primary: 192.0.2.1@853#root.corp", None),
+    ("org.", "zonefile: org.zone", None),
+    ("corp.", "primary: 192.0.2.1", None),
+    ("example.org.", "primary: 192.0.2.1", None),
+])  # fmt: skip
+def test_unbounds_copy_of_a_public_zone_becomes_a_secondary_zone(
+    tmp_path: Path, zone: str, options: str, primaries: list[str] | None
+) -> None:
+    done = Imported(tmp_path, "unbound.conf", f'auth-zone:\n name: "{zone}"\n {options}')
+    entries = done.settings.get("transfers.secondaries", [])
+    assert {each["zone"]: each["primaries"] for each in entries} == (
+        {zone: primaries} if primaries else {}
+    )
+    assert primaries or "auth-zone" in done.report

@@ -17,6 +17,7 @@ from dns_node.integrations.importing.resolvers.hosts import Line, number_lines, 
 from dns_node.integrations.importing.resolvers.other_resolver import (
     FILTER_AAAA,
     NO_DHCP,
+    RESOLVE_SHORT_NAMES,
     TTL_S,
     WILDCARD,
     Device,
@@ -177,6 +178,8 @@ class DnsmasqReader:
                 self._convert_dhcp(where, name, _fields(value))
             case "all-servers":
                 settings["recursion.mode"] = "parallel"
+            case "domain-needed":
+                settings[RESOLVE_SHORT_NAMES] = False
             case "filter-aaaa":
                 settings[FILTER_AAAA] = True
             case "filter-rr":
@@ -246,8 +249,14 @@ class DnsmasqReader:
                 self._forward(where, name, target)
 
     def _convert_short_names(self, where: str, option: str, target: str) -> None:
-        if option == "address" or not target:
-            what = "unknown names without a dot, such as printer, go to the upstreams."
+        if not target:
+            self._found.settings[RESOLVE_SHORT_NAMES] = False
+        elif "domain-needed" in self._last and option != "address":
+            # A route would get the address queries too, which dnsmasq does not forward.
+            what = "the server for names without a dot gets no route, because of domain-needed."
+            self._found.leave(where, what)
+        elif option == "address":
+            what = "unknown names without a dot, such as printer, don't get this address."
             command = to_copy("ROUTE add @short-names ADDRESS")
             self._found.leave(where, what, f"To ask your router: {command}")
         elif target != "#":

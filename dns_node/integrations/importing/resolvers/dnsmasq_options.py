@@ -16,7 +16,7 @@ _IMPORTED: Final = """
     dhcp-range dns-rr dnssec domain expand-hosts host-record hostsdir interface listen-address local
     local-service local-ttl max-cache-ttl min-cache-ttl mx-host mx-target naptr-record no-hosts
     no-resolv ptr-record rebind-domain-ok resolv-file rev-server server servers-file srv-host
-    stop-dns-rebind trust-anchor txt-record use-stale-cache filter-AAAA filter-rr"""
+    stop-dns-rebind trust-anchor txt-record use-stale-cache filter-AAAA filter-rr domain-needed"""
 _IRRELEVANT: Final = """
     bind-dynamic bind-interfaces bogus-priv cache-rr cache-size clear-on-reload dns-loop-detect
     dnssec-debug dnssec-limits dnssec-no-timecheck dnssec-timestamp do-0x20-encode dumpfile dumpmask
@@ -63,7 +63,6 @@ OPTIONS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("conntrack ipset nftset",
      Reported("dns-node neither reads nor changes the firewall.")),
     ("dnssec-check-unsigned", Reported("unsigned answers are always checked.", "", ("",))),
-    ("domain-needed", Reported("names without a dot are resolved like any other.")),
     ("dynamic-host interface-name localmx selfmx synth-domain",
      Reported("these records don't exist here.", "Add them with ctl ADD:.")),
     ("filter-A filterwin2k", Reported("only AAAA records can be filtered.", gap=Gap.BLOCKS_LESS)),

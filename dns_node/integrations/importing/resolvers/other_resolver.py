@@ -59,6 +59,7 @@ ENCRYPTED_DNS: Final = Reported(
 )
 FILTER_AAAA: Final = "recursion.policy.filter_aaaa"
 FILTER_AAAA_NAMES: Final = "recursion.policy.filter_aaaa_names"
+RESOLVE_SHORT_NAMES: Final = "recursion.policy.resolve_short_names"
 _NAME_CHARACTERS_MAX: Final = 56
 """The longest name of an imported device. It leaves room for a number."""
 _JOINER: Final = "\u200d"

@@ -203,6 +203,8 @@ def _options(key: str, value: Any, keys: Mapping[str, Any]) -> Iterator[str]:
         yield f"domain={value}"
         if keys.get("dns.domain.local", keys.get("dns.domainNeeded")):
             yield f"local=/{value}/"
+    elif key == "dns.domainNeeded" and value:
+        yield "domain-needed"
     elif key == "dhcp.active" and value:
         yield f"dhcp-range={keys.get('dhcp.start', '')},{keys.get('dhcp.netmask', '')}"
     elif key == "dns.hostRecord" and value:

@@ -17,7 +17,7 @@ _IMPORTED: Final = """
     dns.blocking.active dns.specialDomains.mozillaCanary dns.specialDomains.iCloudPrivateRelay
     dns.cache.optimizer dhcp.active dhcp.start dhcp.end dhcp.netmask dhcp.hosts database.maxDBdays
     misc.etc_dnsmasq_d misc.dnsmasq_lines dns.blocking.mode dns.reply.blocking.IPv4
-    dns.reply.blocking.IPv6 dns.reply.blocking.force4 dns.reply.blocking.force6"""
+    dns.reply.blocking.IPv6 dns.reply.blocking.force4 dns.reply.blocking.force6 dns.domainNeeded"""
 _IRRELEVANT: Final = """
     dns.blockESNI dns.showDNSSEC dns.analyzeOnlyAandAAAA dns.replyWhenBusy dns.blockTTL
     dns.interface dns.cache.size dns.cache.upstreamBlockedTTL dns.cache.rrtype dns.blocking.edns
@@ -42,8 +42,6 @@ KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dns.CNAMEdeepInspect", Reported("aliases of blocked names are blocked too.", "", ("true",))),
     ("dns.piholePTR", Reported(
         "the name pi.hole does not exist here.", "", ("pi.hole", "none"))),
-    ("dns.domainNeeded", Reported(
-        "names without a dot are resolved like any other.", "", ("false",))),
     ("dns.bogusPriv", Reported(
         "reverse lookups of private addresses don't go to the upstreams.",
         "Add a route for your network.", ("true",))),

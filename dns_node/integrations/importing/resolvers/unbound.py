@@ -8,8 +8,19 @@ from typing import Final, NamedTuple
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.model.clients import Addresses
-from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadFiles
+from dns_node.integrations.importing.model.configuration import (
+    FILES_MAX,
+    ConfiguredZone,
+    OtherServer,
+    ReadFiles,
+    read_place,
+)
 from dns_node.integrations.importing.model.differences import Gap
+from dns_node.integrations.importing.model.public_copies import (
+    ROOT_PRIMARIES,
+    may_be_public_copy,
+    root_addresses,
+)
 from dns_node.integrations.importing.resolvers.hosts import number_lines
 from dns_node.integrations.importing.resolvers.other_resolver import (
     FILTER_AAAA,
@@ -20,6 +31,7 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
     parse_network,
 )
 from dns_node.integrations.importing.resolvers.unbound_options import (
+    AUTH_ZONE,
     CLAUSES,
     GAPS,
     NUMBERS,
@@ -27,6 +39,7 @@ from dns_node.integrations.importing.resolvers.unbound_options import (
     SERVER,
     SWITCHES,
 )
+from dns_node.integrations.importing.secondaries import SECONDARIES, list_secondaries
 from dns_node.wire.names import ROOT, ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -93,7 +106,10 @@ class UnboundReader:
         for clause, options in clauses:
             if found.check(CLAUSES, clause.where, clause.name, "") and clause.name != "server":
                 with found.reading(clause.where, clause.name):
-                    self._convert_route(clause, options)
+                    if clause.name == "auth-zone":
+                        self._convert_auth_zone(clause, options)
+                    else:
+                        self._convert_route(clause, options)
         self._convert_zones()
         for network in sorted(self._access, key=lambda each: ip_network(each).prefixlen):
             addresses = Addresses.of(network)
@@ -207,6 +223,46 @@ class UnboundReader:
                 names.append(name_text(name))
             elif any(self._zones.get(each) in _CLOSED + _BLOCKED for each in ancestors(name)):
                 found.add_route(name, ())
+
+    def _convert_auth_zone(self, clause: _Option, options: list[_Option]) -> None:
+        """Convert a copy of the root or of a top-level domain. Other zones are only reported: as
+        secondary zones, they would not be validated, and might become public."""
+        found, last = self._found, {name: " ".join(words) for _, name, words in options}
+        apex = parse_name(last["name"])
+        if last.get("for-upstream") == last.get("for-downstream") == "no":
+            return  # Unbound does not use it either.
+        stated = [each for each in options if each.name in ("primary", "master")]
+        primaries: list[OtherServer] = []
+        if may_be_public_copy(apex):
+            primaries += (server for each in stated for server in self._read_primary(each))
+        if apex == ROOT and not stated:
+            what = "the root zone comes from the public root servers, not from a file or URL."
+            hint = "For a private root, import without this auth-zone, and load the file."
+            found.leave(clause.where, what, hint)
+            primaries += ROOT_PRIMARIES
+        if not primaries:
+            what = f"auth-zone {name_text(apex)} is not imported: the zone is not served here."
+            remedy = f"Add it to {SECONDARIES}" if stated else "Load its file with ctl LOAD"
+            hint = f"{remedy}. All clients in access.query then get its records."
+            found.leave(clause.where, what, hint)
+            return
+        for where, name, words in options:
+            found.check(AUTH_ZONE, where, name, " ".join(words))
+        zone = ConfiguredZone(apex, clause.where, primaries=tuple(dict.fromkeys(primaries)))
+        (entry,), _ = list_secondaries([zone])
+        entries = found.settings.setdefault(SECONDARIES, [])
+        if all(each["zone"] != entry["zone"] for each in entries):
+            entries.append(entry)
+
+    def _read_primary(self, option: _Option) -> list[OtherServer]:
+        """Return the servers in ``HOST@PORT``; report the *option* if there are none."""
+        host, _, port = option.words[0].partition("@")
+        places = (read_place(f"{each}@{port}") for each in root_addresses(host) or [host])
+        servers = [] if "#" in port else [each for each in places if each]
+        if not servers:
+            what = "a primary with a host name or with TLS is left out."
+            self._found.leave(option.where, what, f"Add its address to {SECONDARIES}.")
+        return servers
 
     def _convert_route(self, clause: _Option, options: list[_Option]) -> None:
         found, kind = self._found, clause.name.removesuffix("-zone")

@@ -132,9 +132,15 @@ ROUTE: Final = compose_table(
     ),
 )
 
-CLAUSES: Final = compose_table("server forward-zone stub-zone", "remote-control", (
-    ("auth-zone", Reported(
-        "the zone is not served here.", "Load its file, or see docs/guides/transfers.md.")),
+_AUTH_IMPORTED: Final = "name primary master url zonefile for-downstream for-upstream"
+AUTH_ZONE: Final = compose_table(_AUTH_IMPORTED, "", (
+    ("allow-notify", Reported("NOTIFY without a key is accepted only from the primaries.")),
+    ("fallback-enabled", Reported("if the copy fails, the zone's servers are asked.", "", _YES)),
+    ("zonemd-check zonemd-reject-absence", Reported(
+        "a ZONEMD digest is checked if there is one, but its signature is not.", "", _NO)),
+))  # fmt: skip
+
+CLAUSES: Final = compose_table("server forward-zone stub-zone auth-zone", "remote-control", (
     ("rpz", Reported(
         "its names are not blocked.",
         "Add its URL or file to the block lists: docs/guides/blocking.md.",

@@ -2,7 +2,7 @@
 
 from bisect import bisect_left
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 from dns_node.config.shared_settings import find_setting
 from dns_node.integrations.importing.resolvers.other_resolver import (
@@ -11,6 +11,9 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
     shown_url,
 )
 from dns_node.integrations.importing.setting_gaps import gap_without
+
+NAMING_KEYS: Final = ("suffix", "name", "device", "zone")
+"""The keys that name an item of a list setting, such as a route or a device."""
 
 
 def check_value(name: str, value: Any) -> str:
@@ -41,7 +44,7 @@ def _check_item(found: OtherResolver, name: str, item: Any) -> bool:
     if why := check_value(name, [item]):
         label = str(item)
         if isinstance(item, Mapping):
-            label = str(item.get("suffix") or item.get("name") or item.get("device"))
+            label = str(next(filter(None, map(item.get, NAMING_KEYS)), None))
         reason = "it can't be used here." if "://" in str(item) else why  # URLs may hold secrets.
         found.leave(name, f"{shown_url(label)} is left out: {reason}", gap=gap_without(name))
     return not why
