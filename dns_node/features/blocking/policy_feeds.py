@@ -81,6 +81,10 @@ class PolicyFeeds:
         if self._lacks_password:
             self.feed()
 
+    def working(self) -> set[str]:
+        """Return the names of the policy zones that are loaded or can be expected to load."""
+        return self._process.working_feeds()
+
     @alarm_check(may_begin=lambda self: self._process.has_zones)
     def problems(self) -> dict[Subject, str]:
         """Return the alarm texts about the helper process and its policy zones, by alarm

@@ -1,4 +1,5 @@
-"""Makes ``wait=all`` and ``wait=quorum`` cover the rules of the cluster's own policy zones.
+"""Makes ``wait=all`` and ``wait=quorum`` cover the rules of the cluster's own policy zones, and a
+starting node's readiness cover those of all policy zones.
 
 Workers answer from a zone as soon as the store has it. Its rules take effect later, when the feed
 process has written their table and each worker has loaded it.
@@ -18,6 +19,8 @@ from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.config.schema import Settings
 from dns_node.control.worker_requests import ListPolicyZones
 from dns_node.diagnostics.errors import StoreError, WireError
+from dns_node.features.blocking.policy_feeds import PolicyFeeds
+from dns_node.features.monitoring.health import Readiness
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.service.node import NodeApi
 from dns_node.service.workers import Workers
@@ -41,7 +44,16 @@ Serials = dict[str, int]
 class PolicyWait:
     """Asks members whether their workers apply the policy zones of a revision."""
 
-    def __init__(self, reactor: Any, api: NodeApi, member: LocalMember, workers: Workers):
+    def __init__(
+        self,
+        reactor: Any,
+        api: NodeApi,
+        member: LocalMember,
+        workers: Workers,
+        feeds: PolicyFeeds,
+        readiness: Readiness,
+    ):
+        self._feeds = feeds
         self._reactor = reactor
         self._api = api
         self._workers = workers
@@ -52,6 +64,7 @@ class PolicyWait:
         self._known: tuple[Settings | None, frozenset[WireName]] = None, frozenset()
         """The last result of `_stored_zones`, after the settings that it is based on."""
         api.store.add_serving_wait(self.wait)
+        readiness.wait_for_lists(self._loading)
 
     async def wait(self, revision: int, nodes: Sequence[str], timeout_s: float) -> list[str]:
         """Wait until *nodes* apply the rules of *revision*; return those that don't in time."""
@@ -64,6 +77,14 @@ class PolicyWait:
         waits = [Deferred.fromCoroutine(self._poll(node, serials, deadline_s)) for node in nodes]
         results = await gatherResults(waits, consumeErrors=True)
         return [node for node, is_loaded in zip(nodes, results, strict=True) if not is_loaded]
+
+    async def _loading(self) -> list[str]:
+        """Return the policy zones that a worker of this node lacks, except those that failed."""
+        if not len(self._workers) or not (names := self._feeds.working()):
+            return []
+        if (rows := await self._worker_rows()) is not None and self._api.is_answering():
+            names &= {row["name"] for row in rows if row["serial"] is None}
+        return sorted(names)
 
     def _stored_zones(self) -> frozenset[WireName]:
         """Return the policy zones that this node takes from the store."""
@@ -126,12 +147,16 @@ class PolicyWait:
     async def _has_loaded(self, serials: Serials) -> bool:
         """Return whether all running workers have at least *serials*, for the zones they use."""
         names = serials.keys() & set(map(name_text, self._stored_zones()))
-        replies = await self._api.ask_workers(ListPolicyZones(), WORKERS_TIMEOUT_S)
-        if len(replies) < len(self._workers) - len(self._workers.absent()):
-            return False
-        return all(
+        rows = await self._worker_rows()
+        return rows is not None and all(
             row["serial"] is not None and not is_later(serials[row["name"]], row["serial"])
-            for reply in replies.values()
-            for row in reply.get("zones", ())
+            for row in rows
             if row["name"] in names
         )
+
+    async def _worker_rows(self) -> list[dict[str, Any]] | None:
+        """Return each running worker's status of each policy zone; None if one does not reply."""
+        replies = await self._api.ask_workers(ListPolicyZones(), WORKERS_TIMEOUT_S)
+        if len(replies) < len(self._workers) - len(self._workers.absent()):
+            return None
+        return [row for reply in replies.values() for row in reply.get("zones", ())]

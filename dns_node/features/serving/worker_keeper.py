@@ -7,7 +7,6 @@ from dns_node.config.launch import Launch
 from dns_node.config.worker_count import describe_shortfall, worker_count
 from dns_node.control.control_channel import Channel
 from dns_node.control.worker_control import LAN_SETTINGS, OpenGeneration
-from dns_node.diagnostics import sd_notify
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.members.health_rules import describe_absent
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
@@ -41,10 +40,6 @@ class WorkerManager:
         """Tell the workers to start answering queries. Safe to call more than once."""
         if self._since_s is None:
             self._since_s = self._reactor.seconds()
-            does = "answering DNS" if len(self._workers) else "voting"
-            self._workers.answering.addCallback(
-                lambda _: sd_notify.notify(f"READY=1\nSTATUS={does}")
-            )
             if not len(self._workers):  # a witness
                 self._workers.answering.callback(None)
         self._supervisor.send({"serve": True})

@@ -42,6 +42,7 @@ from dns_node.diagnostics import logs, sd_notify
 from dns_node.diagnostics.errors import DamageError, DnsNodeError, StoreError
 from dns_node.diagnostics.printable import counted, fit_to_terminal, printable, say
 from dns_node.dns.answer.shared_block import SharedBlock
+from dns_node.features.monitoring.health import Readiness
 from dns_node.features.monitoring.resources import Resources
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
@@ -361,7 +362,7 @@ class NodeProcess:
             self._print(next_steps.NO_ZONE_FILE)
         await self._reload()
         self._hooks.run(NodeEvent.SERVE)
-        await self._workers.answering
+        await self._features.get(Readiness).announce()
         for _, port in dict.fromkeys((0, port) for _, port in self._addresses):
             self._print(f"Starting DNS server on port {port}...")
         settings = self._api.settings

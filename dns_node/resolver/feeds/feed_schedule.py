@@ -97,6 +97,12 @@ class FeedSchedule:
         """Whether the source is on this machine, so that `poll` looks for changes."""
         return self._read_version is not None
 
+    @property
+    def has_news(self) -> bool:
+        """Whether the source is local, and is being read or has changed since it was read."""
+        read = self._read_version
+        return read is not None and (self.is_running or read() != self._version)
+
     def poll(self, now_s: float) -> Refresh | None:
         """Return the request for a refresh, if one is needed."""
         if self.is_running:

@@ -124,6 +124,21 @@ class PolicyProcess:
             if each
         }
 
+    def working_feeds(self) -> set[str]:
+        """Return the names of the feeds that have not failed. A failure does not count if the local
+        source has changed since, as a zone does when a new member receives it."""
+        failed = {
+            name
+            for name, feed in self._feeds.items()
+            if (name in self._crashes or read_problem(self._problem_path(name)))
+            and not feed.has_news
+        }
+        return {
+            name
+            for name, feed in self._feeds.items()
+            if name not in failed and feed.entry.get("source") not in failed
+        }
+
     def _problem_path(self, name: str) -> Path:
         return problem_path(self._directory, self._feeds[name].apex)
 
