@@ -36,8 +36,10 @@ data that other secondary servers also accept. Schema 5 moves notes to a table o
 6 allows more large settings. Schemas 6 to 8 add settings that older releases would ignore. Schema 9
 marks derived records with a field. Schemas 10 and 11 add settings. Schema 12 adds checksums.
 Schema 13 lets parts of the history, and outcomes, expire. Schema 14 gives devices and views ids.
-Schema 15 keeps routes in a table, and adds settings. Schema 16 adds a setting."""
+Schema 15 keeps routes in a table, and adds settings. Schema 16 adds a setting, and a copy of the
+root zone no longer encloses names."""
 
+ROOT_COPY_SINCE = 16
 EXPIRY_SINCE = 13
 CHECKSUMS_SINCE = 12
 """The first schema in which every row (see `checksums`) and every log entry has a checksum."""

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.dns.zone import node_row
+from dns_node.dns.zone.owner import is_root_copy
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader
 from dns_node.store import checksums, layout, rows
 from dns_node.store.checksums import BAD_PAGE, Checksums, VerifiedCursor, VerifiedTransaction
@@ -278,12 +279,16 @@ class LmdbSnapshot:
         while True:
             value = get(key, None, zones)
             if value is not None:
-                return owner[at:], _parse_header(value)
+                found = owner[at:], _parse_header(value)
+                return None if len(key) == 1 and self._encloses_nothing(*found) else found
             if len(key) == 1:
                 return None
             at += owner[at] + 1
             # Without its last label, this is the key of the parent; the first octet is 00 as well.
             key = key[: key.rfind(b"\0", 0, -1) + 1]
+
+    def _encloses_nothing(self, apex: WireName, header: ZoneHeader) -> bool:
+        return is_root_copy(apex, header) and self.meta().schema >= layout.ROOT_COPY_SINCE
 
     def node(self, zone_id: int, owner: WireName) -> Node | None:
         """Return the RRsets at *owner*, or None when no record is there."""

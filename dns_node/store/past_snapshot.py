@@ -174,7 +174,7 @@ class PastSnapshot(LmdbSnapshot):
                 return found
         for apex in ancestors(owner):
             if (header := self.zone(apex)) is not None:
-                return apex, header
+                return None if self._encloses_nothing(apex, header) else (apex, header)
         return None
 
     def node(self, zone_id: int, owner: WireName) -> Node | None:

@@ -120,7 +120,8 @@ class Node(Cluster):
         connection = connect(HTTP_PORT, timeout_s=30)
         with connection.sock:
             headers = {"Authorization": f"Bearer {self.token}"}
-            connection.request(*route.split(), body and json.dumps(body), headers)
+            text = json.dumps(body) if isinstance(body, dict) else body
+            connection.request(*route.split(), text, headers)
             return json.load(connection.getresponse())
 
     def works(self, suffix, server=OFFICE, **keys):
@@ -161,6 +162,24 @@ def test_root_copy_is_validated_until_it_expires(path):
     eventually(lambda: rcode_text(node.ask_plainly(".")) == "SERVFAIL", 300, "the expiry", poll_s=1)
     node.done(0, "FLUSH all")
     assert [node.get("www.beta"), node.get("forged.beta")] == [PUBLIC, "SERVFAIL"]
+
+
+@isolated
+def test_root_copy_is_no_home_for_new_names():
+    node = Node()
+    node.copy_root()
+    (FOLDER / "zone").write_text("$ORIGIN home.internal.\n@ 60 SOA ns h 1 1 1 1 1\n@ NS ns.beta.\n")
+    node.done(0, f"LOAD {FOLDER}/zone")
+    for name in "nas.home.internal", "nas.office.lan", "app.mine.beta":
+        node.done(0, f"ADD: {name} A {PRIVATE}")
+        node.expect(name, PRIVATE)
+    assert node.say(0, "ADD: . TXT x name-only").status == 1
+    assert node.call("PUT /v1/block-lists/blocked.rpz", b"www.beta\n")["changed"]
+    node.expect("www.beta", "NXDOMAIN")
+    remedy = "ZONE remove . force"
+    assert remedy in node.done(0, "SETTINGS transfers.secondaries []").out
+    eventually(lambda: node.say(0, remedy).status == 0, 10, "the removal")
+    node.expect("localhost", "127.0.0.1")
 
 
 @isolated

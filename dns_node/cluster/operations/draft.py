@@ -5,9 +5,11 @@ from collections.abc import Iterable
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.wording import add_line
 from dns_node.diagnostics.stored_messages import Prefix, Reason
+from dns_node.dns.zone.owner import is_root_copy
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.dns.zone.snapshot import AUTO, Overlay, SourceKey, Tally, ZoneHeader
 from dns_node.store.item_edits import ItemEdit
+from dns_node.store.layout import ROOT_COPY_SINCE
 from dns_node.store.rows import DeadZone, Meta, StoreSnapshot
 from dns_node.store.tallies import tally_of
 from dns_node.wire.names import ancestors, name_text
@@ -207,7 +209,8 @@ class Draft:
             if zone is None and (published := self.snapshot.zone(apex)) is not None:
                 zone = self.zones[apex] = DraftZone(apex, published)
             if zone is not None and zone.is_there:
-                return zone
+                is_left_out = is_root_copy(apex, zone) and self.meta.schema >= ROOT_COPY_SINCE
+                return None if is_left_out else zone
         return None
 
     def note_zone_set_changed(self, zone: DraftZone) -> None:

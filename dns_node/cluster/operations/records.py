@@ -483,6 +483,8 @@ def zone_of(draft: Draft, change: _RecordOperation) -> DraftZone | None:
             named.flags &= ~AUTO
         return named
     zone = draft.enclosing(owner)
+    if zone is None and owner == ROOT and draft.zone_at(ROOT).is_there:
+        return draft.zone_at(ROOT)  # It is a copy, which must not be replaced by a new zone.
     if rrtype == DS and zone is not None and zone.apex == owner and owner != ROOT:
         # The DS is on the parent's side of the zone cut (RFC 4034 section 5).
         return draft.enclosing(parent(owner))

@@ -35,6 +35,8 @@ def closest_zone(
     zone = snapshot.enclosing_zone(name)
     while zone is not None and zone[1].is_suspended:
         zone = None if zone[0] == ROOT else snapshot.enclosing_zone(parent(zone[0]))
+    if zone is None and (root := served_zone(snapshot, ROOT)):
+        zone = ROOT, root  # A copy of the root zone, which the store leaves out.
     if routes and zone is not None and closer_route(snapshot, zone, name, routes) is not None:
         return None
     return zone

@@ -23,7 +23,7 @@ import msgspec
 
 from dns_node.diagnostics.messages import Message
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.names import ROOT, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 SECONDARY: Final = "secondary"
@@ -152,6 +152,12 @@ def owner_of(zone: _Zone) -> Owner:
 def is_secondary(zone: _Zone) -> bool:
     """Return whether *zone* is transferred from primary servers."""
     return isinstance(owner_of(zone), Secondary)
+
+
+def is_root_copy(apex: WireName, zone: _Zone) -> bool:
+    """Return whether *zone* is a secondary copy of the root zone (RFC 8806). It is no home for
+    names: they get zones of their own, just as on a node without the copy."""
+    return apex == ROOT and is_secondary(zone)
 
 
 def is_listed_as(zone: _Zone, listing: Secondary) -> bool:

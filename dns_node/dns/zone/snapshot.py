@@ -137,7 +137,8 @@ class ZoneSnapshot(NodeReader, Protocol):
         ...
 
     def enclosing_zone(self, owner: WireName) -> tuple[WireName, ZoneHeader] | None:
-        """Return the zone with the longest apex that is *owner* or an ancestor of it."""
+        """Return the zone with the longest apex that is *owner* or an ancestor of it, except a copy
+        of the root zone (`is_root_copy`)."""
         ...
 
     def walk(self, zone_id: int) -> Iterator[tuple[WireName, Node]]:

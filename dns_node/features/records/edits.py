@@ -48,7 +48,7 @@ from dns_node.service.requests.rights import PROBLEMS_MAX
 from dns_node.service.slices import Slices, is_long, run_step
 from dns_node.store.item_edits import WITH_IDS, ItemEdit
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
-from dns_node.wire.names import ParseError, ancestors, spell_name
+from dns_node.wire.names import ROOT, ParseError, ancestors, spell_name
 from dns_node.wire.rdata import parse_type, rdata_text, spell_rdata
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import ANY, SOA
@@ -403,7 +403,11 @@ def absence_of(
     that the view has none of its own."""
     found = find_holder(snapshot, owner, rrtype)
     if found is None:  # Somebody else may create a zone for it first, with these records.
-        return tuple(ZoneIs(apex, None) for apex in ancestors(owner))
+        return tuple(
+            ZoneIs(apex, None)
+            for apex in ancestors(owner)
+            if apex != ROOT or not snapshot.zone(ROOT)
+        )
     if view_name is not None:
         return (OverlayHas(found[0], view_name, owner, rrtype, None),)
     return (RRsetIs(found[0], owner, rrtype, None),)

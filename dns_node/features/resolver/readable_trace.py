@@ -9,14 +9,14 @@ from msgspec import Struct
 from dns_node.cluster.operations.needs import find_holder
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.messages import Message
-from dns_node.dns.zone.owner import is_secondary
+from dns_node.dns.zone.owner import is_root_copy
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.resolver.trace import DIAGNOSIS, trace_line
 from dns_node.service.access.message_filter import MessageFilter
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.known_views import find_visibility
 from dns_node.store.rows import StoreSnapshot
-from dns_node.wire.names import ROOT, parse_name
+from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 
 LINE_LENGTH_MAX: Final = 180
@@ -68,6 +68,4 @@ def filter_trace(
 
 def _may_read(shown: ReadFilter, zones: ZoneSnapshot, owner: WireName, rrtype: int) -> bool:
     zone = find_holder(zones.enclosing_zone, owner, rrtype, set()) or zones.enclosing_zone(owner)
-    if zone is None or (zone[0] == ROOT and is_secondary(zone[1])):
-        return True  # A copy of the root zone encloses all names of the Internet (RFC 8806).
-    return shown.may_read(zone[0], owner, rrtype)
+    return zone is None or is_root_copy(*zone) or shown.may_read(zone[0], owner, rrtype)

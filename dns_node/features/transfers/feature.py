@@ -1,6 +1,6 @@
 """Declares the transfers feature and its components."""
 
-from dns_node.features.transfers import actions, missing_keys
+from dns_node.features.transfers import actions, missing_keys, root_copy
 from dns_node.features.transfers.actions import SecondaryZoneActions
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.exchange import TransferServer
@@ -17,6 +17,7 @@ FEATURE = Feature(
     (
         actions,
         missing_keys,
+        root_copy,
         TransferServer,
         SecondaryZones,
         CatalogUpdater,
