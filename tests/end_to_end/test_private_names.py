@@ -120,9 +120,15 @@ class Node(Cluster):
         connection = connect(HTTP_PORT, timeout_s=30)
         with connection.sock:
             headers = {"Authorization": f"Bearer {self.token}"}
+            headers["Content-Type"] = "text/dns" if isinstance(body, bytes) else "application/json"
             text = json.dumps(body) if isinstance(body, dict) else body
             connection.request(*route.split(), text, headers)
-            return json.load(connection.getresponse())
+            reply = connection.getresponse().read().decode()
+        return reply if route == "GET /metrics" else json.loads(reply)
+
+    def fallbacks(self):
+        """Return the counts of the questions that the native core has left to Python."""
+        return [line for line in self.call("GET /metrics").splitlines() if "_fallback" in line]
 
     def works(self, suffix, server=OFFICE, **keys):
         route = {"suffix": suffix, "servers": [server], **keys}
@@ -164,6 +170,18 @@ def test_root_copy_is_validated_until_it_expires(path):
     assert [node.get("www.beta"), node.get("forged.beta")] == [PUBLIC, "SERVFAIL"]
 
 
+@pytest.mark.needs("native")
+@isolated
+def test_root_copy_leaves_names_below_it_to_the_native_core():
+    node = Node()
+    node.done(0, f"ROUTE add corp.internal {OFFICE}")
+    node.copy_root()
+    assert [node.get("www.beta"), node.get("a.corp.internal")] == [PUBLIC, PRIVATE]
+    before = node.fallbacks()
+    assert [node.get("app.k8s.shop.beta"), node.get("b.corp.internal")] == [PUBLIC, PRIVATE]
+    assert before and node.fallbacks() == before
+
+
 @isolated
 def test_root_copy_is_no_home_for_new_names():
     node = Node()
@@ -174,7 +192,7 @@ def test_root_copy_is_no_home_for_new_names():
         node.done(0, f"ADD: {name} A {PRIVATE}")
         node.expect(name, PRIVATE)
     assert node.say(0, "ADD: . TXT x name-only").status == 1
-    assert node.call("PUT /v1/block-lists/blocked.rpz", b"www.beta\n")["changed"]
+    assert "revision" in node.call("PUT /v1/block-lists/blocked.rpz", b"www.beta\n")
     node.expect("www.beta", "NXDOMAIN")
     remedy = "ZONE remove . force"
     assert remedy in node.done(0, "SETTINGS transfers.secondaries []").out

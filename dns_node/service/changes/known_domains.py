@@ -1,7 +1,7 @@
 """Checks through this node's resolver which domains exist and which routes work, with short
 timeouts."""
 
-from collections.abc import Awaitable, Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Coroutine, Mapping
 from typing import Any, Final
 
 from msgspec import convert
@@ -26,7 +26,7 @@ ASKED_MAX: Final = 100
 """Maximum number of domains looked up for one change."""
 
 AskWorkers = Callable[
-    [CheckExistence | TryRoute, float, int], Awaitable[Mapping[int, dict[str, Any]]]
+    [CheckExistence | TryRoute, float, int], Coroutine[Any, Any, Mapping[int, dict[str, Any]]]
 ]
 """Sends a request to workers and returns their replies (`NodeApi.ask_workers`)."""
 
