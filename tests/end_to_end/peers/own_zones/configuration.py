@@ -70,7 +70,7 @@ def additions(scene: Scene, folder: Path) -> Additions:
             f"match-clients {{ {OFFICE}; }};\n" + _bind_view(scene, own, routes),
             _bind_view(scene, shared_own, shared_routes),
         ),
-        _unbound(scene, own, routes),
+        _unbound(own, routes),
     )
 
 
@@ -132,8 +132,11 @@ def _bind_view(scene: Scene, own: list[Setup], routes: list[Route]) -> str:
     return "\n".join([*lines, f"validate-except {{ {exceptions}}};"])
 
 
-def _unbound(scene: Scene, own: list[Setup], routes: list[Route]) -> str:
-    """Return the configuration for the clients in the view. Unbound's views can't express more."""
+def _unbound(own: list[Setup], routes: list[Route]) -> str:
+    """Return the configuration for the clients in the view. Unbound's views can't express more.
+
+    Unbound gets no copies: with a tampered one, it refuses the true answers too.
+    """
     anchors, insecure = _trust(own, routes)
     lines = ["server:", "unblock-lan-zones: yes", 'local-zone: "home.arpa." nodefault']
     lines += ["aggressive-nsec: no", "harden-below-nxdomain: no", "qname-minimisation: no"]
@@ -149,7 +152,4 @@ def _unbound(scene: Scene, own: list[Setup], routes: list[Route]) -> str:
     servers |= {each.domain: (each.kind, each.address) for each in routes}
     for name, (kind, address) in servers.items():
         lines.append(f'{kind}-zone:\nname: "{name}"\n{kind}-addr: {address}')
-    for zone in scene.copies:
-        lines.append(f'auth-zone:\nname: "{zone.apex}"\nprimary: 127.0.0.1@{PRIMARY_PORT}')
-        lines.append("for-downstream: no\nfallback-enabled: yes")
     return "\n".join(lines)

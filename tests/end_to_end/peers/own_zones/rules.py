@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from tests.end_to_end.peers.own_zones.scene import FORGED, Ask
+from tests.end_to_end.peers.own_zones.scene import FORGED, Ask, Scene
 from tests.end_to_end.peers.questions import FAILURE, Result
 
 ACCEPTED = "forged answers accepted"
@@ -16,6 +16,7 @@ UNEXPLAINED = "The difference from BIND has no reason in the table."
 class Comparison:
     """The results for one question. Unbound gets only the questions of the view's client."""
 
+    scene: Scene
     ask: Ask
     node: Result
     bind: Result
@@ -39,8 +40,22 @@ class Comparison:
         )
 
 
-TOLERATED: dict[str, Callable[[Comparison], bool]] = {}
-"""The conditions of intended differences, by reason. `configuration` avoids all known ones."""
+def _lacks_ad_in_opt_out_copy(each: Comparison) -> bool:
+    setup, name = each.ask.setup, each.ask.question.name
+    parents = (name.parent(), setup.apex.parent() if setup.kind == "route-missing" else None)
+    return (
+        each.node == each.bind == Result("NXDOMAIN")
+        and not each.node.is_secure
+        and any("opt-out" in zone.options and zone.apex in parents for zone in each.scene.copies)
+    )
+
+
+TOLERATED: dict[str, Callable[[Comparison], bool]] = {
+    "A denial with opt-out is insecure (RFC 5155 section 9.2). BIND sets AD for all of a mirror.": (
+        _lacks_ad_in_opt_out_copy
+    ),
+}
+"""The conditions of intended differences, by reason. `configuration` avoids several more."""
 
 
 def evaluate(each: Comparison) -> str | None:

@@ -100,7 +100,7 @@ async def _ask_resolvers(
         await _wait_for_zones(BIND.port, own)
         results = await asyncio.gather(*map(ask_all, RESOLVERS))
     rows = zip(scene.asks, *results, strict=True)
-    return [Comparison(*row) for row in rows if not row[0].question.client.is_cd]
+    return [Comparison(scene, *row) for row in rows if not row[0].question.client.is_cd]
 
 
 async def _wait_for_zones(port: int, apexes: list[dns.name.Name]) -> None:
