@@ -71,7 +71,8 @@ class ResolutionState:
       name is *sought*. *stale_target*: its target, if the expired data is an alias.
     - *has_due*: a cache entry was used that is about to expire.
     - *may_ask*: if false, no queries are sent and only cached and local data is used.
-    - *skips_copies*: validation has rejected some records, so only real servers are asked.
+    - *given_to_validator*: the DS and DNSKEY questions whose records the validator has received.
+      *skips_copies*: it has rejected some records, so only real servers are asked.
     - *is_known_failure*: the failure came from the cache.
     - *has_checked_upstreams*: the upstreams were already compared with their reserve.
     - *has_retried_parent*: a parent zone was already asked for a fresh referral.
@@ -96,6 +97,7 @@ class ResolutionState:
         "errors",
         "failed_lookups",
         "find_addresses",
+        "given_to_validator",
         "handover",
         "has_checked_upstreams",
         "has_due",
@@ -164,6 +166,7 @@ class ResolutionState:
         self.is_prefetch = is_prefetch
         self.own_zones = own_zones or resolver.own_zones
         self._responsible: dict[Question, Responsible] = {}
+        self.given_to_validator: set[Question] = set()
         self.skips_copies = False
         self.actions: list[Ask | Forget | Recall | Outcome] = []
         self.outstanding: dict[int, NameServer] = {}

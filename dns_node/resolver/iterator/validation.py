@@ -120,14 +120,12 @@ def validate(
     fetched_from: dict[Question, frozenset[NameServer]] = {}
     fresh: dict[Question, Claim | None] = {}
     sources: dict[Question, list[_Source]] = {}
-    received: set[Question] = set()
     try:
         need = next(validation)
         while True:
             asked = need.question
             avoided = fetched_from.get(asked, _NO_SERVERS)
             is_again = need.is_fresh and asked in fresh
-            state.skips_copies |= asked in received
             if is_again and not _has_others(state, asked, avoided):
                 need = validation.send(fresh[asked])  # No other server is left to ask.
                 continue
@@ -136,8 +134,6 @@ def validate(
             )
             # The DS of an old referral is fetched again through no fault of any server.
             has_expired = fetched is not None and fetched.at(now_s) is None
-            if not has_expired:
-                received.add(asked)
             if state.answered_by is not None and not has_expired:
                 fetched_from[asked] = avoided | {state.answered_by}
             if need.is_fresh:
@@ -204,6 +200,21 @@ def fetch_needed(
     Servers in *avoided* sent bad data earlier, and are queried only if there are no others. The
     server that responds is added to *sources*.
     """
+    # The validator asks again only if it has rejected the records, which may be from a copy.
+    state.skips_copies |= need.is_fresh and need.question in state.given_to_validator
+    claim = yield from _find_claim(state, need, depth, avoided, sources)
+    if claim is not None and claim.at(state.now_s) is not None:
+        state.given_to_validator.add(need.question)
+    return claim
+
+
+def _find_claim(
+    state: ResolutionState,
+    need: Wanted,
+    depth: int,
+    avoided: frozenset[NameServer],
+    sources: dict[Question, list[_Source]] | None,
+) -> Subtask[Claim | None]:
     question, resolver = need.question, state.resolver
     if not need.is_fresh:
         if question.qtype == DS:
