@@ -15,6 +15,7 @@ import msgspec
 
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.native_module import find_module
+from dns_node.resolver.iterator.anchor_refresh import refresh_trust_anchors
 from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.own_zones import OwnData
 from dns_node.resolver.pipeline.admission import Admission, Excess, client_of
@@ -142,6 +143,7 @@ class Player:
                 self.random.getrandbits,
                 lambda server: server.address in self.listening,
                 native=self.native,
+                own_zones=self._look_up_own,
             )
         return self.resolver
 
@@ -184,7 +186,6 @@ class Player:
             is_cd=is_cd,
             wants_steps=self.wants_steps,
             is_refresh=is_refresh,
-            own_zones=self._look_up_own if self.own_zones or self.copies else None,
             client=client_of(address) if address else client,
         )
         exchange = self.last = Exchange(resolution, self.now_s, address)
@@ -199,6 +200,13 @@ class Player:
         self._drive(exchange, lambda: resolution.begin(self.now_s))
         return exchange
 
+    def refresh_anchors(self) -> None:
+        """Fetch the keys of the trust anchors that are due."""
+        resolution = refresh_trust_anchors(self.ready(), self.now_s)
+        self.add_exchange(exchange := Exchange(resolution, self.now_s, ""))
+        self._drive(exchange, lambda: resolution.begin(self.now_s))
+        self.finish(exchange)
+
     def add_exchange(self, exchange: Exchange) -> None:
         """Record *exchange*, and wake its resolution until that is over."""
         self.exchanges.append(exchange)
@@ -206,6 +214,8 @@ class Player:
 
     def _look_up_own(self, question: Question) -> OwnData | None:
         """Return what our own zones say, as the worker's shell asks them."""
+        if not (self.own_zones or self.copies):
+            return None
         return find_own(self.zones, self.own_zones, self.copies, question)
 
     def finish(self, exchange: Exchange) -> Outcome:

@@ -111,6 +111,9 @@ def _address(options: list[str]) -> str:
 
 
 def _refresh(player: Player, statement: Statement) -> None:
+    if statement.words == ("anchors",):
+        player.refresh_anchors()
+        return
     name, rrtype = statement.words
     player.finish(player.ask(name, rrtype, is_refresh=True))
 
