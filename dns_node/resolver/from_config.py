@@ -13,11 +13,13 @@ from dns_node.config.typed_values import ParseContext
 from dns_node.config.upstream import DNS_PORT as DNS_PORT
 from dns_node.config.upstream import SCHEMES, Upstream
 from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
+from dns_node.dns.dnssec.records import parse_ds
 from dns_node.resolver.policy.special_names import PRIVATE_USE_DOMAINS
 from dns_node.resolver.question import Server, UrlServer
 from dns_node.resolver.settings import CacheSettings, Limits, Mode, ResolverSettings, Route
 from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
-from dns_node.wire.names import ancestors, parse_name
+from dns_node.resolver.validator.anchors import ROOT_ANCHORS, Anchors
+from dns_node.wire.names import ROOT, ancestors, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import Transport
 
@@ -49,8 +51,9 @@ def resolver_settings(section: RecursionSection, sets: DomainSets = NO_SETS) -> 
     limits, cache = section.limits, section.cache
     hints = section.root_hints
     routes = tuple(_route(each, sets) for each in section.routes)
+    anchors = Anchors(trust_anchors(section) or ROOT_ANCHORS)
     unvalidated = (
-        each.suffix for each in routes if each.skips_validation or _is_private(each, section)
+        each.suffix for each in routes if each.skips_validation or _is_private(each, anchors)
     )
     return ResolverSettings(
         mode=Mode(section.mode),
@@ -86,13 +89,17 @@ def resolver_settings(section: RecursionSection, sets: DomainSets = NO_SETS) -> 
     )
 
 
-def _is_private(route: Route, section: RecursionSection) -> bool:
+def _is_private(route: Route, anchors: Anchors) -> bool:
     """Return whether *route* is known to be private without a proof from the Internet, which may be
-    down. Configured trust anchors may belong to another root, or cover the route."""
+    down. That is not known under a private root, or under another trust anchor."""
     if route.suffix == SHORT_NAMES_KEY:
         return True
-    is_reserved = not PRIVATE_USE_DOMAINS.isdisjoint(ancestors(route.suffix))
-    return is_reserved and bool(route.servers) and section.trust_anchors is None
+    return (
+        bool(route.servers)
+        and not PRIVATE_USE_DOMAINS.isdisjoint(ancestors(route.suffix))
+        and anchors.closest(route.suffix) == ROOT
+        and any(parse_ds(rdata) in anchors.ds_records(ROOT) for _, _, rdata in ROOT_ANCHORS)
+    )
 
 
 def _route(route: RouteSection, sets: DomainSets) -> Route:

@@ -168,6 +168,9 @@ def test_root_copy_is_validated_until_it_expires(path):
     eventually(lambda: rcode_text(node.ask_plainly(".")) == "SERVFAIL", 300, "the expiry", poll_s=1)
     node.done(0, "FLUSH all")
     assert [node.get("www.beta"), node.get("forged.beta")] == [PUBLIC, "SERVFAIL"]
+    node.done(0, "SETTINGS transfers.secondaries []")
+    eventually(lambda: node.ask_plainly(".").flags & dns.flags.AA, 10, "the former copy")
+    assert [node.get("app.k8s.shop.beta"), node.get("forged.beta")] == [PUBLIC, "SERVFAIL"]
 
 
 @pytest.mark.needs("native")

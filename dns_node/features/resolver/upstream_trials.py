@@ -168,6 +168,7 @@ def _route_candidates(section: RecursionSection) -> list[Candidate]:
             server.transport_for(route.transport),
             ROOT if is_set_key(route.suffix) else route.suffix,
             route.is_stub,
+            is_route=True,
         )
         for route in resolver_settings(section).routes
         for server in route.servers

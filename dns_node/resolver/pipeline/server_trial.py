@@ -44,6 +44,7 @@ class Candidate(msgspec.Struct, frozen=True):
     suffix: bytes = ROOT
     is_stub: bool = False
     needs_signatures: bool = False
+    is_route: bool = False
 
     @property
     def timeout_s(self) -> float:
@@ -122,7 +123,7 @@ def evaluate(candidate: Candidate, event: Event) -> tuple[bool, str]:
         return False, "Its reply is malformed."
     name = "the root zone" if candidate.suffix == ROOT else name_text(candidate.suffix)[:-1]
     error = b"" if reply.edns is None else reply.edns.options.get(EDE, b"")
-    if candidate.suffix != ROOT and (reply.rcode, int.from_bytes(error[:2])) == (
+    if candidate.is_route and (reply.rcode, int.from_bytes(error[:2])) == (
         REFUSED,
         NOT_READY,
     ):

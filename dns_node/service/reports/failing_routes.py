@@ -54,12 +54,13 @@ def describe_failure(trial: TryRoute, result: RouteResult) -> Message:
     """Return the warning for a route whose names fail validation."""
     domain = route_text(parse_name(trial.route.suffix))
     command = f"ROUTE set {domain} validation=off" + (trial.view and f" view={trial.view}")
+    check = "" if result.is_bogus else "Check that the route's servers answer. "
     return Message.warning(
         "route_fails_validation",
         "the names in {domain:word} will fail DNSSEC validation: {reason}.",
         Hint(
-            f"If they are private, write: {command}",
-            page="If they are private, turn off the validation of this route.",
+            f"{check}If the names are private, write: {command}",
+            page=f"{check}If the names are private, turn off the validation of this route.",
         ),
         domain=domain,
         reason=result.reason

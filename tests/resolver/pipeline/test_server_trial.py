@@ -1,5 +1,6 @@
 """What a reply says about a server that is tried."""
 
+import dns.edns
 import dns.flags
 import dns.message
 import dns.rcode
@@ -29,6 +30,15 @@ def test_a_server_works_only_if_it_can_do_its_job(candidate, flags, rcode, works
     reply = dns.message.make_query("corp.example", "SOA", flags=dns.flags.from_text(f"QR {flags}"))
     reply.set_rcode(dns.rcode.from_text(rcode))
     assert evaluate(candidate, Replied(0, reply.to_wire(), 0.01))[0] == works
+
+
+@pytest.mark.parametrize("is_route", [False, True])
+def test_dnsmasq_without_upstreams_can_serve_only_a_route(is_route):
+    reply = dns.message.make_query(".", "SOA", flags=dns.flags.QR)
+    reply.use_edns(0, options=[dns.edns.EDEOption(dns.edns.EDECode.NOT_READY)])
+    reply.set_rcode(dns.rcode.REFUSED)
+    candidate = Candidate(SERVER, UDP, is_route=is_route)
+    assert evaluate(candidate, Replied(0, reply.to_wire(), 0.01))[0] == is_route
 
 
 @pytest.mark.parametrize("fault", [Fault.TLS_ERROR, Fault.BAD_CERTIFICATE])

@@ -235,14 +235,14 @@ class RefreshSchedule:
             is_stale = copy.is_behind or age_s > (timers.retry_s if timers else 0)
             is_failing = copy.failures >= FAILURES_MIN and is_stale
             if copy.is_lower:
-                what = f"the zone {name}: {copy.problem}.{_expiry(copy, now_s)}"
+                what = f"the zone {name}: {copy.problem}.{_expiry(name, copy, now_s)}"
                 hint = f"To accept the lower serial without waiting for expiry: RETRANSFER {name}"
                 summary = f"The secondary zone {name} is not updated: {copy.problem}"
                 yield name, AlarmText(f"{what} {hint}", summary)
             elif is_failing or is_old:
                 what = f"the zone {name} is not kept up to date: "
                 why = AlarmText.of(copy.problem or _NOT_REFRESHED)
-                yield name, AlarmText.of(what, why.without_stop(), ".", _expiry(copy, now_s))
+                yield name, AlarmText.of(what, why.without_stop(), ".", _expiry(name, copy, now_s))
 
     def states(self, now_s: float, now_ms: int) -> Iterator[CopyState]:
         """Yield the state of each zone; *now_ms* is Unix time."""
@@ -255,10 +255,12 @@ class RefreshSchedule:
             )  # fmt: skip
 
 
-def _expiry(copy: ZoneProgress, now_s: float) -> str:
+def _expiry(name: str, copy: ZoneProgress, now_s: float) -> str:
     left_s = copy.expires_s - now_s
     if copy.timers is None:
         return ""
+    if left_s <= 0 and name == ".":
+        return " It has EXPIRED, so the resolver asks the root servers."
     if left_s <= 0:
         return " It has EXPIRED: queries for it get SERVFAIL."
     left = f"{left_s / 86_400:.1f} days" if left_s > 86_400 else f"{left_s / 3600:.1f} hours"
