@@ -6,12 +6,12 @@ queries receive the same replies.
 
 import random
 from dataclasses import dataclass, replace
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 
 import dns.message
 import msgspec
 
-from dns_node.dns.answer.lookup import look_up
+from dns_node.resolver.own_zones import find_own_data
 from dns_node.resolver.question import Question, Server
 from dns_node.resolver.settings import CacheSettings, Mode, ResolverSettings, Route
 from dns_node.wire.names import parse_name
@@ -218,12 +218,7 @@ class Internet:
             return None
         cut = f"sub NS ns.sub\nns.sub A {self.tree.addresses['sub.site.com.'][0]}\n"
         view = DictView(zone_from_text(self.own_apex, _OWN_ZONE + cut, 1))
-
-        def local(asked):
-            is_ours = view.enclosing_zone(asked.qname) is not None
-            return look_up(view, asked.qname, asked.qtype, True) if is_ours else None
-
-        return local
+        return partial(find_own_data, view)
 
     def _settings(self) -> ResolverSettings:
         rng = self._rng

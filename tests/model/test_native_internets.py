@@ -29,7 +29,7 @@ class Run:
     def play(self, step: Round) -> list[Played]:
         self.world.hosts = self.internet.hosts(step.faults)
         self.world.now_s += step.wait_s
-        options = {"is_cd": step.is_cd, "is_refresh": step.is_refresh, "local": self.local}
+        options = {"is_cd": step.is_cd, "is_refresh": step.is_refresh, "own_zones": self.local}
         return self.world.play_all(self.resolver, list(step.questions), **options)
 
     def rrsets(self):
