@@ -50,7 +50,9 @@ def find_own_data(
     if is_copy := is_public_copy(snapshot, zone):
         if apex in expired:
             return None
-        snapshot = OverlayReader(snapshot, "", {qname})  # The original knows no zone of ours.
+        snapshot = OverlayReader(
+            snapshot, "", {qname}
+        )  # The original does not know about our zones.
     sections = look_up_in(snapshot, zone, qname, qtype, asker)
     if sections.is_authoritative:
         return OwnData(apex, sections, is_copy)
