@@ -63,12 +63,15 @@ def holding_name(name: WireName, qtype: int) -> WireName:
     return parent(name) if qtype == DS and name != ROOT else name
 
 
+def may_be_public_copy(apex: WireName) -> bool:
+    """Return whether *apex* is the root or a public top-level domain."""
+    return len(apex) <= apex[0] + 2 and apex[1:-1].decode("latin-1") not in UNDELEGATED_DOMAINS
+
+
 def is_public_copy(snapshot: ZoneSnapshot, zone: tuple[WireName, ZoneHeader]) -> bool:
     """Return whether *zone* is a secondary copy of the root or of a signed top-level domain."""
     apex, header = zone
-    if len(apex) > apex[0] + 2 or not is_secondary(header):
-        return False
-    if apex[1:-1].decode("latin-1") in UNDELEGATED_DOMAINS:
+    if not may_be_public_copy(apex) or not is_secondary(header):
         return False
     return apex == ROOT or DNSKEY in (snapshot.node(header.zone_id, apex) or ())
 

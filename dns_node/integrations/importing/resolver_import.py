@@ -16,6 +16,7 @@ from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted, to_copy
+from dns_node.dns.answer.closest_zone import may_be_public_copy
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_state import (
     ImportedResolver,
@@ -26,7 +27,6 @@ from dns_node.integrations.importing.local_name_merge import by_name, edited_rec
 from dns_node.integrations.importing.model.clients import EVERYBODY, LOOPBACK, Addresses, Clients
 from dns_node.integrations.importing.model.configuration import OtherConfiguration, OtherView
 from dns_node.integrations.importing.model.interfaces import list_interfaces
-from dns_node.integrations.importing.model.public_copies import may_be_public_copy
 from dns_node.integrations.importing.node_client import Change, RunningNode
 from dns_node.integrations.importing.resolvers.client_layers import Destination
 from dns_node.integrations.importing.resolvers.cluster_plan import (

@@ -10,6 +10,7 @@ from typing import Final
 from dns_node.config.load import merged
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted, to_copy
+from dns_node.dns.answer.closest_zone import may_be_public_copy
 from dns_node.integrations.importing.bind.added_zones import with_added_zones
 from dns_node.integrations.importing.bind.key_directory import find_key_directory
 from dns_node.integrations.importing.bind.match_lists import MatchLists
@@ -40,7 +41,7 @@ from dns_node.integrations.importing.model.configuration import (
     zone_problem,
 )
 from dns_node.integrations.importing.model.differences import Difference, Gap
-from dns_node.integrations.importing.model.public_copies import ROOT_PRIMARIES, may_be_public_copy
+from dns_node.integrations.importing.model.public_copies import ROOT_PRIMARIES
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import ROOT
 

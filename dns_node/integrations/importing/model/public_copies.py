@@ -1,12 +1,10 @@
-"""Local copies of the root zone (RFC 8806) and of top-level domains."""
+"""The servers from which a local copy of the root zone is transferred (RFC 8806)."""
 
 from typing import Final
 
 from dns_node.integrations.importing.model.configuration import OtherServer
 from dns_node.resolver.upstreams.root_hints import ROOT_HINTS
-from dns_node.wire.names import ROOT, name_text, parent
-from dns_node.wire.private_domains import UNDELEGATED_DOMAINS
-from dns_node.wire.rrset import WireName
+from dns_node.wire.names import name_text
 
 _LOS_ANGELES: Final = ("192.0.32.132", "2620:0:2d0:202::132")
 _WASHINGTON: Final = ("192.0.47.132", "2620:0:2830:202::132")
@@ -34,10 +32,3 @@ ROOT_PRIMARIES: Final = tuple(
     )
 )
 """The servers that let everybody transfer the root zone (RFC 8806 appendix A)."""
-
-
-def may_be_public_copy(apex: WireName) -> bool:
-    """Return whether *apex* is the root or a public top-level domain. The resolver validates a
-    signed secondary zone there, and uses it only in place of the zone's servers."""
-    is_top = apex == ROOT or parent(apex) == ROOT
-    return is_top and name_text(apex)[:-1] not in UNDELEGATED_DOMAINS

@@ -7,6 +7,7 @@ from ipaddress import ip_address, ip_network
 from typing import Final, NamedTuple
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.dns.answer.closest_zone import may_be_public_copy
 from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.model.configuration import (
     FILES_MAX,
@@ -16,11 +17,7 @@ from dns_node.integrations.importing.model.configuration import (
     read_place,
 )
 from dns_node.integrations.importing.model.differences import Gap
-from dns_node.integrations.importing.model.public_copies import (
-    ROOT_PRIMARIES,
-    may_be_public_copy,
-    root_addresses,
-)
+from dns_node.integrations.importing.model.public_copies import ROOT_PRIMARIES, root_addresses
 from dns_node.integrations.importing.resolvers.hosts import number_lines
 from dns_node.integrations.importing.resolvers.other_resolver import (
     FILTER_AAAA,
