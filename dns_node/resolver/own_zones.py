@@ -50,9 +50,8 @@ def find_own_data(
     if is_copy := is_public_copy(snapshot, zone):
         if apex in expired:
             return None
-        snapshot = OverlayReader(
-            snapshot, "", {qname}
-        )  # The original does not know about our zones.
+        # The public zone does not know about our zone at that name.
+        snapshot = OverlayReader(snapshot, "", {qname})
     sections = look_up_in(snapshot, zone, qname, qtype, asker)
     if sections.is_authoritative:
         return OwnData(apex, sections, is_copy)

@@ -36,7 +36,7 @@ class Source(Enum):
 
 
 class Trust(msgspec.Struct, frozen=True):
-    """What validation has to know about a name, besides the configured trust anchors.
+    """The inputs to the validation of a name, other than the configured trust anchors.
 
     If one of our zones delegates the name, the chain of trust begins at that *cut*, with the zone's
     *ds* RRset; without one, the name is insecure. Each of the domains in *may_be_private* is

@@ -40,6 +40,7 @@ Schema 15 keeps routes in a table, and adds settings. Schema 16 adds a setting, 
 root zone no longer encloses names."""
 
 ROOT_COPY_SINCE = 16
+"""The first schema in which a copy of the root zone encloses no names."""
 EXPIRY_SINCE = 13
 CHECKSUMS_SINCE = 12
 """The first schema in which every row (see `checksums`) and every log entry has a checksum."""

@@ -155,8 +155,8 @@ def is_secondary(zone: _Zone) -> bool:
 
 
 def is_root_copy(apex: WireName, zone: _Zone) -> bool:
-    """Return whether *zone* is a secondary copy of the root zone (RFC 8806). It is no home for
-    names: they get zones of their own, just as on a node without the copy."""
+    """Return whether *zone* is a secondary copy of the root zone (RFC 8806). New names are not
+    added to it: they get zones of their own, just as on a node without the copy."""
     return apex == ROOT and is_secondary(zone)
 
 

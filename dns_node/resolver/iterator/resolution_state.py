@@ -239,10 +239,8 @@ class ResolutionState:
         fallback = self.resolver.fallback
         if fallback is None or self.delegations is fallback:
             return False
-        if (
-            self.responsible(self.in_progress[-1] if self.in_progress else self.sought).route
-            != ROOT
-        ):
+        question = self.in_progress[-1] if self.in_progress else self.sought
+        if self.responsible(question).route != ROOT:
             was_hurried = self.until_s < self.budget.deadline_s
             self.until_s = self.budget.deadline_s
             return was_hurried

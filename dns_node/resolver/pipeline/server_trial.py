@@ -123,10 +123,7 @@ def evaluate(candidate: Candidate, event: Event) -> tuple[bool, str]:
         return False, "Its reply is malformed."
     name = "the root zone" if candidate.suffix == ROOT else name_text(candidate.suffix)[:-1]
     error = b"" if reply.edns is None else reply.edns.options.get(EDE, b"")
-    if candidate.is_route and (reply.rcode, int.from_bytes(error[:2])) == (
-        REFUSED,
-        NOT_READY,
-    ):
+    if candidate.is_route and reply.rcode == REFUSED and int.from_bytes(error[:2]) == NOT_READY:
         return True, ONLY_OWN_NAMES  # This is what dnsmasq sends if it has no upstream.
     if reply.rcode not in (NOERROR, NXDOMAIN):
         rcode = dns.rcode.to_text(dns.rcode.Rcode.make(reply.rcode))

@@ -148,10 +148,10 @@ class Scene:
                 self.sites[-1].servers[0].zones.clear()
             zones = own
             setup.zone, setup.is_for_all = own[0], rng.random() < 0.6
-            chance, child = rng.random(), rng.choice(own[1:])
-            if chance < 0.5:
+            draw, child = rng.random(), rng.choice(own[1:])
+            if draw < 0.5:
                 zones = own + self._route(setup, child.apex, _options(child), rng)
-            elif chance < 0.75:
+            elif draw < 0.75:
                 above = rng.choice([each for each in own if b"wrong" not in each.apex.labels])
                 domain = dns.name.from_text("routed", above.apex)
                 zones = own + self._route(setup, domain, rng.choice(ANY_SIGNING), rng)
