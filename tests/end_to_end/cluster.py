@@ -164,14 +164,24 @@ class Cluster:
         return self.processes[n]
 
     def start_all(self, deadline_s: float = 60.0, zones: bool = True) -> "Cluster":
-        """Start every node and wait until each says that it serves and has the zones of all."""
+        """Start every node and wait until each says that it serves and has the zones of all.
+
+        A new cluster makes its keys and its cookie secret a moment later. In real time, this waits
+        for those changes too, because they would fall between any two steps of a test.
+        """
+        is_new = not any(self.data_dir(n).exists() for n in self.ports)
         for n in self.ports:
             self.start(n, zones=None if zones else [])
         for n in self.ports:
             self.wait_ready(n, deadline_s)
         if zones:
             self.wait_zones(deadline_s)
+        if is_new and not simulation():
+            eventually(self._has_cookie_secret, deadline_s, "the cluster's first secrets")
         return self
+
+    def _has_cookie_secret(self) -> bool:
+        return all(" by cookies " in self.say(n, "HISTORY", "1000").out for n in self.ports)
 
     def wait_ready(self, n: int, deadline_s: float = 60.0) -> None:
         """Wait for the start-up line that ends the start of node *n*."""
