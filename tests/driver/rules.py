@@ -44,7 +44,7 @@ def find_internal_error(site: Site) -> str:
     """No process has logged a bug."""
     for process in (*site.cluster.ended, *site.cluster.processes.values()):
         log = "\n".join(process.err.since())
-        if found := re.search(r".*\n?Traceback .*(\n .*)*\n.*", log):
+        if found := re.search(r"(?m)^.*\n?Traceback .*(\n .*)*\n.*", log):
             return found[0]
     return ""
 
