@@ -44,6 +44,10 @@ class RelayedReply(Protocol):
         """Continue delivering chunks."""
         ...
 
+    def report_client_gone(self) -> None:
+        """Report that the client has closed its side of the connection, and may retry."""
+        ...
+
     def stop(self) -> None:
         """Abandon the reply because the client has disconnected."""
         ...

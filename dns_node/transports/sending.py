@@ -6,9 +6,11 @@ This is only for the query path.  It relies on members of Twisted's `tcp.Connect
 """
 
 import socket
-from typing import Any
+from typing import Any, Final
 
 from twisted.internet.tcp import Connection
+
+_TCP_ESTABLISHED: Final = 1
 
 
 def has_unsent(transport: Any) -> bool:
@@ -42,3 +44,11 @@ def acknowledge_now(transport: Any) -> None:
     Nagle's algorithm holds its next small write back until then."""
     if hasattr(transport, "getHandle"):
         transport.getHandle().setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
+
+
+def has_peer_closed(transport: Any) -> bool:
+    """Return whether the peer has closed or reset the connection, even if nothing reads from it."""
+    if not hasattr(transport, "getHandle"):
+        return False
+    [state] = transport.getHandle().getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)
+    return bool(state != _TCP_ESTABLISHED)

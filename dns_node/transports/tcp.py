@@ -17,7 +17,7 @@ from dns_node.transports.framing import frame, take_message
 from dns_node.transports.proxy import ProxyHeaderError, read_header
 from dns_node.transports.proxy_log import log_problem
 from dns_node.transports.relaying import RelayedReply
-from dns_node.transports.sending import acknowledge_now, has_unsent, write_now
+from dns_node.transports.sending import acknowledge_now, has_peer_closed, has_unsent, write_now
 from dns_node.transports.server_name import find_device_id
 from dns_node.transports.tcp_fast_path import WAITING_PER_READ_MAX, TcpFastPath
 from dns_node.wire.health_probe import is_probe
@@ -121,6 +121,7 @@ class TcpConnection(Protocol):
         self.factory.connections.forget(self)
         self._buffer.clear()
         if self._relayed is not None:
+            self._relayed.report_client_gone()
             self._relayed.stop()
 
     def pauseProducing(self) -> None:  # noqa: N802
@@ -347,6 +348,8 @@ class TcpConnection(Protocol):
 
         def take(octets: bytes) -> None:
             nonlocal sent
+            if not sent and self._relayed and has_peer_closed(self.transport):
+                self._relayed.report_client_gone()
             sent += len(octets)
             self.active_s = self.factory.clock.seconds()
             write_now(self.transport, octets)

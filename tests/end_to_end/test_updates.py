@@ -17,7 +17,7 @@ from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.http_client import fetch
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import eventually
-from tests.simulator.running import world
+from tests.simulator.running import simulation, world
 
 pytestmark = pytest.mark.simulated
 
@@ -81,13 +81,98 @@ def ask(cluster: Cluster, n: int, update: dns.message.Message) -> str:
 
 
 def test_the_same_octets_again_change_nothing_more(cluster: Cluster) -> None:
-    update = dns.update.UpdateMessage("u.example", keyring=keys(cluster))
-    update.absent("once")
-    update.add("once", 60, "A", "192.0.2.20")
-    wire = update.to_wire()
+    wire = claim(cluster, "once").to_wire()
     replies = [exchange(cluster, n, wire)[3] & 15 for n in (0, 0, 1, 2)]
     assert replies == [0, 0, 0, 0]  # Not YXDOMAIN: each is told the first outcome.
     assert cluster.done(0, "HISTORY", "u.example").out.count("+ once.u.example.") == 1
+
+
+def claim(cluster: Cluster, name: str) -> dns.message.Message:
+    """Return an update that adds *name* if that is not in use."""
+    update = dns.update.UpdateMessage("u.example", keyring=keys(cluster))
+    update.absent(name)
+    update.add(name, 60, "A", "192.0.2.20")
+    return update
+
+
+def connect_and_send(cluster: Cluster, wire: bytes) -> socket.socket:
+    """Send *wire* to node 0 on a new TCP connection."""
+    link = world().new_socket(socket.AF_INET, socket.SOCK_STREAM)
+    link.settimeout(40)
+    link.connect(("127.0.0.1", cluster.ports[0]))
+    link.sendall(len(wire).to_bytes(2) + wire)
+    return link
+
+
+def rcode_over_tcp(cluster: Cluster, wire: bytes) -> int:
+    with connect_and_send(cluster, wire) as link:
+        return link.recv(4096)[5] & 15
+
+
+def test_the_same_octets_after_a_reply_over_tcp_are_a_new_update(cluster: Cluster) -> None:
+    wire = claim(cluster, "twice").to_wire()
+    assert rcode_over_tcp(cluster, wire) == dns.rcode.NOERROR
+    for pause_s in (0, 20):
+        world().clock.sleep(pause_s)
+        assert rcode_over_tcp(cluster, wire) == dns.rcode.YXDOMAIN
+
+
+def test_a_client_that_has_closed_its_connection_before_the_reply_may_retry(
+    cluster: Cluster,
+) -> None:
+    wire = claim(cluster, "impatient").to_wire()
+    connect_and_send(cluster, wire).close()
+    cluster.wait_answer(0, "impatient.u.example", "A", ["192.0.2.20"])
+    world().clock.sleep(2)
+    assert rcode_over_tcp(cluster, wire) == dns.rcode.NOERROR
+
+
+def set_address(cluster: Cluster, name: str, address: str) -> bytes:
+    """Return an update that gives *name* the *address*."""
+    update = dns.update.UpdateMessage("u.example", keyring=keys(cluster))
+    update.replace(name, 60, "A", address)
+    return update.to_wire()
+
+
+def stall(cluster: Cluster, n: int) -> None:
+    """Give the node process of node *n* no processor time for a moment."""
+    for process in simulation().processes(cluster.machines[n]):
+        if "processes.node" in process.module:
+            process.stalled_until_s = simulation().now_s + 0.3
+
+
+def send_together(cluster: Cluster, n: int, *wires: bytes) -> list[int]:
+    """Send *wires* to node *n* without waiting in between; return the rcodes."""
+    with world().new_socket(socket.AF_INET, socket.SOCK_DGRAM) as udp:
+        udp.settimeout(40)
+        for wire in wires:
+            udp.sendto(wire, ("127.0.0.1", cluster.ports[n]))
+        return [udp.recv(4096)[3] & 15 for _ in wires]
+
+
+def find_roles(cluster: Cluster) -> tuple[int, int]:
+    """Return the leader and a follower, both ready for updates."""
+    leader = int(cluster.status(0)["leader"])
+    roles = leader, (leader + 1) % 3
+    assert [send(cluster, n, "ready", "A") for n in roles] == ["NOERROR"] * 2
+    return roles
+
+
+def test_a_node_that_has_missed_an_equal_update_applies_the_new_one(cluster: Cluster) -> None:
+    first, second = (set_address(cluster, "missed", f"192.0.2.{n}") for n in (1, 2))
+    leader, follower = find_roles(cluster)
+    stall(cluster, follower)
+    assert [exchange(cluster, leader, wire)[3] & 15 for wire in (first, second)] == [0, 0]
+    assert send_together(cluster, follower, first) == [0]
+    assert cluster.values(leader, "missed.u.example") == ["192.0.2.1"]
+
+
+def test_a_retry_before_the_reply_does_not_undo_a_later_update(cluster: Cluster) -> None:
+    first, second = (set_address(cluster, "waiting", f"192.0.2.{n}") for n in (1, 2))
+    leader, follower = find_roles(cluster)
+    stall(cluster, leader)
+    assert send_together(cluster, follower, first, second, first) == [0, 0, 0]
+    assert cluster.values(leader, "waiting.u.example") == ["192.0.2.2"]
 
 
 def test_who_has_no_right_is_refused_and_told_why(cluster: Cluster) -> None:

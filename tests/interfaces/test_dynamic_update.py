@@ -14,8 +14,8 @@ from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.accounts.accounts import SECRET_OCTETS, NewAccount, make_account
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.service.changes.update_message import read_update
+from dns_node.service.changes.update_retries import UPDATE_PERIOD_MS
 from dns_node.service.reports.answer import Done, Refused
-from dns_node.service.requests.operation_ids import UPDATE_PERIOD_MS
 from dns_node.service.requests.request import Edits, Undo, actor_of
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.wire.codes import (
@@ -62,17 +62,15 @@ def values(node, name, rrtype):
 
 def test_an_update_is_made_once_even_if_its_signature_comes_from_a_fast_clock(node, monkeypatch):
     message = dns.update.UpdateMessage("example.com")
+    message.absent("www", "TXT")
     message.add("www", 60, "TXT", "x")
     octets = message.to_wire()
     start_ms = node.store.now_ms() // UPDATE_PERIOD_MS * UPDATE_PERIOD_MS + UPDATE_PERIOD_MS - 1
     monkeypatch.setattr(node.replica.progress, "now_ms", lambda: start_ms)
     assert send(node, octets) == NOERROR
-    removal = dns.update.UpdateMessage("example.com")
-    removal.delete("www", "TXT")
-    assert send(node, removal.to_wire()) == NOERROR
     monkeypatch.setattr(node.replica.progress, "now_ms", lambda: start_ms + UPDATE_PERIOD_MS + 2)
     assert send(node, octets) == NOERROR
-    assert values(node, "www.example.com", TXT) is None
+    assert values(node, "www.example.com", TXT)
 
 
 def claim(name):

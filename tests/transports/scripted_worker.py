@@ -55,6 +55,9 @@ class Transfer:
             self.is_paused = False
             reactor.callLater(0, self.go_on)
 
+    def report_client_gone(self):
+        """A transfer ignores this."""
+
     def stop(self):
         """The client is gone."""
         self.script.is_stopped = True

@@ -7,10 +7,10 @@ from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.features.transfers.processes.messages import ExchangeOutcome
 from dns_node.service.changes.replicated_store import ReplicatedStore
+from dns_node.service.changes.update_retries import UPDATE_PERIOD_MS
 from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
 from dns_node.service.reports.consequences import NewMistake, RecordsUnanswered, WildcardHidden
 from dns_node.service.reports.hiding_warnings import describe_hiding
-from dns_node.service.requests.operation_ids import UPDATE_PERIOD_MS, compose_update_id
 from dns_node.service.requests.request import Actor, Options, Update
 from dns_node.wire.codes import IN, NOERROR, REFUSED, SERVFAIL
 from dns_node.wire.edns_codes import OTHER_ERROR, PROHIBITED
@@ -30,9 +30,11 @@ async def update(
     message: Message,
     wait: str,
     view_name: str = "",
+    *,
+    may_be_retry: bool = True,
 ) -> ExchangeOutcome:
-    """Apply the UPDATE *message*, whose wire form is *octets*, for *actor*. Retransmissions within
-    five minutes are applied only once.
+    """Apply the UPDATE *message*, whose wire form is *octets*, for *actor*. See
+    `update_retries` for a message that comes again.
 
     *wait* says which members must have applied the update before this returns (see `Options`).
     *view_name* is the view to change, or '' for the base zone. Raises OutdatedError if the actor's
@@ -40,8 +42,9 @@ async def update(
     """
     period = store.now_ms() // UPDATE_PERIOD_MS
     apex = ROOT if message.question is None else message.question.qname
-    options = Options(wait=wait, operation=compose_update_id(actor, octets, period))
-    answer = await store.change(actor, Update(apex, octets, view_name, period), options)
+    revision = store.shared_snapshot().revision()
+    request = Update(apex, octets, view_name, period, revision, may_be_retry)
+    answer = await store.change(actor, request, Options(wait=wait))
     if isinstance(answer, Done) and (len(message.authority) > 1 or not answer.has_changed):
         seen = OverlayReader(store.snapshot_at(answer.revision), view_name)
         if ignored := _describe_ignored_address(seen, apex, message):

@@ -48,7 +48,15 @@ class ForwardedUpdates:
         try:
             message, wait = parse_update(asked.octets), api.settings.transfers.update_wait
             actor = self._actor_for(asked, senders)
-            outcome = await update(api.store, actor, asked.octets, message, wait, asked.view_name)
+            outcome = await update(
+                api.store,
+                actor,
+                asked.octets,
+                message,
+                wait,
+                asked.view_name,
+                may_be_retry=asked.may_be_retry,
+            )
             result = UpdateResult(number, outcome.rcode, outcome.reason, outcome.info)
         except OutdatedError:
             result = UpdateResult(number, SERVFAIL, is_outdated=True)

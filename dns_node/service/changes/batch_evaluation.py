@@ -17,8 +17,9 @@ from dns_node.service.changes.leader_messages import Batch, Delegated, Submissio
 from dns_node.service.changes.lock_table import LockTable
 from dns_node.service.changes.preparation import ChangeContext, is_quick, is_small, prepare
 from dns_node.service.changes.update_message import resolve_update
+from dns_node.service.changes.update_retries import resolve_update_id
 from dns_node.service.reports.answer import Answer, Done, Refused
-from dns_node.service.requests.operation_ids import resolve_id, resolve_update_id
+from dns_node.service.requests.operation_ids import resolve_id
 from dns_node.service.requests.read_set import are_current
 from dns_node.service.requests.request import Actor, Update
 from dns_node.service.requests.resources import Resource, find_resources
@@ -88,7 +89,7 @@ class BatchEvaluation:
             actor = self._actors[submission.sender] = submission.to_actor()
         request, options = submission.to_request(), submission.options
         if isinstance(request, Update):
-            found: bytes | Outcome = resolve_update_id(snapshot, actor, request)
+            found: bytes | Outcome = resolve_update_id(snapshot, actor, request, self._node)
         else:
             found = resolve_id(snapshot, submission.operation_id)
         if not isinstance(found, bytes):

@@ -28,9 +28,10 @@ from dns_node.service.changes.entry_edits import with_entry_edits
 from dns_node.service.changes.leader_client import LeaderClient
 from dns_node.service.changes.preparation import EDITS_MAX, ChangeContext, is_quick, prepare
 from dns_node.service.changes.update_message import resolve_update
+from dns_node.service.changes.update_retries import resolve_update_id
 from dns_node.service.reports.answer import Answer, Done, Refused, Unknown, answer_to
 from dns_node.service.reports.consequences import Consequence
-from dns_node.service.requests.operation_ids import resolve_id, resolve_update_id
+from dns_node.service.requests.operation_ids import resolve_id
 from dns_node.service.requests.request import (
     Actor,
     BringBack,
@@ -226,9 +227,10 @@ class LockedChanges:
     def _resolve_id(self, change: _Change) -> bytes | Outcome:
         if change.options.is_dry_run:
             return change.operation_id
+        snapshot = self._store.shared_snapshot()
         if isinstance(change.source, Update):
-            return resolve_update_id(self._store.shared_snapshot(), change.actor, change.source)
-        return resolve_id(self._store.shared_snapshot(), change.operation_id)
+            return resolve_update_id(snapshot, change.actor, change.source, self._replica.node)
+        return resolve_id(snapshot, change.operation_id)
 
     async def _make(
         self, change: _Change, request: Edits | Undo | BringBack, operation_id: bytes

@@ -41,7 +41,22 @@ from dns_node.wire.messages import BULK_LIMITS, Message, Record, parse
 from dns_node.wire.names import ParseError, is_subdomain, name_text
 from dns_node.wire.rdata import canonical_rdata, is_meta_type, type_text
 from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.rrtypes import AAAA, ALIAS, ANY, CNAME, DNAME, DS, MX, NS, PTR, SOA, SRV, TXT, A
+from dns_node.wire.rrtypes import (
+    AAAA,
+    ALIAS,
+    ANY,
+    CNAME,
+    DNAME,
+    DS,
+    MX,
+    NS,
+    NSEC,
+    PTR,
+    SOA,
+    SRV,
+    TXT,
+    A,
+)
 from dns_node.wire.soa import is_later, soa_serial
 
 WKS: Final = 11
@@ -102,6 +117,18 @@ def read_update(snapshot: ZoneSnapshot, message: Message, view_name: str = "") -
     return Edits(operations, tuple(zone.conditions.values()), loss=NO_LOSS, has_serial=has_serial)
 
 
+def is_in_effect(snapshot: ZoneSnapshot, update: Update, serial: int | None) -> bool:
+    """Return whether the records that *update* names are still as it has left them. *serial* is
+    the one that it gave the zone, if any. The prerequisites don't count."""
+    message = parse_update(update.octets)
+    try:
+        zone = _find_zone(snapshot, message, update.view_name)
+    except NotDoneError:
+        return False
+    # The records alone can't tell: an update may have a part that only a second run would apply.
+    return zone.serial == serial or not _Changes(zone).would_change(message.authority)
+
+
 class ZoneBefore:
     """The zone at *apex* before the update, as seen in the view *view_name* if that is set.
 
@@ -114,7 +141,7 @@ class ZoneBefore:
         self._seen = OverlayReader(snapshot, view_name) if view_name else snapshot
         header = self._seen.zone(apex)
         assert header is not None
-        self._zone_id = header.zone_id
+        self._zone_id, self.serial = header.zone_id, header.serial
         self._nodes: dict[WireName, Node] = {}
         self.conditions: dict[tuple[WireName, int], Precondition] = {}
 
@@ -241,6 +268,20 @@ class _Changes:
             self._nodes[owner] = {rrtype: set(rrset.rdatas) for rrtype, rrset in before.items()}
         read = self._read_addition if record.rrclass == IN else self._read_deletion
         return read(record, self._nodes[owner])
+
+    def would_change(self, records: Sequence[Record]) -> bool:
+        """Return whether the update section *records* changes any RDATA or TTL."""
+        steps = [step for record in records for step in self.read(record)]
+        ttls = {(each.owner, each.rrtype): each.ttl_s for each in steps if isinstance(each, Record)}
+        for owner, after in self._nodes.items():
+            before = self._zone.node(owner)
+            for rrtype in (before.keys() | after.keys()) - {NSEC}:
+                rrset = before.get(rrtype)
+                if rrset is None or set(rrset.rdatas) != after.get(rrtype):
+                    return True
+                if rrset.ttl_s != ttls.get((owner, rrtype), rrset.ttl_s):
+                    return True
+        return False
 
     def _read_deletion(self, record: Record, node: dict[int, set[bytes]]) -> Iterator[_Step]:
         owner, rrtype, apex = record.owner, record.rrtype, self._zone.apex

@@ -207,13 +207,19 @@ class BringBack:
 
 class Update(msgspec.Struct, frozen=True, array_like=True, tag="update"):
     """An UPDATE message (RFC 2136), in wire format in *octets*, for the zone at *apex* as seen in
-    the view *view_name* ('' for the base zone). *period* is the time period in which it arrived,
-    used to detect retransmissions (`operation_ids`)."""
+    the view *view_name* ('' for the base zone).
+
+    The other fields serve to recognize retries (`update_retries`). *period* is the time period in
+    which the message arrived, and *arrival_revision* the revision of the node's store at that time.
+    *may_be_retry* is false if the client has received the reply to the last equal message.
+    """
 
     apex: WireName
     octets: bytes
     view_name: str
     period: int
+    arrival_revision: int = 0
+    may_be_retry: bool = True
 
 
 Request = Edits | Undo | BringBack | Update

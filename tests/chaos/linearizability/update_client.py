@@ -50,7 +50,7 @@ class UpdateClient(Client):
 
     def _compose(self, change: Change) -> dns.update.UpdateMessage:
         key = change.keys[0]
-        # A node takes a message with the same octets for a retransmission, so ids must differ.
+        # A message with the same octets may be a retransmission, so ids must differ.
         message = dns.update.UpdateMessage(
             key.zone, keyring=self._target.tsig_keys[key.view], id=next(_message_ids) % 65536
         )

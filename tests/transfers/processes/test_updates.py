@@ -252,3 +252,58 @@ def test_only_the_same_message_from_the_same_address_is_a_retry(site):
     assert site.rcodes(other_id, other_data, unsigned(forged)) == ["REFUSED"] * 3
     [reply] = site.exchange.answer(RelayedRequest("192.0.2.2", 5353, "udp", retry))
     assert dns.message.from_wire(reply).rcode() == dns.rcode.REFUSED
+
+
+def compose(*lines):
+    """Return an unsigned update; each of *lines* is a method of the message and its arguments."""
+    message = dns.update.UpdateMessage("example.com", id=1)
+    for method, *arguments in lines:
+        getattr(message, method)(*arguments)
+    return message.to_wire()
+
+
+SET = ("replace", "pc", 60, "A", "192.0.2.7")
+CLAIM = (("absent", "pc"), SET)
+PADDING = [("add", f"h{n}", 60, "A", "192.0.2.9") for n in range(100)]
+
+
+def shown(site):
+    return str(ask(session_at(site.leader), "SHOW pc.example.com").lines)
+
+
+@pytest.mark.parametrize("padding", [[], PADDING], ids=["small", "large"])
+@pytest.mark.parametrize(
+    "later",
+    [
+        "REMOVE: pc.example.com A 192.0.2.7",
+        "ADD: pc.example.com 60 A 192.0.2.8",
+        "ADD: pc.example.com 300 A 192.0.2.7",
+        "ADD: pc.example.com 60 TXT later",
+    ],
+)
+def test_equal_octets_are_a_new_update_after_a_change_of_their_records(site, later, padding):
+    site.begin([RULE], None)
+    octets = compose(("delete", "pc"), SET, *padding)
+    assert site.rcodes(octets) == ["NOERROR"]
+    wanted = shown(site)
+    for _ in range(3):
+        site.do(later)
+        assert shown(site) != wanted
+        assert site.rcodes(octets) == ["NOERROR"]
+        assert shown(site) == wanted
+
+
+def test_a_retry_succeeds_despite_its_prerequisites_and_changes_of_other_names(site):
+    site.begin([RULE], None)
+    assert site.rcodes(compose(*CLAIM)) == ["NOERROR"]
+    site.do("ADD: other.example.com 60 A 192.0.2.8")
+    assert site.rcodes(compose(*CLAIM)) == ["NOERROR"]
+    site.do("ADD: pc.example.com 60 A 192.0.2.8")
+    assert site.rcodes(compose(*CLAIM)) == ["YXDOMAIN"]
+
+
+def test_a_retry_does_not_apply_what_the_original_had_to_ignore(site):
+    site.begin([RULE, "ADD: pc.example.com 60 A 192.0.2.7"], None)
+    octets = compose(("add", "pc", 60, "CNAME", "www"), ("delete", "pc", "A"))
+    assert site.rcodes(octets) == site.rcodes(octets) == ["NOERROR"]
+    assert "CNAME" not in shown(site)

@@ -135,6 +135,7 @@ class ForwardedUpdate(msgspec.Struct, frozen=True):
     reads: bytes
     is_last: bool = msgspec.field(name="last", default=True)
     """Release 1.2 requires this field."""
+    may_be_retry: bool = True
 
 
 class UpdateBatch(msgspec.Struct, frozen=True):

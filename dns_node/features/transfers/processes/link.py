@@ -85,6 +85,9 @@ class _Reply(Protocol):
         if self.transport is not None:
             self.transport.resumeProducing()
 
+    def report_client_gone(self) -> None:
+        """Do nothing: a transfer can always be repeated."""
+
     def stop(self) -> None:
         """Abort the connection and discard the rest of the reply."""
         self._is_stopped = True
@@ -115,7 +118,12 @@ class _SharedStream(Protocol):
             self._unsent.append(request)
         else:
             self.transport.write(request)
-        return _NumberedReply(lambda: self._end(number, b""))
+        return _NumberedReply(lambda: self._end(number, b""), lambda: self._report_gone(asked))
+
+    def _report_gone(self, asked: RelayedRequest) -> None:
+        # The process of an older release only verifies the signature, because of the empty reply.
+        report = msgspec.structs.replace(asked, reply=b"", is_client_gone=True)
+        self.ask(report, lambda octets: None, lambda is_whole: None)
 
     def connectionMade(self) -> None:  # noqa: N802
         """Send the requests that were queued while connecting."""
@@ -166,8 +174,8 @@ class _SharedStream(Protocol):
 class _NumberedReply:
     """The handle for a pending single-message reply; `stop` cancels it."""
 
-    def __init__(self, give_up: Callable[[], None]):
-        self.stop = give_up
+    def __init__(self, give_up: Callable[[], None], report_client_gone: Callable[[], None]):
+        self.stop, self.report_client_gone = give_up, report_client_gone
 
     def pause(self) -> None:
         """Do nothing: the reply is small."""

@@ -45,6 +45,9 @@ class RelayedRequest(msgspec.Struct, frozen=True, array_like=True):
     *reply* selects what the exchange process does. If it is None, the process answers the request.
     If it is empty, the process only verifies the request's signature. Otherwise it is the worker's
     own reply, which the process signs.
+
+    With *is_client_gone*, the worker only reports that the reply to an earlier request with these
+    *octets* may not have reached the client.
     """
 
     address: str
@@ -54,6 +57,7 @@ class RelayedRequest(msgspec.Struct, frozen=True, array_like=True):
     number: int = 0
     is_weak_tls: bool = False
     reply: bytes | None = None
+    is_client_gone: bool = False
 
 
 class ExchangeOutcome(msgspec.Struct, frozen=True):

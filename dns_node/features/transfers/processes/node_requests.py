@@ -43,7 +43,9 @@ class NodeRequests:
         self.may_batch = False
         """Whether the node takes batches. During an upgrade, it may still run release 1.2."""
 
-    def forward(self, octets: bytes, admitted: Admitted, take: TakeResult) -> None:
+    def forward(
+        self, octets: bytes, admitted: Admitted, take: TakeResult, *, may_be_retry: bool
+    ) -> None:
         """Have the update *octets* applied, and call *take* once with the result."""
         if not self._unsent:
             self._call_soon(self._send_updates)
@@ -57,6 +59,7 @@ class NodeRequests:
             principal=actor.name if actor.grantors else "",
             grantors=actor.grantors,
             reads=admitted.reads,
+            may_be_retry=may_be_retry,
         )
         self._unsent.append(update)
 

@@ -178,7 +178,8 @@ class Exchange:
             self._node.expire(self._clock.monotonic())
             idle_s = self._clock.monotonic() - max(self._worked_s, self._notifier.worked_s)
             # The security contexts of Kerberos exist only in this process.
-            if self._connections or self._has_keytab or idle_s < self._idle_s:
+            has_state = self._has_keytab or self._updates.received.is_needed
+            if self._connections or has_state or idle_s < self._idle_s:
                 continue
             if state := self._notifier.suspend():
                 send_message(self._channel, RequestCounts(self._counts()))
@@ -233,7 +234,10 @@ class Exchange:
             while requests:
                 for request in requests:
                     send = partial(stream.reply, request.number)
-                    if request.reply is None and request.octets[2] >> 3 & 15 == UPDATE:
+                    if request.is_client_gone:
+                        self._updates.received.on_client_gone(request)
+                        send(b"")
+                    elif request.reply is None and request.octets[2] >> 3 & 15 == UPDATE:
                         self._updates.answer(request, send)
                     else:
                         tasks.create_task(self._answer_one(request, send))

@@ -25,7 +25,7 @@ from dns_node.features.transfers.processes.exchange_control import UpdateResult
 from dns_node.features.transfers.processes.messages import ExchangeOutcome, RelayedRequest
 from dns_node.features.transfers.processes.node_requests import NodeRequests
 from dns_node.features.transfers.processes.replies import RefusalLog, compose_reply
-from dns_node.features.transfers.processes.unsigned_retries import SignedOriginals
+from dns_node.features.transfers.processes.retries import ReceivedReplies, SignedOriginals
 from dns_node.service.requests.read_set import OutdatedError
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.world import World
@@ -48,11 +48,13 @@ _log = logging.getLogger("dns_node.exchange")
 @dataclass(slots=True)
 class _Update:
     """An update in progress. *has_caught_up*: the keys and the store have all changes that were
-    acknowledged before it arrived. *rcode* passes the result on to unsigned retries."""
+    acknowledged before it arrived. *rcode* passes the result on to unsigned retries.
+    *may_be_retry* is None until the update is admitted."""
 
     request: RelayedRequest
     asked: query.Query
     send: Callable[[bytes], None]
+    may_be_retry: bool | None = None
     signature: Tsig | None = None
     signer: ReplySigner | None = None
     has_caught_up: bool = False
@@ -93,6 +95,7 @@ class UpdateResponder:
         the reads of an admission each time that it is used."""
         self._admissions_s = 0
         self._originals = SignedOriginals(world)
+        self.received = ReceivedReplies(world.clock)
 
     def configure(self, access: KeysAndRules) -> None:
         """Use *access*, and the node's current configuration file, from now on."""
@@ -140,7 +143,10 @@ class UpdateResponder:
             if updater.principal and update.signature:
                 # The node recognizes a repeated update by its octets.
                 octets = signed_form(octets, update.signature)
-            self._node.forward(octets, decision, partial(self._take_result, update, decision))
+            if update.may_be_retry is None:
+                update.may_be_retry = self.received.begin(update.request)
+            take = partial(self._take_result, update, decision)
+            self._node.forward(octets, decision, take, may_be_retry=update.may_be_retry)
         elif rcode := self._originals.find(updater.address, octets, now_s):
             rcode.add_done_callback(lambda _: self._finish(update, ExchangeOutcome(rcode.result())))
         elif update.has_caught_up:
@@ -185,6 +191,8 @@ class UpdateResponder:
             self._admissions.clear()
             self._attempt(update)
             return
+        if result.rcode != SERVFAIL:
+            self.received.on_reply(update.request)
         if result.rcode == REFUSED:
             self._refusals.add(update.request, update.key_name, result.reason, admitted.view_name)
         self._finish(update, ExchangeOutcome(result.rcode, result.reason, result.info))
