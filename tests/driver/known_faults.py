@@ -30,13 +30,6 @@ KNOWN_FAULTS = {
     "the console ignores its input once its output is closed": KnownFault(
         "no piped line is dropped", Plan([["close_output", 0], ["pipe", 0, 300]]), '"pipe"'
     ),
-    "an UPDATE that equals an earlier one is swallowed": KnownFault(
-        SERVED,
-        Plan(
-            [["set_addresses", 0, "www.example.com", ["10.0.0.1", "10.0.0.2"] * 2, 60, "update", 0]]
-        ),
-        r'"update", 0\]',
-    ),
     "a new $TTL in a zone file brings back a replaced address": KnownFault(
         SERVED,
         Plan(
@@ -49,11 +42,6 @@ KNOWN_FAULTS = {
     ),
     "a file that is listed for several zones is loaded only for the first": KnownFault(
         SERVED, Plan([], file_zones=(*FILE_ZONES, "parked.example"))
-    ),
-    "the output of SETTINGS lacks the members of domain sets": KnownFault(
-        "an export gives the same answers",
-        Plan([["say", 0, "ROUTE include @regional example.net", -1]]),
-        "ROUTE include|/domain-sets/",
     ),
     "the alarm about a disk that went back in time never ends": KnownFault(
         "every alarm ends", Plan([["roll_back_disk", 1]], nodes=3), '"roll_back_disk"'

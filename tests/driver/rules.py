@@ -6,10 +6,7 @@ import re
 import dns.message
 import dns.rdatatype
 
-from tests.driver.requests import NAMES, ZONES
-from tests.driver.site import CATALOG, SECONDARY, Site, make_cluster
-from tests.end_to_end import dns_client
-from tests.simulator.namespace import FOLDER
+from tests.driver.site import CATALOG, SECONDARY, Site
 
 CAUSED_BY_REQUESTS = "acme", "alias", "ineffective settings", "policy", "pool", "zone check"
 """How the subjects of alarms begin that a drawn request may cause for good, for example by naming
@@ -98,32 +95,4 @@ def find_stale_copy(site: Site) -> str:
             name for name, new in wanted.items() if zones.get(name, {}).get("serial", 0) < new
         ]:
             return f"{len(behind)} of {len(wanted)} zones are not current, such as {behind[0]}"
-    return ""
-
-
-def find_export_difference(site: Site, own_names: list[str]) -> str:
-    """A new node that loads the exported settings and zones gives the same answers, for *own_names*
-    and for names that it resolves."""
-    copy = make_cluster(FOLDER / "imported", 1, "10.1.0")
-    copy.start_all(zones=False)
-    exported = site.cluster.say(0, "SETTINGS").lines
-    lines = [line for line in exported if not re.match(r"SETTINGS (transfers|members|quiet)", line)]
-    asked = *own_names, *(name for name in NAMES if not name.endswith(ZONES))
-    enclosing = [zone for zone in list_zones(site) if any(f"{n}.".endswith(zone) for n in asked)]
-    for zone in filter(lambda each: site.serial(0, each), enclosing):
-        (file := FOLDER / f"{zone}export").write_text(site.cluster.say(0, f"EXPORT {zone}").out)
-        lines.insert(0, f"LOAD {file} force")
-    site.transcript += (f"    copy> {line[:200]}" for line in lines)
-    status, said = site.run_script(copy, 0, lines)
-    if status:
-        return f"the import fails: {said[-500:]}"
-    site.cluster.say(0, "FLUSH all")
-    for name in asked:
-        query = dns.message.make_query(name, "A", id=0)
-        replies = [
-            dns_client.exchange(each.ports[0], query, timeout_s=30) for each in (site.cluster, copy)
-        ]
-        old, new = ((dns_client.rcode_text(each), dns_client.values(each)) for each in replies)
-        if old != new:
-            return f"{name} has {old}, and {new} after the import"
     return ""

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from tests.driver import changes, faults, rules  # noqa: F401  # They declare the steps.
 from tests.driver.caches import Caches
+from tests.driver.exports import find_export_difference
 from tests.driver.promises import SERVED, Promises
 from tests.driver.requests import ZONES, Requests
 from tests.driver.site import DISK_OCTETS, START_S, Site
@@ -210,8 +211,8 @@ class Run:
             self.pass_time(2 * DAY_S)
         site.wait_until(partial(rules.find_alarms, site), "every alarm ends", AWAKE_S)
         self.check_at_rest()
-        problem = rules.find_export_difference(site, list(self.promises.addresses))
-        check(not problem, "an export gives the same answers", problem)
+        problem = find_export_difference(site, list(self.promises.addresses))
+        check(not problem, "an export is complete, or says what it lacks", problem)
         self.take("sleep", 0)
 
 

@@ -12,12 +12,56 @@ from tests.driver.violation import ViolationError
 
 pytestmark = pytest.mark.needs("namespaces")
 
+EVERY_KIND = (
+    "ROUTE include @regional example.net",
+    "ADD: www.example.org A 10.0.0.9 view=kids",
+    "COMMENT www.example.org A the shop",
+    "POOL add pool.example.org 192.0.2.1 192.0.2.2 check=tcp:443",
+    "ZONE lower-ttls example.org 60",
+    "DELEGATE lab.example.com",
+    "ZONE add unpaid.example",
+    "ZONE suspend unpaid.example",
+    "VIEW set kids zones add private.example",
+    "ZONE add private.example",
+    "ACCOUNT add ddns tsig allow update",
+    "BLOCK add ads.example",
+    "LOCAL add printer.lan 192.0.2.5",
+    "KV set colour blue",
+)
+POWERDNS_ZONE = "/api/v1/servers/localhost/zones/example.org."
+DISABLED = {
+    "name": "old.example.org.",
+    "type": "A",
+    "ttl": 60,
+    "changetype": "REPLACE",
+    "records": [{"content": "192.0.2.9", "disabled": True}],
+}
 FIXED = {
     "a zone file is uploaded to a full disk": Plan(
         [
             ["fill_disk", 0, 0],
             ["sleep", 0.01],
             ["send", 0, ["PUT", "/v1/zones/example.com/file", "@ 60 NS ns1.example.net.\n"]],
+        ]
+    ),
+    "an UPDATE equals an earlier one": Plan(
+        [["set_addresses", 0, "www.example.com", ["10.0.0.1", "10.0.0.2"] * 2, 60, "update", 0]]
+    ),
+    "a cluster with every kind of data is exported": Plan(
+        [
+            *(["say", 0, line, -1] for line in EVERY_KIND),
+            [
+                "send",
+                0,
+                ["PATCH", "/v1/domain-sets/odd", {"add": ["force", "_x.example"]}],
+            ],
+            ["send", 0, ["PATCH", POWERDNS_ZONE, {"rrsets": [DISABLED]}]],
+            ["send", 0, ["PUT", POWERDNS_ZONE, {"account": "anna"}]],
+            [
+                "send",
+                0,
+                ["PUT", f"{POWERDNS_ZONE}/metadata/ALLOW-AXFR-FROM", {"metadata": ["::1"]}],
+            ],
         ]
     ),
 }

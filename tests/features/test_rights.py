@@ -266,6 +266,7 @@ LINES = {
     "dump_cache": ("CACHE dump", RESOLVER),
     "load_cache": ("CACHE load", RESOLVER),
     "roll_cookies": ("ROLL-COOKIES", ADMINISTRATOR),
+    "export_settings": ("SETTINGS", READ_ALL),
     "change_setting": ("SETTINGS default_ttl_s 77", SETTINGS),
     "history": ("HISTORY", READ_ALL),
     "list_wanted": ("HISTORY", READ),

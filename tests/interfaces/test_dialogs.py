@@ -383,7 +383,8 @@ def test_export_leaves_out_the_signatures_that_the_cluster_makes(
     before = ask(console, "EXPORT example.com").lines
     assert ask(console, "DNSSEC example.com on").exit_status == 0
     assert len(ask(console, "SHOW example.com AXFR").lines) > len(before)
-    after = ask(console, "EXPORT example.com").lines
+    *after, remark = ask(console, "EXPORT example.com").lines
+    assert remark.startswith(";") and "DNSSEC" in remark
     assert [line for line in after if " SOA " not in line] == [
         line for line in before if " SOA " not in line
     ]  # fmt: skip

@@ -23,7 +23,7 @@ from dns_node.features.backups.as_of import parse_moment, unix_ms
 from dns_node.features.history.wording import overlay_lines
 from dns_node.features.records.actions import find_view_sections
 from dns_node.features.records.edits import records_of
-from dns_node.features.records.record_verbs import remark_on_disabled, remark_on_zone
+from dns_node.features.records.export_remarks import remark_on_export
 from dns_node.features.records.zone_records import ZoneRecords, check_reading, open_zone
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call, Stream, Text
@@ -165,13 +165,10 @@ async def export_zone(call: Call[FileQuery]) -> Text | Stream:
                     "\n".join([*lines, *rrset_lines(owner, rrset, portable_text), ""]).encode()
                 )
         if call.query.at is None and (current := snapshot.zone(apex)):
-            for line in remark_on_disabled(
-                ZoneRecords(snapshot, apex, current, call.query.view or "")
-            ):
+            records = ZoneRecords(snapshot, apex, current, call.query.view or "")
+            for line in remark_on_export(snapshot, call.api.settings, records):
                 await slices.rest()
                 file.write(f"{line}\n".encode())
-        if header is not None:
-            file.writelines(f"{line}\n".encode() for line in remark_on_zone(header))
     size_octets = file.tell()
     file.seek(0)
     if size_octets > SMALL_OCTETS:

@@ -12,12 +12,11 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import comment_lines
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.overlay import OverlayReader
-from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_line import rrset_lines
-from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.dns.zone.zone_text import zone_file_lines
 from dns_node.features.records.actions import describe_records
 from dns_node.features.records.edits import records_of
+from dns_node.features.records.export_remarks import remark_on_export, remark_on_overlays
 from dns_node.features.records.zone_records import (
     BASE,
     HIDDEN,
@@ -43,7 +42,7 @@ from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.replies import DONE, REFUSED, Detail, Verbatim, VerbReply
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.known_views import check_view, find_sections, view_overlays
+from dns_node.service.known_views import check_view, find_sections
 from dns_node.service.reading import rrsets_of
 from dns_node.service.signing.zone_signing import is_ours
 from dns_node.service.slices import Slices
@@ -95,7 +94,8 @@ EXPORT: Final = Verb(
     "EXPORT",
     "print a zone as a zone file",
     "The file is sorted and has one record per line, so the same zone gives the same text. BIND, "
-    "NSD and Knot load it, and so does LOAD. Signatures that the cluster makes are left out.",
+    "NSD and Knot load it, and so does LOAD. Signatures that the cluster makes are left out. "
+    "Comments at the end name what else the file lacks.",
     rank=140,
     topic=Topic.ZONES,
 )
@@ -222,28 +222,13 @@ def _remarks(zone: ZoneRecords, wanted: Show) -> Iterator[str]:
     shown."""
     owner, rrtype = wanted.owner, wanted.rrtype
     if rrtype == AXFR:
-        yield from () if zone.view_name else remark_on_zone(zone.header)
+        yield from () if zone.view_name else remark_on_overlays(zone.header)
         return
     if not zone.view_name and (views := zone.find_differing(owner, rrtype)):
         yield f"; views that differ here: {', '.join(views)}"
     from_base = (each.rrset.rrtype for each in zone.at(owner) if each.state == BASE)
     if any(rrtype in (None, each) and zone.has_pool(owner, each) for each in from_base):
         yield "; a pool decides on these addresses: see POOL list"
-
-
-def remark_on_zone(header: ZoneHeader) -> Iterator[str]:
-    """Yield comment lines about the views and pools that override records of the zone."""
-    if overlays := view_overlays(header):
-        yield f"; views that differ from these records: {', '.join(each.name for each in overlays)}"
-    if header.overlay(POOLS):
-        yield "; pools decide on some of these addresses"
-
-
-def remark_on_disabled(zone: ZoneRecords) -> Iterator[str]:
-    """Yield each disabled record of *zone* as a comment; zone files have no syntax for them."""
-    for owner, rrset in zone.disabled_rrsets():
-        for line in rrset_lines(owner, rrset):
-            yield f"; disabled, not loaded with this file: {line}"
 
 
 @form(EXPORT, "ZONE", "print the zone, or a view's version of it", example="EXPORT example.com")
@@ -275,7 +260,7 @@ async def export(call: Call[ExportZone]) -> VerbReply:
         lines, slices = [], Slices(call.api.reactor)
         zone = ZoneRecords(snapshot, value.apex, header, value.view_name)
         records = zone_file_lines(value.apex, rrsets, zone.comment_on)
-        for line in chain(records, remark_on_disabled(zone)):
+        for line in chain(records, remark_on_export(snapshot, call.api.settings, zone)):
             await slices.rest()
             lines.append(Verbatim(line))
-    return VerbReply((*lines, *(() if value.view_name else remark_on_zone(header))))
+    return VerbReply(tuple(lines))

@@ -3,6 +3,7 @@
 from dns_node.features.settings import (
     actions,
     domain_sets,
+    export,
     route_verbs,
     routes,
     topics,
@@ -19,6 +20,7 @@ FEATURE = Feature(
     (
         actions,
         domain_sets,
+        export,
         route_verbs,
         routes,
         topics,

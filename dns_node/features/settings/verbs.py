@@ -5,7 +5,7 @@ Its output is valid input, so a list of the settings is also an export.
 
 import json
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Annotated, Final
 
@@ -32,6 +32,7 @@ from dns_node.features.settings.arguments import (
     read_target,
     target_names,
 )
+from dns_node.features.settings.export import export_settings, setting_line
 from dns_node.features.settings.list_edits import EditList, EditView
 from dns_node.service.actions.arguments import TextRemainder
 from dns_node.service.actions.endpoint import Call
@@ -116,12 +117,14 @@ SETTINGS: Final = Verb(
 )
 def list_changed() -> Invocation:
     wanted = actions.Selection(is_changed_only=True)
-    return Invocation(actions.show_settings, body=wanted, render=_render_list)
+    return Invocation(
+        export_settings, query=False, for_json=Invocation(actions.show_settings, body=wanted)
+    )
 
 
 @form(SETTINGS, "all", "list all settings", example="SETTINGS all", also=("list|ls|show all",))
 def list_all() -> Invocation:
-    return Invocation(actions.show_settings, body=actions.Selection(), render=_render_list)
+    return Invocation(export_settings, query=True, for_json=Invocation(actions.show_settings))
 
 
 @form(
@@ -256,13 +259,6 @@ def _render_key(name: str, found: actions.SettingList, call: Call) -> Iterator[s
         yield "# After you change the file, RELOAD applies it or says that it takes a restart."
 
 
-def _render_list(found: actions.SettingList, call: Call) -> Iterable[str]:
-    shown = [each for each in found.states if not found.is_changed_only or each.stored is not None]
-    return list(map(_line, shown)) or [
-        "# All settings have their defaults; SETTINGS all lists them."
-    ]
-
-
 def _render_change(answer: Answer, call: Call) -> VerbReply:
     """Return the console reply to a change of a setting, with a warning if this node's
     configuration file overrides that setting."""
@@ -285,8 +281,4 @@ def _lines(state: SettingState, call: Call) -> Iterator[str]:
         own = None if setting.name in PRIVATE else find_override(call.api.launch, setting)
         end = f": {json.dumps(own.value)}" if own else "."
         yield f"# This node's configuration file has the key too, and takes precedence here{end}"
-    yield _line(state)
-
-
-def _line(state: SettingState) -> str:
-    return f"SETTINGS {state.setting.name} {shown_value(state.setting, state.stored)}"
+    yield setting_line(state)

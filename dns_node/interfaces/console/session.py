@@ -42,6 +42,7 @@ from dns_node.service.actions.replies import (
     UNKNOWN,
     Detail,
     OkLine,
+    ScriptOnly,
     VerbReply,
     describe_replaced,
     fold_details,
@@ -131,10 +132,12 @@ class Session:
         if self.talk.started:
             self.talk.started.end_first()
         if self.talk.terminal is None:
-            reply = fold_details(reply)
+            wanted = fold_details(reply).lines
+        else:
+            wanted = tuple(line for line in reply.lines if not isinstance(line, ScriptOnly))
         lines: list[str] = []
         slices = Slices(self.talk.api.reactor)
-        for shown in self.lay_out(reply.lines):
+        for shown in self.lay_out(wanted):
             lines.append(shown)
             if len(lines) % LINES_AT_ONCE == 0:
                 await slices.rest()

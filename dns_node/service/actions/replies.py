@@ -38,6 +38,12 @@ class Verbatim(str):
     __slots__ = ()
 
 
+class ScriptOnly(str):
+    """A line of bulk data, which a script gets and a terminal does not."""
+
+    __slots__ = ()
+
+
 class OkLine(str):
     """The last line of a change that was made. *head* ends with the revision, and *tail* begins
     with it."""

@@ -25,6 +25,7 @@ from dns_node.config.openid_section import Provider
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.service.requests.request import Edits
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 
 PLACE_OCTETS_MAX: Final = 200
@@ -115,6 +116,12 @@ def has_passwords(operations: Iterable[Operation]) -> bool:
     """Return whether *operations* change a setting that may contain passwords."""
     changed = changed_settings(operations).items()
     return any(name in _SECRET_OF or _may_have_list_logins(name, text) for name, text in changed)
+
+
+def has_stored_passwords(snapshot: LmdbSnapshot) -> bool:
+    """Return whether the store has the password of any server or list."""
+    kinds = "acme", "backend", "directadmin", "list", "openid"
+    return any(snapshot.secrets(_secret(kind, "")) for kind in kinds)
 
 
 def _may_have_list_logins(setting: str, text: str | None) -> bool:

@@ -7,6 +7,7 @@ import pytest
 
 from dns_node.config.route_names import ROUTES, set_key
 from dns_node.features.settings.domain_sets import DOMAINS_MAX, list_set
+from dns_node.interfaces.console.layout import Terminal
 from dns_node.store.domain_sets import SetIndexer
 from dns_node.wire.names import parse_name
 from tests.features.settings.test_collections import do, revision, stored
@@ -29,6 +30,20 @@ def node(tmp_path):
 def members(node, name="@far"):
     with node.store.snapshot() as snapshot:
         return set(list_set(snapshot, name))
+
+
+def test_the_output_of_settings_copies_the_sets(node, tmp_path_factory):
+    do(node, "ROUTE include @far one.example two.example", "ROUTE include @near force.")
+    with closing(FakeNode(tmp_path_factory.mktemp("copy"))) as copy:
+        do(copy, *ask(session_at(node), "SETTINGS").lines)
+        assert members(copy) == {*DOMAINS, "one.example", "two.example"}
+        assert members(copy, "@near") == {"force"}
+
+
+def test_settings_names_a_set_on_a_terminal_without_its_domains(node):
+    lines = ask(session_at(node, terminal=Terminal(80, False)), "SETTINGS").lines
+    assert any(line.startswith("#") and "@far" in line for line in lines)
+    assert DOMAINS[0] not in str(lines)
 
 
 def test_a_domain_in_a_set_is_edited_like_a_route(node):

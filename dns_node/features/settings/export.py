@@ -1,0 +1,68 @@
+"""The script that copies the settings to another cluster."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from dns_node.cluster.operations.needs import SIGNING
+from dns_node.cluster.operations.settings import ANCHOR
+from dns_node.config.cluster_settings import shown_value
+from dns_node.service.access.rules import Need
+from dns_node.service.actions.action import action
+from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.replies import ScriptOnly, VerbReply
+from dns_node.service.reading import SettingState, list_settings
+from dns_node.service.requests.sealed_settings import has_stored_passwords
+from dns_node.store.domain_sets import read_sets
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.rows import NOTE_PREFIX
+
+DOMAINS_PER_LINE: Final = 1000
+
+
+@action(right=Need("read"))
+async def export_settings(call: Call[bool]) -> VerbReply:
+    """Print the settings as console lines. If the query is false, leave out the defaults."""
+    settings = call.api.settings
+
+    def compose(snapshot: LmdbSnapshot) -> VerbReply:
+        states = list_settings(snapshot, settings)
+        lines = [setting_line(each) for each in states if call.query or each.stored is not None]
+        lines = lines or ["# All settings have their defaults; SETTINGS all lists them."]
+        return VerbReply((*lines, *_set_lines(snapshot), *_remarks(snapshot, states)))
+
+    return await call.api.store.plan(call.actor.name, compose)
+
+
+def setting_line(state: SettingState) -> str:
+    """Return the console line that gives a setting its stored value."""
+    return f"SETTINGS {state.setting.name} {shown_value(state.setting, state.stored)}"
+
+
+def _set_lines(snapshot: LmdbSnapshot) -> Iterator[str]:
+    sets = defaultdict[str, list[str]](list)
+    for name, part in read_sets(snapshot.setting):
+        sets[name] += part  # In the order of the rows, so that each line changes only a few.
+    for name, domains in sorted(sets.items()):
+        yield f"# Domains in the set {name}: {len(domains)}. ROUTE domains {name} lists them."
+        for at in range(0, len(domains), DOMAINS_PER_LINE):
+            words = " ".join(f"{each}." for each in sorted(domains[at : at + DOMAINS_PER_LINE]))
+            yield ScriptOnly(f"ROUTE include {name} {words}")
+
+
+def _remarks(snapshot: LmdbSnapshot, states: Sequence[SettingState]) -> Iterator[str]:
+    keys = (key for key, _ in snapshot.values())
+    kinds = {
+        "zones and their pools": any(snapshot.zones()),
+        "accounts and their TSIG keys": snapshot.accounts(),
+        "the passwords of servers and lists": has_stored_passwords(snapshot),
+        "the ACME certificate": snapshot.secrets("acme "),
+        "negative trust anchors from NTA": any(
+            n.startswith(ANCHOR) for n, _ in snapshot.settings()
+        ),
+        "the key-value store": any(not key.startswith((NOTE_PREFIX, SIGNING)) for key in keys),
+    }
+    if stored := [what for what, is_stored in kinds.items() if is_stored]:
+        yield f"# Not in this list, but in a backup: {'; '.join(stored)}."
+    if names := [each.setting.name for each in states if each.is_in_file]:
+        yield f"# Not in this list, but in this node's configuration: {', '.join(names)}."
