@@ -150,26 +150,11 @@ def send_together(cluster: Cluster, n: int, *wires: bytes) -> list[int]:
         return [udp.recv(4096)[3] & 15 for _ in wires]
 
 
-def find_roles(cluster: Cluster) -> tuple[int, int]:
-    """Return the leader and a follower, both ready for updates."""
-    leader = int(cluster.status(0)["leader"])
-    roles = leader, (leader + 1) % 3
-    assert [send(cluster, n, "ready", "A") for n in roles] == ["NOERROR"] * 2
-    return roles
-
-
-def test_a_node_that_has_missed_an_equal_update_applies_the_new_one(cluster: Cluster) -> None:
-    first, second = (set_address(cluster, "missed", f"192.0.2.{n}") for n in (1, 2))
-    leader, follower = find_roles(cluster)
-    stall(cluster, follower)
-    assert [exchange(cluster, leader, wire)[3] & 15 for wire in (first, second)] == [0, 0]
-    assert send_together(cluster, follower, first) == [0]
-    assert cluster.values(leader, "missed.u.example") == ["192.0.2.1"]
-
-
 def test_a_retry_before_the_reply_does_not_undo_a_later_update(cluster: Cluster) -> None:
     first, second = (set_address(cluster, "waiting", f"192.0.2.{n}") for n in (1, 2))
-    leader, follower = find_roles(cluster)
+    leader = int(cluster.status(0)["leader"])
+    follower = (leader + 1) % 3
+    assert send(cluster, follower, "ready", "A") == "NOERROR"
     stall(cluster, leader)
     assert send_together(cluster, follower, first, second, first) == [0, 0, 0]
     assert cluster.values(leader, "waiting.u.example") == ["192.0.2.2"]

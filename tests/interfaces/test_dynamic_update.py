@@ -7,6 +7,7 @@ import dns.update
 import pytest
 from twisted.internet.defer import ensureDeferred
 
+from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.records import Add
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.record_line import rrset_lines
@@ -14,9 +15,9 @@ from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.accounts.accounts import SECRET_OCTETS, NewAccount, make_account
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.service.changes.update_message import read_update
-from dns_node.service.changes.update_retries import UPDATE_PERIOD_MS
+from dns_node.service.changes.update_retries import UPDATE_PERIOD_MS, resolve_update_id
 from dns_node.service.reports.answer import Done, Refused
-from dns_node.service.requests.request import Edits, Undo, actor_of
+from dns_node.service.requests.request import Edits, Undo, Update, actor_of
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.wire.codes import (
     FORMERR,
@@ -71,6 +72,21 @@ def test_an_update_is_made_once_even_if_its_signature_comes_from_a_fast_clock(no
     monkeypatch.setattr(node.replica.progress, "now_ms", lambda: start_ms + UPDATE_PERIOD_MS + 2)
     assert send(node, octets) == NOERROR
     assert values(node, "www.example.com", TXT)
+
+
+@pytest.mark.parametrize("is_same_node", [True, False])
+def test_a_node_that_is_behind_gets_only_its_own_outcome_again(node, is_same_node):
+    message = dns.update.UpdateMessage("example.com")
+    message.add("www", 60, "TXT", "x")
+    period, revision = (
+        node.store.now_ms() // UPDATE_PERIOD_MS,
+        node.store.shared_snapshot().revision(),
+    )
+    late = Update(parse_name("example.com"), message.to_wire(), "", period, revision)
+    assert send(node, late.octets) == change(node, ("delete", "www", "TXT")) == NOERROR
+    receiver = node.replica.node if is_same_node else "other"
+    found = resolve_update_id(node.store.shared_snapshot(), ME, late, receiver)
+    assert isinstance(found, Applied) == is_same_node
 
 
 def claim(name):
