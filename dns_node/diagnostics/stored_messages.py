@@ -336,6 +336,10 @@ class StoredWarning(Wording):
         "the ZONEMD record of {zone:name} was removed: the zone is no longer the one that it was "
         "made for."
     )
+    FILE_CONFLICT = (
+        "conflict: {records} was changed both in the file and in the zone. It was {before}, and is "
+        "now {after}."
+    )
     POOL_OVERRULES = "{owner:name} has a pool, {effect:public}. Change or remove the pool."
     NOT_RESTORED = (
         "the delegation was not restored.",

@@ -461,7 +461,9 @@ def _without_change(old: RRset | None, entry: RRsetDiff) -> RRset | None:
     model = entry.before or old
     if model is None or not rdatas:
         return None
-    return spell_like(RRset(entry.rrtype, model.ttl_s, tuple(sorted(rdatas))), old, model)
+    is_ttl_kept = entry.after is not None and entry.after.ttl_s == model.ttl_s
+    ttl_s = old.ttl_s if old and is_ttl_kept else model.ttl_s
+    return spell_like(RRset(entry.rrtype, ttl_s, tuple(sorted(rdatas))), old, model)
 
 
 def _put_back(apex: WireName, entry: RRsetDiff) -> Replace:

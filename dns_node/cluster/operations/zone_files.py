@@ -3,7 +3,7 @@
 The contents of each file are recorded, so that its next import can be sent as a difference.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, Self
 
 import msgspec
@@ -12,7 +12,7 @@ from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.effects import SourceChange
 from dns_node.cluster.operations.foreign_zones import may_replace_zone
 from dns_node.cluster.operations.needs import AuthorizationContext, Need, ZoneFound
-from dns_node.cluster.operations.operation import SLOW, LogOperation, NewZone
+from dns_node.cluster.operations.operation import ITEM_OCTETS, SLOW, LogOperation, NewZone
 from dns_node.cluster.operations.records import add_to, put_soa, remove_from
 from dns_node.cluster.operations.well_formed import find_bad_row, is_name, is_source
 from dns_node.cluster.operations.wording import LINES_MAX
@@ -50,7 +50,7 @@ class Import(LogOperation, frozen=True, tag="import"):
     existing records and removing missing ones has no effect.  *mode* is one of:
 
     - ``new``: create the zone (rejected if it exists by then)
-    - ``update``: apply the difference from a known source; the last reload wins
+    - ``update``: apply the difference from a known source (see `features.zone_files.merging`)
     - ``adopt``: record *adds* as the source's last import without changing the zone
     - ``merge``: add to the existing records
     - ``replace``: replace the zone's contents with the file
@@ -146,6 +146,21 @@ class Import(LogOperation, frozen=True, tag="import"):
         if zone.is_there:
             _import_into(draft, self, zone)
 
+    def changed_names(self) -> list[WireName]:
+        """Return the owners of the RRsets in this import, each once."""
+        return list(dict.fromkeys(o for o, _ in (*self.removes, *self.adds, *self.respelled)))
+
+    def applied_to(self, nodes: Mapping[WireName, Node]) -> _Nodes:
+        """Return a copy of *nodes*, which has all `changed_names`, with this difference applied."""
+        after = {owner: dict(node) for owner, node in nodes.items()}
+        for owner, rrset in self.removes:
+            remove_from(after[owner], rrset.rrtype, rrset.rdatas)
+        for owner, rrset in self.adds:
+            _add_rrset(after[owner], rrset)
+        for owner, rrset in self.respelled:
+            _respell(after[owner], rrset)
+        return after
+
     def count_items(self) -> int:
         return 1 + len(self.adds) + len(self.removes) + len(self.respelled)
 
@@ -164,7 +179,9 @@ class Import(LogOperation, frozen=True, tag="import"):
             is_slow = not zone_apex.is_ready()  # Only new zones need the public suffix list.
         else:
             is_slow = is_signed(snapshot.node(header.zone_id, self.source.origin))
-        return SLOW if is_slow or is_evaluated else 0
+        if is_slow or is_evaluated:
+            return SLOW
+        return ITEM_OCTETS * self.count_items() if self.mode in ("update", "merge") else 0
 
     def find_new_zone(self) -> NewZone | None:
         if self.mode not in CREATING or self.is_noted:
@@ -368,20 +385,11 @@ def _remember(draft: Draft, change: Import, known: SourceHeader | None) -> None:
         zone_id = draft.new_zone_id()
         _record(draft, change, zone_id, digest, fresh, is_listed)
         return
-    before: dict[WireName, Node | None] = {}
-    after: _Nodes = {}
-    for owner, _ in (*change.removes, *change.adds, *change.respelled):
-        before[owner] = draft.snapshot.node(known.zone_id, owner)
-        after[owner] = dict(before[owner] or {})
-    for owner, rrset in change.removes:
-        remove_from(after[owner], rrset.rrtype, rrset.rdatas)
-    for owner, rrset in change.adds:
-        _add_rrset(after[owner], rrset)
-    for owner, rrset in change.respelled:
-        _respell(after[owner], rrset)
+    before = {o: draft.snapshot.node(known.zone_id, o) or {} for o in change.changed_names()}
+    after = change.applied_to(before)
     digest = int.from_bytes(known.digest, "big")
     for owner, node in after.items():
-        digest += node_hash(owner, node) - node_hash(owner, before[owner] or {})
+        digest += node_hash(owner, node) - node_hash(owner, before[owner])
     undone = (known.undone or known.digest) if change.mode == "undo" else b""
     _record(draft, change, known.zone_id, digest, after, is_listed, undone)
 

@@ -32,6 +32,10 @@ _ABSOLUTE_SOA: Final = re.compile(
 )
 
 
+class NeedsOrigin(Problem, frozen=True):
+    """Neither a file nor its name says which zone it holds."""
+
+
 @dataclass(frozen=True, slots=True)
 class Unclear:
     """The evidence is inconclusive.  *zones* are the candidates; *is_reverse* means that the file
@@ -158,4 +162,4 @@ class ZoneNaming:
         example = (*zones, "2.0.192.in-addr.arpa." if zone.is_reverse else "example.com.")[0]
         entry = f'{{"file": "{self._path}", "origin": "{example}"}}'
         hint = f"Write $ORIGIN {example} into its first line, or {entry} into zone_files."
-        raise InputError([Problem(where, what, hint)])
+        raise InputError([NeedsOrigin(where, what, hint)])

@@ -15,9 +15,8 @@ import msgspec
 from dns_node.config.nodes import ZoneFile
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.printable import printable
-from dns_node.features.zone_files.listing import Listing
 from dns_node.features.zone_files.load_run import LoadRun
-from dns_node.features.zone_files.readings import FileReadings, Stamp
+from dns_node.features.zone_files.readings import FileReadings, Stamp, origins_text
 from dns_node.native_module import find_module
 from dns_node.store.reader import LmdbReader
 from dns_node.system.file_patterns import FileSearch, Omission, is_copy, is_pattern
@@ -44,11 +43,12 @@ Status = tuple[int, int, int, int] | None
 
 
 class WaitingFile(msgspec.Struct, gc=False):
-    """A file queued for reading. *timeout* multiplies the time that reading may take before the
-    file is postponed in favor of others; it grows with each postponement."""
+    """A file queued for reading, once for each of its *origins*. *timeout* multiplies the time that
+    reading may take before the file is postponed in favor of others; it grows with each
+    postponement."""
 
     path: str
-    origin: str | None
+    origins: tuple[str | None, ...]
     size_octets: int = 0
     stamp: Stamp = None
     timeout: int = 1
@@ -70,7 +70,7 @@ class FoundFiles:
     waiting: deque[WaitingFile] = field(default_factory=deque)
     unchanged: dict[str, tuple[Problem, ...] | None] = field(default_factory=dict)
 
-    def give_up(self, readings: FileReadings) -> None:
+    def give_up(self, readings: FileReadings, load: LoadRun) -> None:
         """Queue for reading each unchanged file whose contents were not found in the store."""
         left = sorted([path for path, warnings in self.unchanged.items() if warnings is None])
         if not left:
@@ -80,8 +80,8 @@ class FoundFiles:
             reading = readings.get(path)
             if reading is None or reading.stamp is None:
                 continue  # Another load found that the file was gone.
-            origin, _, size_octets, *_ = reading.stamp
-            self.waiting.append(WaitingFile(path, origin, size_octets, reading.stamp))
+            size_octets = reading.stamp[2]
+            self.waiting.append(WaitingFile(path, load.origins(path), size_octets, reading.stamp))
         self.waiting = _with_large_last(self.waiting)
 
 
@@ -103,15 +103,16 @@ def find_files(
             is_there = True
             if path in seen or path in found.unchanged:
                 continue
-            stamp = None if status is None else (file.origin, *status)
+            origins = load.origins(path, file.origin)
+            stamp = None if status is None else (origins_text(origins), *status)
             if path in load.sent.sizes:
                 seen.add(path)
-                waiting.append(WaitingFile(path, file.origin, load.sent.sizes[path]))
+                waiting.append(WaitingFile(path, origins, load.sent.sizes[path]))
             elif stamp and readings is not None and readings.is_of(path, stamp):
                 found.unchanged[path] = None
             else:
                 seen.add(path)
-                waiting.append(_waiting_file(path, file.origin, stamp, clock))
+                waiting.append(_waiting_file(path, origins, stamp, clock))
         omitted = _omitted_by_both(search, load)
         _report_omissions(omitted, load)
         if not is_there and not any(each.kind == "unreadable" for each in omitted.values()):
@@ -155,7 +156,7 @@ def note_loaded(
     node: str,
     unchanged: dict[str, tuple[Problem, ...] | None],
     readings: FileReadings,
-    listing: Listing,
+    load: LoadRun,
     start: bytes = b"",
 ) -> bytes:
     """Mark the *unchanged* files that are already loaded, by storing their warnings in that dict.
@@ -170,9 +171,14 @@ def note_loaded(
         if row.node != node or row.path not in unchanged:
             continue
         reading = readings.get(row.path)
-        if reading is None or reading.zones != ((row.origin, row.digest),):
+        if reading is None or len(reading.zones) != 1:
             continue
-        if row.origin not in gone and (row.is_listed or not listing.covers(row.path)):
+        origin, digest = reading.zones[0]
+        if origin != row.origin:
+            load.read[row.path] = (origin,)  # The file's other zone may have to be withdrawn.
+        if (origin, digest) != (row.origin, row.digest):
+            continue
+        if row.origin not in gone and (row.is_listed or not load.listing.covers(row.path)):
             unchanged[row.path] = reading.warnings
     return last and last + b"\0"
 
@@ -184,13 +190,15 @@ def _with_large_last(files: Collection[WaitingFile]) -> deque[WaitingFile]:
     return deque((*small, *sorted(large, key=attrgetter("size_octets"))))
 
 
-def _waiting_file(path: str, origin: str | None, stamp: Stamp, clock: Clock) -> WaitingFile:
+def _waiting_file(
+    path: str, origins: tuple[str | None, ...], stamp: Stamp, clock: Clock
+) -> WaitingFile:
     """Return the `WaitingFile` for *path*. Its *stamp*, the metadata used to detect changes, is
     omitted if the file was modified too recently for its timestamps to be reliable."""
     if stamp is None:
-        return WaitingFile(path, origin)
+        return WaitingFile(path, origins)
     is_settled = 0 <= stamp[4] < clock.time_ns() - SETTLED_NS
-    return WaitingFile(path, origin, stamp[2], stamp if is_settled else None)
+    return WaitingFile(path, origins, stamp[2], stamp if is_settled else None)
 
 
 def _expand(name: str, search: FileSearch, load: LoadRun) -> Iterator[tuple[str, Status]]:

@@ -13,9 +13,14 @@ class Listing:
     """The paths and patterns in `zone_files`. Matching does not depend on whether a file exists."""
 
     def __init__(self, files: Iterable[ZoneFile]):
-        names = [abspath(file.file) for file in files]
-        self._paths = frozenset(name for name in names if not is_pattern(name))
-        self._patterns = [name.split("/") for name in names if is_pattern(name)]
+        self._origins: dict[str, list[str | None]] = {}
+        for file in files:
+            self._origins.setdefault(abspath(file.file), []).append(file.origin)
+        self._positions = {name: at for at, name in enumerate(self._origins)}
+        patterns = list(filter(is_pattern, self._origins))
+        self._paths = frozenset(self._origins).difference(patterns)
+        self._patterns = [name.split("/") for name in patterns]
+        self._has_pattern_with_origin = any(any(self._origins[name]) for name in patterns)
         self._of_folders: dict[str, re.Pattern[str]] = {}
 
     def covers(self, path: str) -> bool:
@@ -27,6 +32,22 @@ class Listing:
         if names is None:
             names = self._of_folders[folder] = self._names_in(folder.split("/"))
         return names.match(name) is not None and not is_copy(path)
+
+    def origins(self, path: str) -> tuple[str | None, ...]:
+        """Return the origins that are given for the absolute *path*, or () if there are none. None
+        among them stands for the zone that the file itself suggests.
+
+        A pattern counts only for the files that no earlier entry covers.
+        """
+        names = [path] if path in self._paths else []
+        if not names and not self._has_pattern_with_origin:
+            return ()  # The common case.
+        matching = (each for each in self._patterns if _matches(path.split("/"), each))
+        pattern = "" if is_copy(path) else "/".join(next(matching, ()))
+        if pattern and (not names or self._positions[pattern] < self._positions[path]):
+            names.insert(0, pattern)
+        found = tuple(dict.fromkeys(origin for name in names for origin in self._origins[name]))
+        return found if any(found) else ()
 
     def _names_in(self, folder: Sequence[str]) -> re.Pattern[str]:
         """Return a regular expression for the file names that the patterns match in *folder*."""

@@ -58,6 +58,14 @@ class LoadRun:
     unchanged: dict[str, tuple[Problem, ...] | None] = field(default_factory=dict)
     findings: Findings = field(default_factory=Findings)
 
+    def origins(self, path: str, given: str | None = None) -> tuple[str | None, ...]:
+        """Return the origins with which to read *path*, as in `Listing.origins`. *given* is the
+        origin in the entry that led to *path*."""
+        found = self.managed.origins(path)
+        if not found and not given and self.is_asked:
+            found = self.listing.origins(path)
+        return found or (given,)
+
     def has_seen(self, path: str) -> bool:
         """Return whether this load has read *path* or found it unchanged."""
         return path in self.unchanged or path in self.read

@@ -28,6 +28,7 @@ from dns_node.dns.zone.owner import Panel, upload_path
 from dns_node.dns.zone.reading_limits import FileLimits
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
+from dns_node.features.zone_files.listing import Listing
 from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.features.zone_files.loader import Loader
 from dns_node.features.zone_files.readings import FILE_NAME, FileReadings
@@ -101,9 +102,9 @@ class ManagedFiles:
         """Load one zone file, once, for *actor* (None: the node itself).  *mode* is ``merge``,
         ``replace`` or None; *note_progress* and *sent* are as for `Loader.load`.  Raises
         StoreError while the store is closed."""
-        file = next((file for file in self.files if file.file == path), ZoneFile(path, None))
+        files = (ZoneFile(path, None),)
         report = await self._load(
-            (file,), mode, options, actor, is_asked=True, note_progress=note_progress, sent=sent
+            files, mode, options, actor, is_asked=True, note_progress=note_progress, sent=sent
         )
         if not options.is_dry_run and not sent.contents:
             known = {path: why for path, why in report.files.items() if path in self._unloaded}
@@ -121,7 +122,12 @@ class ManagedFiles:
     ) -> LoadReport:
         """Replace the records that the view *view_name* sees in a zone with the zone file at
         *path*. Raises StoreError while the store is closed."""
-        file = next((file for file in self.files if file.file == path), ZoneFile(path, None))
+        origins = Listing(self.files).origins(path)
+        if len(origins) > 1:
+            what = "zone_files lists this file for several zones, and a view takes one at a time."
+            hint = "Load a copy that begins with the zone's $ORIGIN."
+            return LoadReport(problems=(Problem(path, what, hint),))
+        file = ZoneFile(path, origins[0] if origins else None)
         options = structs.replace(options, reason=options.reason or f"zone file {path}")
         settings = self._settings()
         return await load_view_file(

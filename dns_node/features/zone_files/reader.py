@@ -1,7 +1,9 @@
 """Reads managed zone files and plans their imports. Runs in a thread."""
 
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
 from hashlib import sha256
 from operator import attrgetter
 from typing import Final
@@ -32,6 +34,7 @@ from dns_node.dns.zone.owner import (
 from dns_node.dns.zone.reading_limits import FileLimits, PostponedError, ReadBudget
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey
+from dns_node.dns.zone.zone_name import NeedsOrigin
 from dns_node.features.zone_files.found_files import FoundFiles, WaitingFile, note_loaded
 from dns_node.features.zone_files.import_plan import (
     ImportPlan,
@@ -40,7 +43,7 @@ from dns_node.features.zone_files.import_plan import (
     plan_import,
 )
 from dns_node.features.zone_files.load_run import LoadRun, ZonePush
-from dns_node.features.zone_files.readings import FileReading, FileReadings
+from dns_node.features.zone_files.readings import FileReading, FileReadings, origins_text
 from dns_node.features.zone_files.withdrawal import Withdrawal, plan_withdrawal
 from dns_node.native_module import find_module
 from dns_node.resolver.validator.whole_zone import verify_zone
@@ -124,12 +127,12 @@ class ZoneFileReader:
         self._reader.renew()
         try:
             start = note_loaded(
-                self._reader, self._node_id, files.unchanged, self._readings, load.listing, start
+                self._reader, self._node_id, files.unchanged, self._readings, load, start
             )
         finally:
             self._reader.reset()
         if not start:
-            files.give_up(self._readings)
+            files.give_up(self._readings, load)
             for _, warnings in sorted([item for item in files.unchanged.items() if item[1]]):
                 load.findings.warnings += warnings or ()
             load.unchanged = files.unchanged
@@ -203,46 +206,55 @@ class ZoneFileReader:
             what = f"the file's name can't be stored: {why}."
             report.add_problems(path, Problem(printable(path), what, "Rename it."))
             return []
+
+        def new_allowance() -> ReadBudget:
+            return ReadBudget(self.limits, self._clock.thread_time, is_postponed, load.sent)
+
         try:
-            allowance = ReadBudget(self.limits, self._clock.thread_time, is_postponed, load.sent)
-            text = read_text(path, allowance)
-            cause = _input_hash(file, text)
-            if before and cause == before.cause and self._is_loaded(path, before, load):
-                self._readings.put(path, msgspec.structs.replace(before, stamp=stamp))
-                return []
-            zones = self._read_zones(file, text, load, allowance)
-            for contents in zones:
-                verify_zone(contents.origin, contents.nodes, path)
-            if load.is_asked and len(zones) == 1:
-                zones[0].comments = read_comments(text, zones[0].origin)
-        except ParseError as error:
-            report.add_problems(path, Problem(path, f"origin {file.origin}: {error}"))
+            text = read_text(path, allowance := new_allowance())
+        except (InputError, *FAULTS) as error:
+            report.add_problems(path, *_problems_of(error, path, None))
             return []
-        except InputError as error:
-            report.add_problems(path, *error.problems)
+        cause = _input_hash(file, text)
+        if before and cause == before.cause and self._is_loaded(path, before, load):
+            self._readings.put(path, msgspec.structs.replace(before, stamp=stamp))
             return []
-        except FAULTS as error:
-            # An unexpected error in one file must not block the others.
-            what = f"it can't be read ({type(error).__name__}: {error}); please report this."
-            report.add_problems(path, Problem(path, what))
+        zones: dict[WireName, ZoneContents] = {}
+        failures: dict[str | None, Sequence[Problem]] = {}
+        for origin in file.origins:
+            try:
+                for contents in self._read_zones(path, origin, text, load, allowance):
+                    zones.setdefault(contents.origin, contents)
+            except (ParseError, InputError, *FAULTS) as error:
+                failures[origin] = _problems_of(error, path, origin)
+            allowance = new_allowance()
+        if any(file.origins) and any(isinstance(p, NeedsOrigin) for p in failures.get(None, ())):
+            del failures[None]  # Other entries name the zones of this file.
+        if failures:
+            report.add_problems(path, *_combine_failures(failures, is_shared=bool(zones)))
+        if not zones:
             return []
-        warnings = tuple(each for contents in zones for each in contents.warnings)
-        report.warned.update(*(contents.warned for contents in zones))
+        warnings = tuple(dict.fromkeys(each for one in zones.values() for each in one.warnings))
+        report.warned.update(*(contents.warned for contents in zones.values()))
         report.warnings += warnings
-        load.read[path] = tuple(contents.origin for contents in zones)
-        found = [self._plan(path, contents, load) for contents in zones]
-        if cause and all(contents.has_serial for contents in zones):  # Others depend on settings.
+        load.read[path] = tuple(zones)
+        found = [self._plan(path, contents, load) for contents in zones.values()]
+        if len(file.origins) > 1 and any(read.plan.problem or read.plan.warning for read in found):
+            what = f"LOAD acts on all zones of this file, which has {len(zones)}."
+            report.warnings.append(Problem(path, what))
+        # A zone without a serial depends on the settings.
+        if cause and not failures and all(contents.has_serial for contents in zones.values()):
             digests = tuple((read.key.origin, read.digest) for read in found)
             self._readings.put(path, FileReading(stamp, cause, digests, warnings))
         return found
 
     def _read_zones(
-        self, file: WaitingFile, text: str, load: LoadRun, allowance: ReadBudget
+        self, path: str, origin: str | None, text: str, load: LoadRun, allowance: ReadBudget
     ) -> list[ZoneContents]:
         native = find_module()
-        return read_zone_file(
-            file.path,
-            parse_name(file.origin) if file.origin else None,
+        zones = read_zone_file(
+            path,
+            parse_name(origin) if origin else None,
             load.zone_dir,
             limits=zone_limits(self._reader),
             make_template=lambda apex: self._make_template(self._reader, apex),
@@ -251,9 +263,29 @@ class ZoneFileReader:
             may_be_legacy=load.sending is None,
             records=None if native is None else native.ZoneRecords(),
             was_loaded=lambda zone: (
-                self._reader.source(SourceKey(self._node_id, file.path, zone)) is not None
+                self._reader.source(SourceKey(self._node_id, path, zone)) is not None
             ),
         )
+        for contents in zones:
+            verify_zone(contents.origin, contents.nodes, path)
+        if load.is_asked and len(zones) == 1:
+            zones[0].comments = read_comments(text, zones[0].origin)
+        return zones
+
+    def _is_unlisted(self, key: SourceKey, load: LoadRun) -> bool:
+        """Return whether the zone of *key*, which its listed file no longer gives, was taken out of
+        the configuration. An edit of the file, such as a wrong $ORIGIN, must not delete a zone."""
+        origins = load.origins(key.path)
+        with suppress(ParseError, InputError, *FAULTS):
+            if key.origin in [parse_name(each) for each in origins if each]:
+                return False
+            if None in origins:  # This raises unless the file still fits the zone.
+                allowance = ReadBudget(self.limits, self._clock.thread_time)
+                read_zone_file(
+                    key.path, key.origin, load.zone_dir, allowance=allowance, may_be_legacy=False
+                )
+            return True
+        return False
 
     def _is_loaded(self, path: str, reading: FileReading, load: LoadRun) -> bool:
         """Return whether all zones of the cached *reading* are loaded, so that the file can be
@@ -282,9 +314,8 @@ class ZoneFileReader:
         """Return the zones to withdraw after *load*, which must have covered all listed files."""
         self._reader.renew()
         try:
-            return plan_withdrawal(
-                self._reader, self._node_id, load.managed, load.read, load.unchanged
-            )
+            is_unlisted = partial(self._is_unlisted, load=load)
+            return plan_withdrawal(self._reader, self._node_id, load, is_unlisted)
         finally:
             self._reader.reset()
 
@@ -422,20 +453,46 @@ class ZoneFileReader:
         return Loss(records=((key.origin, count_lost(removed, added), records),))
 
 
+def _problems_of(error: Exception, path: str, origin: str | None) -> Sequence[Problem]:
+    """Return the problems behind an *error* from reading the file at *path* with *origin*."""
+    if isinstance(error, ParseError):
+        return [Problem(path, f"origin {origin}: {error}")]
+    if isinstance(error, InputError):
+        return error.problems
+    # An unexpected error in one file must not block the others.
+    what = f"it can't be read ({type(error).__name__}: {error}); please report this."
+    return [Problem(path, what)]
+
+
+def _combine_failures(
+    failures: Mapping[str | None, Sequence[Problem]], *, is_shared: bool
+) -> list[Problem]:
+    """Return the problems that a file has for its origins, each once. If the file *is_shared* with
+    zones that it does fit, each problem names its origin."""
+    found = [
+        msgspec.structs.replace(each, where=f"{each.where} for {origin}")
+        if is_shared and origin
+        else each
+        for origin, problems in failures.items()
+        for each in problems
+    ]
+    return list(dict.fromkeys(found))
+
+
 def _count_records(rrsets: Iterable[RRset]) -> int:
     """Return the number of records, excluding NSEC and NSEC3, which re-signing may replace."""
     return sum(len(rrset.rdatas) for rrset in rrsets if rrset.rrtype not in (NSEC, NSEC3))
 
 
 def _input_hash(file: WaitingFile, text: str) -> bytes:
-    """Return a hash of the inputs that determine the contents of *file*: its origin and its *text*.
+    """Return a hash of the inputs that determine the contents of *file*: its origins and *text*.
     Returns b'' if it uses $INCLUDE, because the included files may change."""
     at = text.find("$")
     while at >= 0:
         if text[at : at + len(_INCLUDE)].upper() == _INCLUDE:
             return b""
         at = text.find("$", at + 1)
-    cause = sha256(f"{file.origin}\n".encode(errors="surrogateescape"))
+    cause = sha256(f"{origins_text(file.origins)}\n".encode(errors="surrogateescape"))
     for octets in encode(text):
         cause.update(octets)
     return cause.digest()

@@ -26,8 +26,13 @@ _WASTE_MAX: Final = 1000
 """The cache file is compacted when its outdated entries outnumber the current ones by this many."""
 
 Stamp = tuple[str | None, int, int, int, int] | None
-"""A file's configured origin, inode, size, mtime and ctime, or None if these might not reveal a
+"""A file's `origins_text`, inode, size, mtime and ctime, or None if these might not reveal a
 change."""
+
+
+def origins_text(origins: tuple[str | None, ...]) -> str | None:
+    """Return the configured *origins* of a file as one value."""
+    return origins[0] if len(origins) == 1 else repr(origins)
 
 
 class FileReading(msgspec.Struct, frozen=True, array_like=True, gc=False):

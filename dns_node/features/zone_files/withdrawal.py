@@ -1,6 +1,6 @@
 """Plans the withdrawal of zones whose files are no longer listed in the configuration."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 
 from dns_node.cluster.operations.zone_files import ForgetSource, sources_of_members
@@ -8,7 +8,7 @@ from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.owner import is_foreign, owner_of
 from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.features.zone_files.listing import Listing
+from dns_node.features.zone_files.load_run import LoadRun
 from dns_node.service.requests.mass_removal import NO_LOSS, Loss
 from dns_node.store.reader import LmdbReader
 from dns_node.store.zone_totals import count_zones
@@ -30,28 +30,28 @@ class Withdrawal:
 
 
 def plan_withdrawal(
-    snapshot: LmdbReader,
-    node: str,
-    listing: Listing,
-    read: Mapping[str, Collection[WireName]],
-    unchanged: Collection[str] = (),
+    snapshot: LmdbReader, node: str, load: LoadRun, is_unlisted: Callable[[SourceKey], bool]
 ) -> Withdrawal:
-    """Return the zone files that *node* has to stop tracking after a reload.
+    """Return the zone files that *node* has to stop tracking after the reload *load*.
 
-    *read* maps the paths that *listing* matched this time to their zones (empty if the file could
-    not be read). *unchanged* are the paths that were skipped because they are already loaded.
+    *is_unlisted* decides about a zone whose file was read, but gave only other zones.
 
     A zone is kept if its file is missing or unreadable. A zone whose file has moved is kept until
     it has been loaded from the new path.
     """
+    listing, read, unchanged = load.managed, load.read, load.unchanged
+    provided = {path: set(zones) for path, zones in read.items() if len(zones) > 1}
 
-    def is_unseen(path: str) -> bool:
-        return (path not in read and path not in unchanged) or not listing.covers(path)
+    def is_unseen(path: str, origin: WireName) -> bool:
+        if not load.has_seen(path) or not listing.covers(path):
+            return True
+        zones = provided.get(path) or read.get(path) or (origin,)
+        return origin not in zones and is_unlisted(SourceKey(node, path, origin))
 
     # This passes over all files twice at most: there may be half a million.
     unseen = sorted(
         SourceKey(node, row.path, row.origin) for _, row in snapshot.imported_files()
-        if row.is_listed and row.node == node and is_unseen(row.path)
+        if row.is_listed and row.node == node and is_unseen(row.path, row.origin)
     )  # fmt: skip
     if not unseen:
         return Withdrawal()
@@ -67,7 +67,7 @@ def plan_withdrawal(
     gone: list[SourceKey] = []
     for key in unseen:
         still_served = f"zone {name_text(key.origin)} is still served"
-        if listing.covers(key.path):
+        if listing.covers(key.path) and not load.has_seen(key.path):
             if not snapshot.has_zone(key.origin):
                 continue
             if key.origin in loaded:
