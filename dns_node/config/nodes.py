@@ -31,7 +31,8 @@ class ZoneFile:
     )
     origin: str | None = setting(
         optional(plain_name(text("a domain name"))),
-        "The name of the zone, if neither `$ORIGIN` nor the file name gives it.",
+        "The name of the zone, if neither `$ORIGIN` nor the file name gives it. A file may be "
+        "listed with several origins.",
         None,
         is_live=True,
     )

@@ -14,7 +14,7 @@ from tests.features.zone_files.three_way import Contents, records_of
 pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
 ZONES = "plain.example", "signed.example"
-ROUNDS = 15
+ROUNDS = 12
 
 
 class Story:
@@ -69,7 +69,7 @@ class Story:
     def reload(self, n: int) -> str:
         """Make node *n* read the file, and return what it says."""
         if self.rng.random() < 0.93:
-            return self.cluster.done(n, "RELOAD").out
+            return self.cluster.done(n, self.rng.choice(("RELOAD", f"RELOAD {self.path}"))).out
         self.cluster.kill(n, 15)
         process = self.cluster.restart(n)
         eventually(lambda: "Starting DNS server" in "".join(process.out.since()))

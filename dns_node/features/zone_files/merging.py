@@ -22,7 +22,10 @@ from dns_node.diagnostics.stored_messages import StoredWarning
 from dns_node.dns.zone.check import ALLOWED_WITH_CNAME
 from dns_node.dns.zone.entered_values import strings_of
 from dns_node.dns.zone.nsec_chain import without_signing
+from dns_node.dns.zone.pool import parse_pool
+from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.signed import is_signed
+from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.requests.request import Edits
 from dns_node.store.rows import StoreSnapshot
@@ -76,9 +79,10 @@ def _merge_rrset(
     contested = []
     for kind, among in kinds.items():
         of_file, of_zone = among & new - old - now, among & now - old - new
-        # Both sides removed so many records, and did not agree on a successor.
+        # The number of records that both sides removed without agreeing on a successor.
         replaced = len(among & old - new - now) - len(among & new & now - old)
-        is_overruled = bool(among & new - old) if kind else of_file and len(of_zone) <= replaced
+        # Among other records, the zone's additions give way only if they can all be successors.
+        is_overruled = among & new - old if kind else of_file and len(of_zone) <= replaced
         if is_overruled:
             rdatas -= of_zone
         is_disputed = (of_file or of_zone) and replaced > 0
@@ -129,7 +133,7 @@ def merge_files(change: PendingChange) -> Edits:
             continue
         remarks: list[str] = []
         try:
-            operations: list[Operation] = [*_corrections(snapshot, load, zone.zone_id, remarks)]
+            operations: list[Operation] = [*_corrections(snapshot, load, zone, remarks)]
         except TooMuchWorkError as error:
             raise InputError([Problem("", str(error))]) from None
         if (operations or remarks) and snapshot.meta().schema >= DERIVED_SINCE:
@@ -142,14 +146,14 @@ def merge_files(change: PendingChange) -> Edits:
 
 
 def _corrections(
-    snapshot: StoreSnapshot, load: Import, zone_id: int, remarks: list[str]
+    snapshot: StoreSnapshot, load: Import, header: ZoneHeader, remarks: list[str]
 ) -> Iterator[Replace]:
     """Yield the operations that turn the result of *load* into that of the merge. Adds the
     conflicts to *remarks*."""
     apex, owners = load.source.origin, load.changed_names()
     known = snapshot.source(load.source) if load.mode == "update" else None
-    bases = {o: without_signing(known and snapshot.node(known.zone_id, o)) for o in owners}
-    zones = {owner: _entered(snapshot.node(zone_id, owner), bases[owner]) for owner in owners}
+    bases = {o: without_signing(snapshot.node(known.zone_id, o)) if known else {} for o in owners}
+    zones = {o: _entered(snapshot.node(header.zone_id, o), bases[o]) for o in owners}
     files, imported = load.applied_to(bases), load.applied_to(zones)
     for owner in (each for each in owners if zones[each] != bases[each]):
         base, file, zone = bases[owner], without_signing(files[owner]), zones[owner]
@@ -161,6 +165,9 @@ def _corrections(
             base.setdefault(SOA, zone[SOA])  # UNDO takes the SOA record out of the base.
             for node in base, file, zone:
                 node[SOA] = with_serial(node[SOA], serial)
+        if _has_pool(snapshot, header, owner):  # The pool sets the TTL of its addresses.
+            for rrtype in {A, AAAA} & base.keys() & file.keys():
+                file[rrtype] = file[rrtype].with_ttl(base[rrtype].ttl_s)
         merged, conflicts = merge_node(base, file, zone)
         for rrtype, before, after in conflicts:
             if known or _records(before) - _records(after):  # Otherwise the user asked for both.
@@ -179,6 +186,12 @@ def _entered(stored: Node | None, base: Node) -> dict[int, RRset]:
         node = {rrtype: rrset for rrtype, rrset in node.items() if rrtype not in (A, AAAA)}
         node |= {rrtype: rrset for rrtype, rrset in base.items() if rrtype in (A, AAAA)}
     return node
+
+
+def _has_pool(snapshot: StoreSnapshot, header: ZoneHeader, owner: WireName) -> bool:
+    pools = header.overlay(POOLS)
+    pool = parse_pool((pools and snapshot.node(pools.zone_id, owner) or {}).get(POOL))
+    return pool is not None and not pool.paused
 
 
 def _data(node: Node, rrtype: int) -> tuple[int, tuple[bytes, ...]] | None:

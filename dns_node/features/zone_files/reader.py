@@ -336,7 +336,8 @@ class ZoneFileReader:
             is_asked=load.is_asked, is_listed=is_listed, is_undone=is_undone,
             may_stage=load.may_stage,
         )  # fmt: skip
-        is_noted = not load.is_asked and self._is_already_applied(key, digest, plan.operation)
+        is_followed = is_listed or not load.is_asked
+        is_noted = is_followed and self._is_already_applied(key, digest, plan.operation)
         loss = NO_LOSS
         is_list = load.sending is not None and load.sending.owner == BlockList()
         if is_list:

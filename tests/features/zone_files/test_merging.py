@@ -3,9 +3,13 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.cluster.operations.records import Replace
+from dns_node.features.records.disabled_records import plan_disabling
 from dns_node.features.zone_files.merging import merge_node
+from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import parse_type, rdata_text, spell_rdata, type_text
 from dns_node.wire.rrset import RRset
+from dns_node.wire.rrtypes import A
 from tests.cluster.operations.keyrings import first_keyring
 from tests.features.zone_files import three_way
 from tests.features.zone_files.test_dialogs import DialogCase
@@ -66,7 +70,7 @@ class MergeTest(DialogCase):
     async def shown(self, name: str, rrtype: str) -> list[str]:
         """Return TTL and data of some records."""
         lines = (await self.ask(f"SHOW {name}a.example {rrtype}")).lines
-        fields = [line.split(None, 4) for line in lines if f" IN {rrtype} " in line]
+        fields = [line.split(None, 4) for line in lines if line.split()[2:4] == ["IN", rrtype]]
         return sorted(f"{each[1]} {each[4]}" for each in fields)
 
     async def test_a_new_ttl_brings_nothing_back_and_removes_nothing(self):
@@ -129,6 +133,19 @@ class MergeTest(DialogCase):
         self.edit("www A 10.0.0.1", "www A 10.0.0.3")
         await self.done("RELOAD")
         assert await self.shown("www.", "A") == ["30 10.0.0.1", "30 10.0.0.3"]
+
+    async def test_a_new_ttl_leaves_a_pool_and_a_disabled_record_alone(self):
+        lines = "www A 10.0.0.1", "off A 10.0.0.2"
+        await self.follow(*lines)
+        await self.done("POOL add www.a.example 10.0.0.8 ttl=30")
+        off = Replace(parse_name("off.a.example"), A, None, ())
+        with self.node.store.snapshot() as snapshot:
+            edits = plan_disabling(snapshot, [off], {0: [bytes((10, 0, 0, 2))]})
+        await self.propose(edits)
+        self.edit(*lines, ttl_s=60)
+        assert "conflict" not in await self.done("RELOAD")
+        assert await self.shown("www.", "A") == ["30 10.0.0.8"]
+        assert await self.shown("off.", "A") == []
 
     async def test_a_cname_replaces_a_later_alias_with_its_addresses(self):
         await self.follow("www A 10.0.0.1")

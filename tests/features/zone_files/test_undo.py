@@ -199,6 +199,17 @@ class UndoTest(DialogCase):
 
         return Deferred.fromCoroutine(story())
 
+    async def test_another_node_does_not_repeat_an_edit_when_its_listed_file_is_named(self):
+        other = Loader("1", self.node.machine.writer.reader, world=WORLD, reactor=reactor)
+        files = [ZoneFile(str(self.folder / "a.zone"), None)]
+        await self.begin_with([])
+        await other.load(files, None, None, self.propose, listed=files, is_asked=False)
+        self.edit("www A 192.0.2.9")
+        await self.reload()
+        await self.ask("REMOVE: www.a.example A")
+        assert not (await other.load(files, None, None, self.propose, listed=files)).problems
+        assert await self.shown() == []
+
     def test_after_a_whole_zone_came_back_the_user_says_how_to_go_on(self):
         async def story() -> None:
             await self.begin_with(["www A 192.0.2.180"])
