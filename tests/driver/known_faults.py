@@ -8,8 +8,7 @@ import json
 import re
 from dataclasses import dataclass, replace
 
-from tests.driver.promises import SERVED
-from tests.driver.run import FILE_ZONES, Plan
+from tests.driver.run import Plan
 
 
 @dataclass
@@ -30,19 +29,6 @@ KNOWN_FAULTS = {
     "the console ignores its input once its output is closed": KnownFault(
         "no piped line is dropped", Plan([["close_output", 0], ["pipe", 0, 300]]), '"pipe"'
     ),
-    "a new $TTL in a zone file brings back a replaced address": KnownFault(
-        SERVED,
-        Plan(
-            [
-                ["set_addresses", 0, "home.shop.example", ["10.0.0.2"], 60, "ctl", 1],
-                ["edit_file", 60, "10.0.0.1"],
-            ]
-        ),
-        '"edit_file", (?!86400)',
-    ),
-    "a file that is listed for several zones is loaded only for the first": KnownFault(
-        SERVED, Plan([], file_zones=(*FILE_ZONES, "parked.example"))
-    ),
     "the alarm about a disk that went back in time never ends": KnownFault(
         "every alarm ends", Plan([["roll_back_disk", 1]], nodes=3), '"roll_back_disk"'
     ),
@@ -58,4 +44,4 @@ def avoid_known_faults(plan: Plan) -> Plan:
     """Return *plan* without what leads to a known fault."""
     trigger = re.compile("|".join(each.trigger for each in KNOWN_FAULTS.values()))
     steps = [each for each in plan.steps if not trigger.search(json.dumps(each))]
-    return replace(plan, steps=steps, file_zones=FILE_ZONES)
+    return replace(plan, steps=steps)

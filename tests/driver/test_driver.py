@@ -7,7 +7,7 @@ import pytest
 
 from tests.driver.known_faults import KNOWN_FAULTS, avoid_known_faults
 from tests.driver.requests import draw_request, routes
-from tests.driver.run import Plan, draw, play
+from tests.driver.run import FILE_ZONES, Plan, draw, play
 from tests.driver.violation import ViolationError
 
 pytestmark = pytest.mark.needs("namespaces")
@@ -46,6 +46,13 @@ FIXED = {
     ),
     "an UPDATE equals an earlier one": Plan(
         [["set_addresses", 0, "www.example.com", ["10.0.0.1", "10.0.0.2"] * 2, 60, "update", 0]]
+    ),
+    "a zone file gets a new $TTL after an address was replaced": Plan(
+        [
+            ["set_addresses", 0, "home.shop.example", ["10.0.0.2"], 60, "ctl", 1],
+            ["edit_file", 60, "10.0.0.1"],
+        ],
+        file_zones=(*FILE_ZONES, "parked.example"),
     ),
     "a cluster with every kind of data is exported": Plan(
         [

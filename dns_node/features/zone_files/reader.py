@@ -216,7 +216,7 @@ class ZoneFileReader:
             report.add_problems(path, *_problems_of(error, path, None))
             return []
         cause = _input_hash(file, text)
-        if before and cause == before.cause and self._is_loaded(path, before, load):
+        if before and cause == before.cause != b"" and self._is_loaded(path, before, load):
             self._readings.put(path, msgspec.structs.replace(before, stamp=stamp))
             return []
         zones: dict[WireName, ZoneContents] = {}
@@ -242,10 +242,13 @@ class ZoneFileReader:
         if len(file.origins) > 1 and any(read.plan.problem or read.plan.warning for read in found):
             what = f"LOAD acts on all zones of this file, which has {len(zones)}."
             report.warnings.append(Problem(path, what))
+        was_shared = len(file.origins) > 1 or self._readings.was_shared(path)
         # A zone without a serial depends on the settings.
         if cause and not failures and all(contents.has_serial for contents in zones.values()):
             digests = tuple((read.key.origin, read.digest) for read in found)
-            self._readings.put(path, FileReading(stamp, cause, digests, warnings))
+            self._readings.put(path, FileReading(stamp, cause, digests, warnings, was_shared))
+        elif was_shared:
+            self._readings.put(path, FileReading(None, b"", (), (), was_shared))
         return found
 
     def _read_zones(
@@ -274,7 +277,10 @@ class ZoneFileReader:
 
     def _is_unlisted(self, key: SourceKey, load: LoadRun) -> bool:
         """Return whether the zone of *key*, which its listed file no longer gives, was taken out of
-        the configuration. An edit of the file, such as a wrong $ORIGIN, must not delete a zone."""
+        the configuration. An edit of the file, such as a wrong $ORIGIN, must not delete a zone.
+        Neither does a new origin in the only entry of a file."""
+        if not self._readings.was_shared(key.path):
+            return False
         origins = load.origins(key.path)
         with suppress(ParseError, InputError, *FAULTS):
             if key.origin in [parse_name(each) for each in origins if each]:

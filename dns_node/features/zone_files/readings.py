@@ -37,12 +37,14 @@ def origins_text(origins: tuple[str | None, ...]) -> str | None:
 
 class FileReading(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The result of reading a file: the digest of each zone, and the warnings. *cause* is a hash of
-    the inputs (origin and text). The file is unchanged as long as its *stamp* is the same."""
+    the inputs (origin and text). The file is unchanged as long as its *stamp* is the same.
+    *was_shared* stays true once the file has been listed for several zones."""
 
     stamp: Stamp
     cause: bytes
     zones: tuple[tuple[WireName, bytes], ...]
     warnings: tuple[Problem, ...]
+    was_shared: bool = False
 
 
 _Block = tuple[str, tuple[tuple[str, msgspec.Raw], ...]]
@@ -82,6 +84,11 @@ class FileReadings:
         octets = self._known.get(path)
         # The stamp is the first field: the others need not be decoded.
         return octets is not None and octets.startswith(_encoder.encode(stamp), 1)
+
+    def was_shared(self, path: str) -> bool:
+        """Return whether the file at *path* is known to have been listed for several zones."""
+        reading = self.get(path)
+        return reading is not None and reading.was_shared
 
     def put(self, path: str, reading: FileReading) -> None:
         """Cache the result of parsing the zone file at *path*."""

@@ -115,6 +115,18 @@ class SharedFileTest(DialogCase):
         await self.reload("db.a.example=b.example", "db.*")
         assert self.served() == {"b": 1}
 
+    async def test_another_origin_in_the_only_entry_deletes_no_zone(self):
+        for name in "abb":
+            await self.reload(f"parked.txt={name}.example")
+        assert self.served() == {"a": 1, "b": 1}
+
+    async def test_an_entry_of_a_file_with_includes_is_withdrawn(self):
+        self.write("common", "@ A 10.0.0.1\n")
+        self.write("parked.txt", f"{HEAD}$INCLUDE common\n")
+        await self.reload("parked.txt=a.example", "parked.txt=b.example")
+        await self.reload("parked.txt=b.example")
+        assert self.served() == {"b": 1}
+
     async def test_another_origin_in_the_file_deletes_no_zone(self):
         for name in "abb":
             self.write("parked.txt", f"$ORIGIN {name}.example.\n{HEAD}@ A 10.0.0.1\n")
