@@ -12,6 +12,7 @@ KNOT: Final = "Knot DNS"
 OLD_KNOT: Final = "Knot DNS 1"
 NSD: Final = "NSD"
 UNBOUND: Final = "Unbound"
+BLOCKY: Final = "blocky"
 
 _KEYS: Final = {
     DIRECTDNSONLY: ({"datastore"}, {"app", "dns"}, {"app", "queue_location"}),
@@ -24,6 +25,11 @@ _COMMENTS: Final = re.compile(r"/\*.*?\*/|(?://|#)[^\n]*", re.DOTALL)
 _STATEMENT: Final = re.compile(r'(options|zone|view|acl|key|include|logging|controls)\b[^:{]*[{"]')
 _OLD_KNOT: Final = re.compile(r"(system|interfaces|zones|remotes|control|log)\s*\{")
 _LINES: Final = {
+    BLOCKY: re.compile(
+        r"^[ \t]*(customDNS|bootstrapDns|denylists|blackLists|clientGroupsBlock):"
+        r"|^upstreams?:(.*\n(?=\s))*?.*\b(groups|default):",
+        re.MULTILINE,
+    ),
     KNOT: re.compile(r"^[^\S\n]*-[^\S\n]+(domain|id|target)\s*:", re.MULTILINE),
     UNBOUND: re.compile(r"^\s*(access-control|forward-zone|stub-zone|local-data)\s*:", re.M),
     NSD: re.compile(r"^\s*(zonefile|zonesdir|provide-xfr|request-xfr)\s*:", re.MULTILINE),

@@ -11,6 +11,7 @@ from typing import Final
 
 from dns_node.config.load import parse_document
 from dns_node.config.other_programs import (
+    BLOCKY,
     DIRECTDNSONLY,
     DNS_GO,
     KNOT,
@@ -47,6 +48,7 @@ _DOCUMENTS: Final = {DNS_GO: read_dns_go, SCLOUD_DNS: read_scloud_dns}
 _HINTS: Final = {
     OLD_KNOT: "Convert it first, with knot1to2 of Knot DNS 2.",
     DIRECTDNSONLY: "Add --directdnsonly before its name.",
+    BLOCKY: "It can't be imported. Add its lists with LIST add, and set recursion.upstreams.",
 }
 """Hints for the configuration formats that are recognized but not imported, by program."""
 
@@ -147,7 +149,7 @@ def open_in_folder(
     if "\0" in text:
         what = "this is not UTF-8 text; it may be UTF-16 without a byte order mark."
         raise InputError([Problem(path, what, "Save it as UTF-8.")])
-    if resolver := read_resolver(path, text, folder.read):
+    if name_by_text(text) != BLOCKY and (resolver := read_resolver(path, text, folder.read)):
         return _open_resolver(resolver)
     if (kind := detect_kind(text)) and kind.command != "import" and not name_by_text(text):
         raise kind.refusal(path)

@@ -53,6 +53,9 @@ def test_a_network_in_listen_on_stands_for_the_addresses_in_it(listed, interface
         ("launch=gsqlite3\napi=yes\n", "import http"),
         (".:53 {\n  whoami\n}\n", "import @"),
         ("! Title\n||ads.test^\n", "LIST add"),
+        ("upstreams:\n  init:\n    strategy: fast\n\n  groups:\n    default: [::1]\n", "blocky"),
+        ("upstream:\r\n  # old\r\n  default:\r\n  - ::1\r\nfiltering:\r\n", "blocky"),
+        ("---\nblocking:\n  denylists:\n    ads: [https://a.test/*]\nlog:\n", "blocky"),
     ],
 )
 def test_import_names_the_command_for_another_kind_of_file(tmp_path, text, command):
