@@ -3,8 +3,12 @@
 import os
 import ssl
 from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import lru_cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from dns_node.transports.client_tls import client_context
 from dns_node.wire.transport import TLS, Transport
 
 if TYPE_CHECKING:
@@ -81,6 +85,32 @@ def certificate_warnings(settings: "Settings") -> list[str]:
     if has_quic and path and (why := explain_unusable_key(path)):
         return [f"{section}: {why}"]
     return []
+
+
+def explain_missing_chain(path: str) -> str:
+    """Return why clients can't verify the certificate at *path* for lack of its chain, or ''."""
+    with suppress(OSError, ValueError):
+        if issuer := _find_missing_issuer(Path(path).read_bytes()):
+            return (
+                f"the certificate {path} lacks its chain, so many clients refuse it. Append the "
+                f"certificate of its issuer, {issuer}, or use the full chain (fullchain.pem)."
+            )
+    return ""
+
+
+@lru_cache(maxsize=2)
+def _find_missing_issuer(pem: bytes) -> str:
+    from cryptography import x509  # Workers don't need it.
+
+    chain = x509.load_pem_x509_certificates(pem)
+    issuer, access = chain[0].issuer, x509.AuthorityInformationAccess
+    # An unknown issuer may be a private root. Intermediates say where their certificate is.
+    links = [link for e in chain[0].extensions if isinstance(e.value, access) for link in e.value]
+    methods = {link.access_method for link in links}
+    if x509.OID_CA_ISSUERS not in methods or any(each.subject == issuer for each in chain):
+        return ""
+    roots = client_context().get_ca_certs(binary_form=True)
+    return "" if any(issuer.public_bytes() in root for root in roots) else issuer.rfc4514_string()
 
 
 def check_certificate(paths: Sequence[str]) -> str:

@@ -13,7 +13,7 @@ from dns_node.config.reload import Plan, reread
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.transports.certificate import check_certificate
+from dns_node.transports.certificate import check_certificate, explain_missing_chain
 from dns_node.transports.client_tls import client_context
 
 _templates_and_rules: Final = attrgetter("zone_templates", "transfers.rules", "openid.groups")
@@ -51,6 +51,9 @@ def accept_configuration(
             mistakes.append(problem)
         else:
             warnings.append(problem)
+    for name in ("encrypted_dns", "http"):
+        if (path := getattr(settings, name).certificate) and (why := explain_missing_chain(path)):
+            warnings.append(Problem(name, why))
     if mistakes:
         raise InputError(mistakes)
     return warnings

@@ -10,6 +10,7 @@ from dns_node.config.encrypted_dns_section import EncryptedDns
 from dns_node.config.http_section import Http
 from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check
 from dns_node.service.node import NodeApi
+from dns_node.transports.certificate import explain_missing_chain
 from dns_node.transports.quic_keys import explain_unusable_key
 from dns_node.transports.server_certificate import ServerCertificate
 from dns_node.wire.transport import HTTP3, QUIC
@@ -58,7 +59,7 @@ class DnsCertificate:
             is_issued = issued.is_enabled and not path
             return self._found.problem or (_check_name(issued.names, name) if is_issued else "")
         now = datetime.fromtimestamp(self._api.clock.time(), UTC)
-        return evaluate(self._found.certificate, name, now)
+        return evaluate(self._found.certificate, name, now) or explain_missing_chain(path)
 
 
 def evaluate(certificate: x509.Certificate, name: str | None, now: datetime) -> str:

@@ -1,8 +1,12 @@
 """The configurations that `check`, RELOAD and the upgrade trial accept."""
 
 import json
+from datetime import UTC, datetime
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
 
 from dns_node.config.launch import Arguments, prepare, with_shared
 from dns_node.diagnostics.errors import InputError
@@ -78,3 +82,40 @@ def test_a_missing_file_prevents_only_an_upgrade(configure, general, port):
 def test_an_upgrade_needs_no_certificate_that_only_other_nodes_use(configure):
     launch = configure({"encrypted_dns": ABSENT}, "http_loc")
     assert accept_configuration(launch.settings, successor=launch.node)
+
+
+def certify(key, subject, issuer, has_link):
+    """Return a certificate as PEM, which *has_link* to that of its *issuer* or not."""
+    own, other = (x509.Name.from_rfc4514_string(f"CN={name}") for name in (subject, issuer))
+    dates = datetime(2020, 1, 1, tzinfo=UTC), datetime(2049, 1, 1, tzinfo=UTC)
+    builder = x509.CertificateBuilder(other, own, key.public_key(), 1, *dates)
+    if has_link:
+        url = x509.UniformResourceIdentifier("http://ca.test/issuer")
+        link = x509.AccessDescription(x509.OID_CA_ISSUERS, url)
+        builder = builder.add_extension(x509.AuthorityInformationAccess([link]), critical=False)
+    builder = builder.add_extension(x509.BasicConstraints(subject != "dns", None), critical=True)
+    return builder.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM)
+
+
+@pytest.mark.parametrize(
+    ("chain", "is_warned"),
+    [
+        ([("dns", "intermediate", True)], True),
+        ([("dns", "intermediate", True), ("root", "root", False)], True),
+        ([("dns", "intermediate", True), ("intermediate", "root", True)], False),
+        ([("dns", "dns", True)], False),
+        ([("dns", "private", False)], False),
+        ([("dns", "root", True)], False),
+    ],
+)
+def test_a_certificate_without_its_chain_gets_a_warning(
+    configure, tmp_path, monkeypatch, chain, is_warned
+):
+    key, pem = ec.generate_private_key(ec.SECP256R1()), serialization.Encoding.PEM
+    secret = key.private_bytes(pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+    (tmp_path / "dns.pem").write_bytes(secret + b"".join(certify(key, *each) for each in chain))
+    (tmp_path / "root.pem").write_bytes(certify(key, "root", "root", False))
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "root.pem"))
+    launch = configure({"encrypted_dns": {"certificate": "dns.pem"}}, "tls_loc")
+    warnings = accept_configuration(launch.settings, successor=launch.node)
+    assert bool(warnings) == is_warned
