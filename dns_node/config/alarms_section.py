@@ -10,9 +10,10 @@ class AlarmsSection:
     """`alarms`: where nodes send their alarms."""
 
     webhook: str | None = setting(
-        optional(web_address()),
-        "The URL to which each node sends a POST request when an alarm begins or ends. Accounts "
-        "that may read the settings can see the URL.",
+        optional(web_address(login_since=17)),
+        "The URL to which each node sends a POST request when an alarm begins or ends. Slack, "
+        "Discord, ntfy, Gotify and Alertmanager get their own formats. Accounts that may read the "
+        "settings can see the URL.",
         None,
         is_live=True,
     )

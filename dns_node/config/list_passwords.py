@@ -1,4 +1,4 @@
-"""Passwords in the URLs of lists. Parsed and stored settings have `HIDDEN` in their place."""
+"""Passwords in the URLs of lists and the webhook. Stored settings have `HIDDEN` in their place."""
 
 import re
 from typing import Any, Final
@@ -20,6 +20,8 @@ def has_password(entry: str) -> bool:
 def take_list_passwords(key: str, value: Any, passwords: dict[str, str]) -> Any:
     """Return the JSON *value* of *key* with the passwords of all lists in it hidden. They are added
     to *passwords* under their hidden URL; one that was hidden already is added as `HIDDEN`."""
+    if key == "alarms.webhook":
+        return take_list_passwords("_lists", [value], passwords)[0]
     if isinstance(value, dict):
         return {name: take_list_passwords(name, part, passwords) for name, part in value.items()}
     if not isinstance(value, list):

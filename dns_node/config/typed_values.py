@@ -293,8 +293,9 @@ def _host_hint(text: str) -> str:
     return ""
 
 
-def web_address() -> Shape:
-    """Return the parser for an HTTP or HTTPS URL."""
+def web_address(*, login_since: int | None = None) -> Shape:
+    """Return the parser for an HTTP or HTTPS URL. From the schema *login_since* on, it may have a
+    user name and a password."""
     expected = 'a URL such as "https://www.example.com/path"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -311,7 +312,9 @@ def web_address() -> Shape:
         if not is_good:
             return _refused(value, expected, path, reading)
         if "@" in parts.netloc:
-            return _refused(value, expected, path, reading, "it can't have a user name")
+            if login_since is None:
+                return _refused(value, expected, path, reading, "it can't have a user name")
+            reading.require_schema(login_since)
         return value
 
     return Shape(expected, read)

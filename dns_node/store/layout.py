@@ -29,7 +29,7 @@ from dns_node.dns.zone.node_row import owner_key, parse_owner_key
 from dns_node.dns.zone.snapshot import Overlay, SourceHeader, SourceKey, Tally, ZoneHeader
 from dns_node.wire.rrset import WireName
 
-STORE_SCHEMA = 16
+STORE_SCHEMA = 17
 """The newest schema that this release reads, for both the store and log entries. Schema 2 preserves
 the letter case of names. Schema 3 adds overlays. Schema 4 lets secondary zones contain the invalid
 data that other secondary servers also accept. Schema 5 moves notes to a table of their own. Schema
@@ -37,7 +37,7 @@ data that other secondary servers also accept. Schema 5 moves notes to a table o
 marks derived records with a field. Schemas 10 and 11 add settings. Schema 12 adds checksums.
 Schema 13 lets parts of the history, and outcomes, expire. Schema 14 gives devices and views ids.
 Schema 15 keeps routes in a table, and adds settings. Schema 16 adds a setting, and a copy of the
-root zone no longer encloses names."""
+root zone no longer encloses names. Schema 17 allows a login in the URL of the webhook."""
 
 ROOT_COPY_SINCE = 16
 """The first schema in which a copy of the root zone encloses no names."""

@@ -19,6 +19,7 @@ from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.config.acme_section import ExternalAccount
 from dns_node.config.backends_section import BackendSection, port_of
+from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.directadmin_section import DirectAdminServer
 from dns_node.config.list_passwords import HIDDEN, take_list_passwords
 from dns_node.config.openid_section import Provider
@@ -125,10 +126,13 @@ def has_stored_passwords(snapshot: LmdbSnapshot) -> bool:
 
 
 def _may_have_list_logins(setting: str, text: str | None) -> bool:
-    return (setting == "views" or setting.endswith("_lists")) and "@" in (text or "")
+    has_urls = setting in ("views", "alarms.webhook") or setting.endswith("_lists")
+    return has_urls and "@" in (text or "")
 
 
-def _of_list(url: str) -> str:
+def _of_url(setting: str, url: str) -> str:
+    if setting in PRIVATE:  # The history shows the names of secrets.
+        return _secret(setting, sha256(url.encode()).hexdigest())
     return _secret("list", url)
 
 
@@ -143,7 +147,7 @@ def _seal_lists(
     # Edges download lists too, so this is the key that all members have.
     key = None if keyring is None else keys.get(keyring.members)
     for url, password in passwords.items():
-        name = _of_list(url)
+        name = _of_url(change.name, url)
         if password == HIDDEN:
             if snapshot.secret(name) is None:
                 hint = f"Write the password in place of {HIDDEN}."
@@ -161,9 +165,13 @@ def _seal_lists(
     yield msgspec.structs.replace(change, value=text) if passwords else change
 
 
-def find_list_password(snapshot: StoreSnapshot, url: str, keys: Mapping[str, bytes]) -> str | None:
-    """Return the stored password of the list at *url*, or None if this node can't read one."""
-    plain = unseal(snapshot.secret(_of_list(url)) or "", _of_list(url), keys)
+def find_list_password(
+    snapshot: StoreSnapshot, url: str, keys: Mapping[str, bytes], setting: str = ""
+) -> str | None:
+    """Return the stored password of *url*, or None if this node can't read one. Name the *setting*
+    unless it is a list."""
+    name = _of_url(setting, url)
+    plain = unseal(snapshot.secret(name) or "", name, keys)
     return None if plain is None else plain.decode()
 
 
