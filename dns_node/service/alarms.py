@@ -2,6 +2,7 @@
 
 import errno
 import logging
+import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -113,6 +114,25 @@ def recognize(subject: str, kinds: Iterable[AlarmKind]) -> Subject:
     return AlarmKind(subject).about()
 
 
+def origin_of(subject: str) -> str:
+    """Return *subject* as the node that raised the alarm knows it, in case it was relayed."""
+    return re.sub(r"\Anode \S+, ", "", subject)
+
+
+def is_relayed(subject: Subject) -> bool:
+    """Return whether this node shows the alarm *subject* on behalf of another node."""
+    return origin_of(subject) != subject
+
+
+def is_cluster_work(subject: Subject) -> bool:
+    """Return whether *subject* is about work that another node may take over, or that may pause."""
+    kind = subject.kind
+    is_own = kind.audience is Audience.CLUSTER and kind.urgency > Urgency.NO_CHANGES
+    return is_own or is_relayed(subject)
+
+
+DOUBT_S: Final = 45.0
+"""Time in which tasks and the polls of other nodes notice that work has moved or paused."""
 _FAILURE_PREFIX: Final = "duty "
 
 
@@ -170,9 +190,12 @@ class Alarms:
         self._clock = clock
         self._alarms: dict[Subject, Alarm] = {}
         self._announced: set[Subject] = set()
+        self._doubted_until_s: dict[Subject, float] = {}
         self.raised: Event[[Alarm]] = Event()
         self.cleared: Event[[Alarm, str]] = Event()
         """Emitted with a cleared alarm and its recovery message."""
+        self.withdrawn: Event[[Alarm, str]] = Event()
+        """Emitted instead of `cleared` if the fault may last; see `doubt`."""
 
     def note(self, subject: Subject, text: str, ended: str = "", *, is_quiet: bool = False) -> None:
         """Raise or update the alarm *subject* with *text*, or clear it if *text* is empty. *ended*
@@ -182,6 +205,7 @@ class Alarms:
         new alarm *is_quiet*, it is listed, but neither logged nor emitted.
         """
         before = self._alarms.pop(subject, None)
+        doubted_until_s = None if text else self._doubted_until_s.pop(subject, None)
         if text:
             since_ms = before.since_ms if before else self._clock.time_ns() // 1_000_000
             self._alarms[subject] = Alarm(
@@ -193,10 +217,18 @@ class Alarms:
             self.raised.emit(self._alarms[subject])
         elif before is not None and not text and subject in self._announced:
             self._announced.remove(subject)
-            ended = ended or subject.kind.ended.replace("{}", subject.detail)
+            event, ended = self.cleared, ended or subject.kind.ended.replace("{}", subject.detail)
+            if doubted_until_s is not None and self._clock.monotonic() < doubted_until_s:
+                event, ended = self.withdrawn, f"{subject}: this node no longer sees the problem"
             ended = ended or f"{subject}: recovered"
             _log.info("%s", ended)
-            self.cleared.emit(before, ended)
+            event.emit(before, ended)
+
+    def doubt(self, is_affected: Callable[[Subject], bool]) -> None:
+        """Announce that this node may lose track of the active alarms that *is_affected* selects,
+        for example because it no longer leads. An end within `DOUBT_S` is then no recovery."""
+        for subject in filter(is_affected, self._alarms):
+            self._doubted_until_s[subject] = self._clock.monotonic() + DOUBT_S
 
     def replace(self, kind: AlarmKind, texts: Mapping[Subject, str]) -> None:
         """Make *texts* the only active alarms of *kind*."""
@@ -281,6 +313,7 @@ class AlarmChecks:
 
     def __init__(self, features: Features):
         self._features = features
+        self._results: dict[int, Mapping[Subject, str]] = {}
 
     @cached_property
     def _checks(self) -> list[tuple[AlarmCheck, MethodType]]:
@@ -289,10 +322,10 @@ class AlarmChecks:
 
     def run(self) -> dict[Subject, str]:
         """Return the texts of all alarms that the checks find, by subject."""
-        results: list[Mapping[Subject, str]] = []
-        for _, check in self._checks:
-            with suppress(DamageError):  # It has an alarm of its own, and must not hide others.
-                results.append(check())
+        for number, (_, check) in enumerate(self._checks):
+            with suppress(DamageError):  # It has an alarm of its own, and must not end others.
+                self._results[number] = check()
+        results = self._results.values()
         return {subject: text for each in results for subject, text in each.items() if text}
 
     def may_begin(self) -> bool:

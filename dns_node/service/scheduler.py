@@ -14,7 +14,7 @@ from twisted.internet.defer import ensureDeferred
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.ticker import Ticker, until_next
 from dns_node.diagnostics.errors import DamageError, StoreError
-from dns_node.service.alarms import Alarms, Audience, Place, Subject, failure_of
+from dns_node.service.alarms import Alarms, Audience, Place, Subject, failure_of, is_cluster_work
 from dns_node.service.features import Features, Function, declare
 from dns_node.service.node import NodeApi
 
@@ -69,8 +69,8 @@ def task(
     With *follows_settings*, the task is also started before a change of settings is acknowledged.
 
     With *is_leader_only*, only the leader runs the task, and all nodes show its alarm. When the
-    node is found not to lead, the alarm ends and *on_step_down(self)* is called once, between runs,
-    to drop caches and the task's other alarms.
+    node is found not to lead, the alarm is withdrawn and *on_step_down(self)* is called once,
+    between runs, to drop caches and the task's other alarms.
     """
     alarm = failure_of(name, Audience.CLUSTER if is_leader_only else audience, place).about()
     return declare(
@@ -223,8 +223,8 @@ class TaskRunner:
                 result = False
                 self._step_down()
         except Exception as error:
-            is_ignored = self._is_stopped or self._is_explained(error) or not self._may_run()
-            self._note(None if is_ignored else error)
+            if not (self._is_stopped or self._is_explained(error)) and self._may_run():
+                self._note(error)
             return False
         self._note(None)
         return result is True
@@ -241,8 +241,10 @@ class TaskRunner:
         return not self.declared.is_leader_only or self._is_leading()
 
     def _step_down(self) -> None:
-        if not self._has_stepped_down and self.declared.on_step_down:
-            self.declared.on_step_down(self._method.__self__)
+        if not self._has_stepped_down:
+            self._alarms.doubt(is_cluster_work)
+            if self.declared.on_step_down:
+                self.declared.on_step_down(self._method.__self__)
         self._has_stepped_down = True
 
     def _note(self, error: Exception | None) -> None:

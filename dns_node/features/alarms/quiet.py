@@ -4,7 +4,8 @@ from typing import Final
 
 from dns_node.config.cluster_settings import QUIET
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check
+from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check, is_cluster_work
+from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NO_CLUSTER_YET, NodeApi
 
 QUIET_MODE: Final = AlarmKind(QUIET.name, place=Place("setting", "quiet")).about()
@@ -21,6 +22,12 @@ class QuietAlarm:
 
     def __init__(self, api: NodeApi):
         self._api = api
+
+    @on(NodeEvent.SETTINGS_CHANGED)
+    def doubt_alarms(self) -> None:
+        """Keep work that pauses in quiet mode from being reported as recovered."""
+        if self._api.quiet_reason():
+            self._api.alarms.doubt(is_cluster_work)
 
     @alarm_check()
     def problems(self) -> dict[Subject, str]:

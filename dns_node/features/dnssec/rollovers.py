@@ -93,9 +93,6 @@ class RolloverSteps:
         """The texts of the rollover alarms."""
 
     def _forget(self) -> None:
-        for subject in (MORE_ROLLOVERS, *(ROLLOVER.about(name_text(a)) for a in self._waiting)):
-            ended = f"{subject}: this node no longer leads, so the next leader checks this again"
-            self._api.alarms.note(subject, "", ended)
         self._steps.clear()
         self._update_alarms()
 

@@ -12,6 +12,7 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.features.members.health_rules import (
     LAG,
+    LEADER,
     Arrivals,
     ClusterState,
     HealthRules,
@@ -32,6 +33,7 @@ from dns_node.service.alarms import (
     Subject,
     Urgency,
     alarm_check,
+    is_relayed,
     recognize,
 )
 from dns_node.service.features import Features
@@ -112,6 +114,8 @@ class HealthMonitor:
         self._rules = HealthRules()
         self._arrivals = Arrivals()
         self._is_voter = False
+        self._contacts: object = None
+        """The leader and the missing members at the previous check."""
         self._due_index = 0
         """The cluster's last log index at the previous check."""
         # Defer the check: replication is still being stopped.
@@ -146,8 +150,13 @@ class HealthMonitor:
         expected = self._arrivals.observe(state, now_s)
         found = {recognize(subject, _OF_REPLICA): text for subject, text in status.alarms.items()}
         before = self._rules.conditions
+        told = {subject: each.text for subject, each in before.items() if each.is_told}
+        if (contacts := (state.leader, set(state.missing))) != self._contacts:
+            self._contacts = contacts
+            self._alarms.doubt(is_relayed)
+        if state.leader is None:  # Neither has ended, even if the majority is lost too.
+            found |= {subject: text for subject, text in told.items() if subject in (LEADER, LAG)}
         if status.role in ("stopped", "waiting"):
-            told = {subject: each.text for subject, each in before.items() if each.is_told}
             found |= {subject: text for subject, text in told.items() if is_remote(subject)}
         elif self._member.links.clones.is_on_standby:
             pass  # The other members are not lost, and a clone must not be told to recover.

@@ -25,7 +25,9 @@ LEADER: Final = AlarmKind(
     ended="there is a leader again: changes are accepted",
 ).about()
 MEMBER: Final = AlarmKind("member", place=Place("cluster"), delay_s=5.0)
-LAG: Final = AlarmKind("lag", place=Place("cluster"), delay_s=5.0).about()
+LAG: Final = AlarmKind(
+    "lag", place=Place("cluster"), delay_s=5.0, ended="this node has caught up"
+).about()
 
 STARTING_S: Final = 60.0
 """Time allowed for workers to start, which can be slow on a busy machine."""
@@ -239,8 +241,6 @@ def describe_end(subject: Subject, state: ClusterState) -> str:
     if subject.kind == MEMBER:
         how = "connected again" if subject.detail in state.members else "not a member any more"
         return f"node {subject.detail} is {how}: {state.count}"
-    if subject == LAG:
-        return "this node has caught up" if state.leader else "the lag is unknown: no leader"
     return ""
 
 

@@ -22,7 +22,7 @@ from dns_node.features.pools.addresses import (
     addresses_at,
     view_of,
 )
-from dns_node.features.pools.alarms import find_alarms
+from dns_node.features.pools.alarms import ALL_DOWN, CHECKS, DOWN, find_alarms
 from dns_node.features.pools.check_scheduler import CheckScheduler
 from dns_node.features.pools.limits import describe_full_load
 from dns_node.features.pools.own_ports import find_known_owners, find_own, settle_owners
@@ -160,6 +160,8 @@ class PoolMonitor:
         if self._is_stopped:
             return
         self._states.pools = pools
+        if self._api.quiet_reason():
+            self._api.alarms.doubt(lambda subject: subject.kind in (DOWN, ALL_DOWN, CHECKS))
         self._checking.follow(pools if self._is_checking else ())
         is_leading = self._log.is_leading()
         if is_leading != self._was_leading or not any(each.pool.checked for each in pools):

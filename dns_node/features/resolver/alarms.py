@@ -194,6 +194,7 @@ class ResolverWatch:
         self._revoked: list[str] = []
         self._bad_copies: dict[str, str] = {}
         self._is_marked: bool | None = None
+        self._section = api.settings.recursion
 
     @property
     def has_news(self) -> bool:
@@ -212,6 +213,7 @@ class ResolverWatch:
     async def look(self) -> None:
         """Poll the workers if they have resolved names since the last poll, or if failures are
         pending."""
+        self._follow_settings()
         activity = sum(self._workers.totals(_ACTIVITY).values())
         if not self._api.settings.is_resolving:
             self._reports, self._revoked, self._bad_copies = [], [], {}
@@ -219,6 +221,17 @@ class ResolverWatch:
             await self._ask()
             self._activity = activity
         self._mark(cannot_resolve(self._reports))
+
+    def _follow_settings(self) -> None:
+        """Doubt the alarms about unchanged servers, whose failures new settings make the workers
+        forget."""
+        old, new = self._section, self._api.settings.recursion
+        self._section = new
+        if old is not new and self._reports and replace(old, policy=new.policy) != new:
+            same = {each.suffix.rstrip(".") for each in set(old.routes).intersection(new.routes)}
+            if (old.mode, old.upstreams) == (new.mode, new.upstreams):
+                same |= {"forwarders", "root"}
+            self._api.alarms.doubt(lambda each: each.kind == NOT_RESOLVED and each.detail in same)
 
     def _mark(self, is_failing: bool) -> None:
         if is_failing != self._is_marked:

@@ -60,6 +60,7 @@ class NotifiedServers:
 
     def forget(self) -> None:
         """Drop the states, because the process that reported them has ended."""
+        self._api.alarms.doubt(lambda subject: subject.kind == BEHIND)
         self._states = []
 
     def take(self, report: SecondaryReport) -> None:

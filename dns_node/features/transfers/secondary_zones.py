@@ -117,8 +117,11 @@ class SecondaryZones:
                 "log_format": settings.logging.format,
                 "log_time_zone": settings.logging.time_zone,
             }, {})  # fmt: skip
+        pids = self._processes.pids
         self._processes.look(wanted)
         is_leading = self._member.log.is_formed() and self._member.log.is_leading()
+        if wanted and (pids, self._is_leading) != (self._processes.pids, is_leading):
+            self._api.alarms.doubt(lambda subject: subject.kind in (NOT_REFRESHED, STORING.kind))
         self._is_leading = is_leading
         if not wanted or not is_leading:
             self._api.alarms.note_failure(STORING, None)

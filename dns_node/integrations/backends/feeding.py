@@ -131,7 +131,11 @@ class BackendFeeds:
                     if password is not None:
                         wanted[backend.name] = self._start(settings, backend, password)
         self._locked = {backend.name for backend in mine if backend.name not in wanted}
+        pids = self._processes.pids
         self._processes.look(wanted)
+        # A new process does not know for how long its backend has been behind.
+        started = {name for name, _ in self._processes.pids.items() - pids.items()}
+        self._api.alarms.doubt(lambda each: each.kind == NOT_FED and each.detail in started)
 
     def _start(self, settings: Settings, backend: BackendSection, password: str) -> ProcessStart:
         section, node = settings.backends, self._api.launch.node

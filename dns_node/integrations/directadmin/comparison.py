@@ -84,9 +84,9 @@ class PanelComparison:
         await gatherResults(checks, consumeErrors=True)
 
     def _watch(self, servers: Sequence[DirectAdminServer]) -> None:
-        for gone in self._watched.keys() - set(servers):
-            ended = f"this node no longer polls {gone.hostname} with the previous settings"
-            self._api.alarms.note(NOT_COMPARED.about(gone.hostname), "", ended)
+        polled = {server.hostname for server in servers}
+        for gone in {server.hostname for server in self._watched} - polled:
+            self._api.alarms.note(NOT_COMPARED.about(gone), "", f"{gone} is no longer polled")
         self._watched = {server: self._watched.get(server) or _Watched() for server in servers}
 
     async def _check(self, server: DirectAdminServer, watched: _Watched) -> None:

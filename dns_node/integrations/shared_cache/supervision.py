@@ -64,7 +64,9 @@ class SharedCacheSupervisor:
             wanted[SUBJECT] = ProcessStart(description, {})
         self._processes.look(wanted)
         if self._pid != (pid := self._processes.pids.get(SUBJECT)):
-            self._pid, self._sent, self._problem = pid, None, ""
+            self._pid, self._sent = pid, None
+        if not (section.servers and settings.is_resolving):
+            self._problem = ""
         with self._api.store.snapshot() as snapshot:
             keyring = snapshot.keyring()
         self._key = None if keyring is None else self._member.keys.keys.get(keyring.members)

@@ -20,7 +20,7 @@ from dns_node.resolver.feeds.list_sources import (
     temporary_file,
     unpacked,
 )
-from dns_node.resolver.feeds.policy_tables import check_path, table_path
+from dns_node.resolver.feeds.policy_tables import check_path, problem_path, table_path
 from dns_node.resolver.policy.rpz_rules import SkippedRules
 from dns_node.resolver.policy.rpz_table import EDITION
 from dns_node.system.systemd_service import describe_file_error
@@ -77,7 +77,9 @@ class ListFeed(Feed):
         """The version of a local file that was read in vain."""
 
     def first_wait_s(self) -> float:
-        """Return the rest of the refresh time, or 0 if the list is due."""
+        """Return the rest of the refresh time, or 0 if the list is due or has failed."""
+        if problem_path(self.directory, self.apex).exists():
+            return 0.0
         last = self._last_check()
         age_s = self._clock.time() - last.at_s
         if self.is_local or last.update_request != self._update_request or age_s < 0:

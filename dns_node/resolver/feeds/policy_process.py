@@ -191,8 +191,6 @@ class PolicyProcess:
         tables = {table_path(self._directory, feed.apex) for feed in self._feeds.values()}
         with suppress(OSError):  # The feeds report a directory that can't be written.
             remove_unused_tables(self._directory, tables)
-        for name, problem in self._crashes.items():
-            write_problem(self._problem_path(name), problem)
 
     def stop(self) -> None:
         """End the process, and start no other."""

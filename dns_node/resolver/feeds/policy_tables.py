@@ -110,14 +110,12 @@ def read_state(directory: Path, apex: WireName) -> tuple[float | None, str | Non
 
 
 def remove_unused_tables(directory: Path, kept: Collection[Path] = ()) -> None:
-    """Remove all rule tables in *directory* except those in *kept*, as well as half-written tables
-    and problem files from an earlier run."""
+    """Remove half-written tables from *directory*, and the files of all feeds whose table is not
+    in *kept*."""
     for path in list(directory.glob("*")):
-        is_of_feed = path.suffix in (".rules", ".checked", ".services", ".records")
-        if is_of_feed and path.with_suffix(".rules") not in kept:
+        is_of_feed = path.suffix in (".rules", ".checked", ".services", ".records", ".problem")
+        if path.suffix == ".new" or (is_of_feed and path.with_suffix(".rules") not in kept):
             path.unlink(missing_ok=True)
-    for path in (*directory.glob("*.new"), *directory.glob("*.problem")):
-        path.unlink(missing_ok=True)
 
 
 class PolicyTables:

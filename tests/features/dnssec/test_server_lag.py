@@ -80,7 +80,8 @@ def test_a_new_leader_has_the_alarm_of_the_former_one_at_once(node, lag_s, has_a
 
 def test_a_leader_that_steps_down_does_not_report_a_recovery(node):
     endings = []
-    node.alarms.cleared.add_listener(lambda _, message: endings.append(message))
+    node.alarms.withdrawn.add_listener(lambda *_: endings.append("withdrawn"))
+    node.alarms.cleared.add_listener(lambda *_: endings.append("cleared"))
     node.answer = node.current()
     node.do(f"DNSSEC {ZONE} roll zsk")
     node.wait()
@@ -90,8 +91,7 @@ def test_a_leader_that_steps_down_does_not_report_a_recovery(node):
     node.wait(HOUR_S)
     node.answer = None
     node.wait(60)
-    stepped_down, recovered = endings
-    assert stepped_down != recovered
+    assert endings == ["withdrawn", "cleared"]
 
 
 def test_a_new_leader_waits_too(node):

@@ -4,6 +4,7 @@ from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 
 import msgspec
+import pytest
 from msgspec.structs import replace
 
 from dns_node.features.resolver.alarms import (
@@ -65,3 +66,28 @@ def test_the_reports_of_workers_become_alarms():
 def test_a_trust_anchor_that_validates_nothing_raises_an_alarm_without_any_question(tmp_path):
     (path := tmp_path / "anchors").write_text(f". DS 12345 7 2 {'ab' * 32}\n")
     assert watch({"trust_anchors": str(path)}, {"is_off": True}) == {ANCHORS}
+
+
+@pytest.mark.parametrize(("server", "is_withdrawn"), [("192.0.2.1", True), ("192.0.2.2", False)])
+def test_new_settings_are_a_recovery_only_for_new_servers(tmp_path, server, is_withdrawn):
+    lost = msgspec.to_builtins([replace(ROOT, route="corp.example", are_forwarders=True)])
+
+    async def ask_workers(_message):
+        return {0: {"lost": lost}}
+
+    def settings_with(servers):
+        routes = [{"suffix": suffix, "servers": [each]} for suffix, each in servers.items()]
+        return SimpleNamespace(is_resolving=True, recursion=read({"routes": routes}))
+
+    api = SimpleNamespace(ask_workers=ask_workers, alarms=Alarms(WORLD.clock))
+    api.settings = settings_with({"corp.example": "192.0.2.1"})
+    api.launch = SimpleNamespace(node=SimpleNamespace(data_dir=tmp_path))
+    made, withdrawn = ResolverWatch(api, SimpleNamespace(totals=lambda _: {"queries": 1})), []
+    api.alarms.withdrawn.add_listener(lambda *event: withdrawn.append(event))
+    run_tasks(api, made)
+    ((subject, text),) = made.problems().items()
+    api.alarms.note(subject, text)
+    api.settings = settings_with({"corp.example": server, "other.example": "192.0.2.9"})
+    run_tasks(api, made)
+    api.alarms.note(subject, "")
+    assert bool(withdrawn) == is_withdrawn
