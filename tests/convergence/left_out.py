@@ -59,6 +59,7 @@ LEFT_OUT = {
         "PUT /v1/certificate", "DELETE /v1/certificate", "POST /v1/certificate/renew",
         "POST /v1/certificate/account-key", "GET /v1/copied-zones", "POST /v1/imports",
         "POST /v1/copied-zones/{zone}/retransfer", "POST /v1/zones/{zone}/check", "GET /v1/events",
+        "POST /v1/alarms/test",
     ),
     "The oracle knows neither state; tests/features/records/test_zone_states.py covers them.": (
         "PUT /v1/zones/{zone}/suspension", "DELETE /v1/zones/{zone}/suspension",

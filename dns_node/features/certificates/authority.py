@@ -9,8 +9,6 @@ import logging
 import math
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from datetime import UTC
-from email.utils import parsedate_to_datetime
 from random import Random
 from typing import Any, Final, NamedTuple, TypeVar
 from urllib.parse import urlsplit
@@ -29,7 +27,7 @@ from dns_node.diagnostics.printable import printable
 from dns_node.features.certificates.state import Order, OrderError
 from dns_node.system.world import World
 from dns_node.transports.host_lookup import FallbackResolver
-from dns_node.transports.http.client import USER_AGENT, FetchError, fetch
+from dns_node.transports.http.client import USER_AGENT, FetchError, fetch, parse_retry_after
 
 TIMEOUT_S: Final = 30.0
 REPLY_OCTETS_MAX: Final = 1 << 20
@@ -160,14 +158,8 @@ class Authority:
     @property
     def wait_s(self) -> float:
         """The time that the last reply asks us to wait (RFC 9110 section 10.2.3), or 0."""
-        text = self._transport.last.headers.get("Retry-After", "").strip()
-        with suppress(ValueError, OverflowError):
-            if text.isdecimal():
-                return float(text)
-            moment = parsedate_to_datetime(text)
-            until_s = moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()
-            return max(0.0, until_s - self._clock.time())
-        return 0.0
+        text = self._transport.last.headers.get("Retry-After", "")
+        return parse_retry_after(text, self._clock.time())
 
     def check_profile(self) -> None:
         """Raise OrderError if the authority does not offer the configured profile."""

@@ -7,10 +7,13 @@ import base64
 import io
 import ipaddress
 import math
+import re
 import socket
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
+from datetime import UTC
+from email.utils import parsedate_to_datetime
 from functools import partial
 from http.client import HTTPConnection, HTTPException, HTTPMessage, HTTPResponse, HTTPSConnection
 from typing import IO, Any, Final
@@ -59,6 +62,16 @@ class FetchError(OSError):
 def is_global(address: str) -> bool:
     """Return whether the IP *address* belongs to the public Internet."""
     return ipaddress.ip_address(address).is_global
+
+
+def parse_retry_after(text: str, now_s: float) -> float:
+    """Return the seconds that a Retry-After field asks for (RFC 9110 section 10.2.3), or 0."""
+    with suppress(ValueError, OverflowError):
+        if re.fullmatch(r"[\d.]+", text.strip()):
+            return float(text)
+        moment = parsedate_to_datetime(text)
+        return max(0.0, moment.replace(tzinfo=moment.tzinfo or UTC).timestamp() - now_s)
+    return 0.0
 
 
 def fetch(

@@ -1,0 +1,85 @@
+"""Posts one message to the webhook, and interprets the reply."""
+
+import re
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+from urllib.parse import urlsplit
+
+from dns_node.config.list_passwords import HIDDEN
+from dns_node.config.openid_section import is_on_this_machine
+from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.printable import printable
+from dns_node.features.alarms.receivers import Notice, compose, receiver_of
+from dns_node.service.node import NodeApi
+from dns_node.service.own_lookups import fallback_resolver
+from dns_node.service.requests.sealed_settings import find_list_password
+
+SETTING: Final = "alarms.webhook"
+ANSWER_S: Final = 10.0
+QUOTED_MAX: Final = 200
+"""Maximum number of characters quoted from a reply."""
+
+
+class Outcome(NamedTuple):
+    """The HTTP *status* (0 without a reply), a *text* without secrets, and the requested pause."""
+
+    status: int
+    text: str
+    wait_s: float = 0.0
+
+    @property
+    def is_accepted(self) -> bool:
+        """Whether the receiver has taken the message."""
+        return 200 <= self.status < 300
+
+    @property
+    def is_refused(self) -> bool:
+        """Whether the receiver would answer the same if it got the message again soon."""
+        return 300 <= self.status < 500 and self.status not in (407, 408, 425, 429)
+
+
+class Delivery:
+    """Sends this node's messages over HTTP."""
+
+    def __init__(self, reactor: Any, api: NodeApi):
+        self._reactor, self._api = reactor, api
+        self._cluster, self._stored = "", dict[str, str | None]()
+        """The cluster's id, and the password by URL, as last read from the store."""
+
+    async def post(self, url: str, notice: Notice) -> Outcome:
+        """Send *notice* to *url* once."""
+        # The client takes a while to load, and many nodes have no webhook.
+        from dns_node.transports.http.client import FetchError, fetch_in_thread, parse_retry_after
+
+        api, parts = self._api, urlsplit(url)
+        with suppress(StoreError), api.store.snapshot() as snapshot:  # The alarm may be about it.
+            self._cluster = snapshot.cluster_uuid()
+            self._stored = {url: find_list_password(snapshot, url, api.store.keys(), SETTING)}
+        password = self._stored.get(url) if parts.password == HIDDEN else parts.password
+        now_ms = api.clock.time_ns() // 1_000_000
+        media_type, body = compose(receiver_of(url), notice, api.node_id, self._cluster, now_ms)
+        try:
+            reply = await fetch_in_thread(
+                self._reactor,
+                parts._replace(netloc=parts.netloc.rpartition("@")[2], fragment="").geturl(),
+                {"Content-Type": media_type},
+                body,
+                world=api.world,
+                timeout_s=ANSWER_S,
+                total_s=ANSWER_S,
+                size_octets_max=4 * QUOTED_MAX,
+                uses_proxy=not is_on_this_machine(url),
+                login=None if parts.username is None else f"{parts.username}:{password or ''}",
+                fallback=fallback_resolver(self._reactor, api),
+            )
+        except FetchError as error:
+            return Outcome(0, f"{parts.hostname} can't be reached: {str(error).rstrip('.')}.")
+        said = " ".join(reply.body.decode(errors="replace").split())
+        # Servers quote the request, and all of the URL but its host may be secret.
+        secrets = f"{parts.username or ''} {password or ''} {parts.path} {parts.query}"
+        for word in sorted(re.findall(r"[^\s/&=]{4,}", secrets), key=len, reverse=True):
+            said = said.replace(word, HIDDEN)
+        quote = f" ({printable(said[:QUOTED_MAX])})" if said else ""
+        text = f"{parts.hostname} answers with status {reply.status}{quote}."
+        wait_s = parse_retry_after(reply.headers.get("Retry-After", ""), api.clock.time())
+        return Outcome(reply.status, text, wait_s)
