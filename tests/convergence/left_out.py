@@ -15,6 +15,7 @@ LEFT_OUT = {
         "GET /v1/secondaries", "GET /v1/certificate", "show_view", "history", "zones",
         "GET /v1/blocking/family", "GET /v1/statistics/blocks",
     ),
+    "It needs zones of DirectAdmin, which the model does not have.": ("hand_over_zones",),
     "They are other forms of actions that take part.": (
         "search_everywhere",
         "list_wanted", "show", "list_shown", "export", "PUT /v1/accounts/{name}",

@@ -444,7 +444,7 @@ def test_a_zone_that_directadmin_changes_or_moves_is_not_removed(tmp_path, is_mo
     with closing(FakeNode(tmp_path, **settings)) as node:
         import_zone(node, Panel("panel", "da.test"), "replace")
         clock = Clock()
-        comparison = PanelComparison(clock, node, lambda: True, list_domains)
+        comparison = PanelComparison(clock, node, node.refused, lambda: True, list_domains)
         for _ in range(2):
             run_tasks(node, comparison)
             clock.advance(DAY_S)

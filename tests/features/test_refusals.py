@@ -67,7 +67,7 @@ class MarkedNode(LineNode):
     def __init__(self, folder, monkeypatch):
         super().__init__(folder, monkeypatch)
         self.programs = {name: Program(self, *rules, name=name) for name, rules in ACCOUNTS.items()}
-        self.panels = PanelRouter(self, self.boss.files, self.logins)
+        self.panels = PanelRouter(self, self.boss.files, self.logins, self.refused)
         self.session = session_at(self)
         monkeypatch.delattr("dns_node.features.certificates.actions.connect")  # No network.
         self._import("panel.test", Panel("unseen-account", "da1.example.net"))

@@ -269,6 +269,7 @@ LINES = {
     "roll_cookies": ("ROLL-COOKIES", ADMINISTRATOR),
     "export_settings": ("SETTINGS", READ_ALL),
     "change_setting": ("SETTINGS default_ttl_s 77", SETTINGS),
+    "hand_over_zones": ("ZONE hand-over da1 old.example new.example", ADMINISTRATOR),
     "history": ("HISTORY", READ_ALL),
     "list_wanted": ("HISTORY", READ),
     "undo": ("UNDO {revision}", UPDATE),

@@ -38,6 +38,7 @@ from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.openid.flow import ProviderLogins
+from dns_node.features.alarms.refused_changes import RefusedChanges
 from dns_node.features.pools.state import PoolStates
 from dns_node.features.resolver.orders import ResolverOrders
 from dns_node.features.serving.cookie_secrets import NAME
@@ -371,6 +372,7 @@ class FakeNode(NodeApi):
         """Their parts are built when a test first uses them."""
         self.logins, self.openid = self.features.get(Logins), self.features.get(ProviderLogins)
         self.orders, self.pools = self.features.get(ResolverOrders), self.features.get(PoolStates)
+        self.refused = self.features.get(RefusedChanges)
         self._fields = ReportedFields(self.features, NodeStatus)
         members = tuple(Member(str(n), f"key{n}", "voter", f"127.0.0.1:432{n + 1}") for n in (0, 1))
         asyncio.run(self.apply(FormCluster("cluster", members), first_keys()))

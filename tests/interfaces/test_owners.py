@@ -212,7 +212,7 @@ class OwnersTest(FileCase):
         )
         self.interfaces, self.panels = (
             Interfaces(node, files, features_of(node, files)),
-            PanelRouter(node, files, node.logins),
+            PanelRouter(node, files, node.logins, node.refused),
         )
         self.console = Session(Conversation(node, features_of(node, files), Actor("console")))
         self.path.write_text(TEXT)

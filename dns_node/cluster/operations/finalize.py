@@ -27,7 +27,7 @@ from dns_node.cluster.operations.time_serials import has_time_serials
 from dns_node.diagnostics.stored_messages import Note, Reason, StoredWarning
 from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
-from dns_node.dns.zone.owner import has_own_serials, is_secondary, owner_of
+from dns_node.dns.zone.owner import has_own_serials, has_panel_rules, is_secondary, owner_of
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import AUTO, SUSPENDED, ZoneHeader, ZoneSnapshot
@@ -227,9 +227,10 @@ def _tolerates_invalid_records(draft: Draft, zone: DraftZone) -> bool:
 
     Secondary zones may, except those signed by this cluster, because the signer could not write
     such records. Zones restored from a backup may too, because a backup may contain a former
-    secondary zone.
+    secondary zone. So may the zones of DirectAdmin, whose own BIND serves them.
     """
     is_unchanged = is_secondary(zone) and not has_own_serials(owner_of(zone))
+    is_unchanged |= has_panel_rules(zone, draft.meta.schema)
     return draft.meta.schema > 3 and (is_unchanged or draft.interface == "restore")
 
 

@@ -20,7 +20,14 @@ from dns_node.diagnostics.stored_messages import Note, Reason
 from dns_node.dns.zone import apex as zone_apex
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
-from dns_node.dns.zone.owner import Owner, compose_owner, has_own_serials, is_secondary, parse_owner
+from dns_node.dns.zone.owner import (
+    Owner,
+    compose_owner,
+    has_own_serials,
+    has_panel_rules,
+    is_secondary,
+    parse_owner,
+)
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import AUTO, SourceHeader, SourceKey
 from dns_node.store.history import FileEvent
@@ -62,7 +69,8 @@ class Import(LogOperation, frozen=True, tag="import"):
 
     - ``copy``: replace the zone's contents with *adds*
     - ``follow``: delete the RRsets in *removes*, and write those in *adds* whole
-    - ``hand-over``: keep the contents, and make the source the zone's owner
+    - ``hand-over``: keep the contents, and make the source the zone's owner; this also works for a
+      zone of DirectAdmin
 
     *digest* is the 32-octet set digest of the source's new contents.  *has_serial* means that the
     file states the zone's serial, which is used unless a later one was published.  *is_listed* is
@@ -217,7 +225,7 @@ class Import(LogOperation, frozen=True, tag="import"):
 
 
 def hand_over(apex: WireName, owner: Owner) -> Import:
-    """Return the operation that makes *owner* the source of the secondary zone at *apex*."""
+    """Return the operation that makes *owner* the source of the zone at *apex*; see `Import`."""
     return Import(SourceKey("", compose_owner(owner), apex), "hand-over", (), (), b"")
 
 
@@ -413,11 +421,12 @@ def _copy_zone(draft: Draft, change: Import) -> None:
     """Execute an import into a secondary zone (a mode in `COPYING`).  The proposer protects zones
     with another owner by adding a `ZoneIsFrom` precondition."""
     zone = draft.zone_at(change.source.origin)
+    is_renaming = change.mode == "hand-over" and has_panel_rules(zone, draft.meta.schema)
     if change.mode == "copy":
         zone.create(draft.new_zone_id(), 0, change.source.path)
         zone.is_imported = True
         draft.note_zone_set_changed(zone)
-    elif not zone.is_there or not is_secondary(zone):
+    elif not zone.is_there or not (is_secondary(zone) or is_renaming):
         draft.refuse(f"zone {name_text(zone.apex)} is not copied from a primary server by now")
         return
     if change.mode == "hand-over":

@@ -58,10 +58,12 @@ _SINGLE = {SOA: "RFC 2181 section 6.1", CNAME: "RFC 2181 section 10.1", DNAME: "
 
 @dataclass(frozen=True, slots=True)
 class ZoneLimits:
-    """The cluster settings for the maximum number of records per RRset and of types per name."""
+    """The cluster settings for the maximum number of records per RRset and of types per name. With
+    *is_lenient*, a file may have the mistakes that other servers accept (`ZoneFinding`)."""
 
     records_per_type: int = RECORDS_PER_TYPE.default
     types_per_name: int = TYPES_PER_NAME.default
+    is_lenient: bool = False
 
 
 DEFAULT_LIMITS = ZoneLimits()
@@ -81,7 +83,7 @@ class ZoneFinding:
     - *is_root_server*: the record is ``NS .``.  Secondary zones keep it if the store's schema
       version is 3 or later, because RPZ feeds contain it.
     - *is_servable*: other secondary servers accept this mistake and the answers are unambiguous, so
-      a secondary zone keeps the data.
+      a secondary zone or a zone of DirectAdmin keeps the data.
     """
 
     owner: WireName

@@ -272,10 +272,9 @@ class ZoneBuilder:
 
     def evaluate(
         self, contents: ZoneContents, problems: Problems, *, is_legacy: bool,
-        limits: ZoneLimits = DEFAULT_LIMITS, is_secondary: bool = False,
+        limits: ZoneLimits = DEFAULT_LIMITS,
     ) -> None:  # fmt: skip
-        """Validate the whole zone; add warnings to *contents* and errors to *problems*.  With
-        *is_secondary*, mistakes that other secondary servers accept are only warnings."""
+        """Validate the whole zone; add warnings to *contents* and errors to *problems*."""
         outside: list[WireName] = []
         suspects = self.suspects(contents.origin, limits)
         for finding in check_zone(contents.origin, contents.nodes, limits, suspects):
@@ -288,7 +287,7 @@ class ZoneBuilder:
             elif (
                 finding.is_warning
                 or (is_legacy and finding.is_cname_clash)
-                or (is_secondary and finding.is_servable)
+                or (limits.is_lenient and finding.is_servable)
             ):
                 warn(contents.warnings, self._place_of(finding), finding.text)
                 if len(contents.warnings) <= WARNINGS_MAX:

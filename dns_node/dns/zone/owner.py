@@ -30,6 +30,9 @@ SECONDARY: Final = "secondary"
 """Prefix of the owner string in the header of a secondary zone."""
 DIRECTADMIN: Final = "directadmin"
 """Prefix of the owner string of a zone that DirectAdmin manages; also the name of its interface."""
+PANEL_RULES_SINCE: Final = 17
+"""From this schema on, DirectAdmin's zones may have the mistakes that BIND loads, and can be handed
+over to another host name."""
 _BLOCK_LIST: Final = "block-list"
 _CATALOG: Final = "catalog"
 _NONE: Final = "-"
@@ -152,6 +155,11 @@ def owner_of(zone: _Zone) -> Owner:
 def is_secondary(zone: _Zone) -> bool:
     """Return whether *zone* is transferred from primary servers."""
     return isinstance(owner_of(zone), Secondary)
+
+
+def has_panel_rules(zone: _Zone, schema: int) -> bool:
+    """Return whether the rules of `PANEL_RULES_SINCE` apply to *zone* in a store of *schema*."""
+    return schema >= PANEL_RULES_SINCE and isinstance(owner_of(zone), Panel)
 
 
 def is_root_copy(apex: WireName, zone: _Zone) -> bool:

@@ -75,6 +75,8 @@ class _EditedZone:
         """Return why an address that is added at *owner* would not be served, or else ''."""
         if not self._may_have_obstacle(owner):
             return ""
+        if self._header.is_suspended and self._change.options.must_be_served:
+            return f"the zone {name_text(self._apex)} is suspended. Resume it."
         for added in _apply({}, self._edits[owner]).values():
             if added.rrtype not in (A, AAAA):
                 continue

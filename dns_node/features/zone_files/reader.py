@@ -3,6 +3,7 @@
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from hashlib import sha256
 from operator import attrgetter
@@ -25,6 +26,7 @@ from dns_node.dns.zone.contents import ZoneContents, read_text
 from dns_node.dns.zone.file_formats import read_zone_file
 from dns_node.dns.zone.owner import (
     BlockList,
+    Panel,
     belonging,
     compose_owner,
     is_foreign,
@@ -255,11 +257,12 @@ class ZoneFileReader:
         self, path: str, origin: str | None, text: str, load: LoadRun, allowance: ReadBudget
     ) -> list[ZoneContents]:
         native = find_module()
+        is_from_panel = load.sending is not None and isinstance(load.sending.owner, Panel)
         zones = read_zone_file(
             path,
             parse_name(origin) if origin else None,
             load.zone_dir,
-            limits=zone_limits(self._reader),
+            limits=replace(zone_limits(self._reader), is_lenient=is_from_panel),
             make_template=lambda apex: self._make_template(self._reader, apex),
             allowance=allowance,
             text=text,

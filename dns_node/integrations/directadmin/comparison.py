@@ -6,21 +6,23 @@ must agree before it removes a zone.
 """
 
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
 from twisted.internet.defer import ensureDeferred, gatherResults
 
 from dns_node.cluster.operations.conditions import ZoneIs, ZoneIsFrom
+from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.directadmin_section import DirectAdminServer
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.owner import DIRECTADMIN, Panel, owner_of
+from dns_node.features.alarms.refused_changes import RefusedChanges, refusal_key
 from dns_node.integrations.directadmin.domain_list import ListError
-from dns_node.integrations.directadmin.reconciliation import Finding, Memory, Owned, compare
+from dns_node.integrations.directadmin.reconciliation import Finding, Memory, Version, compare
 from dns_node.service.alarms import AlarmKind, Audience, Place, refusal_text
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done
@@ -57,11 +59,12 @@ class PanelComparison:
         self,
         reactor: Any,
         api: NodeApi,
+        refused: RefusedChanges,
         is_leading: Callable[[], bool],
         ask: ListDomains | None = None,
     ):
         self._reactor, self._api, self._is_leading = reactor, api, is_leading
-        self._ask = ask or self._ask_by_client
+        self._refused, self._ask = refused, ask or self._ask_by_client
         self._watched: dict[DirectAdminServer, _Watched] = {}
 
     @task(
@@ -112,7 +115,7 @@ class PanelComparison:
             password = find_password(snapshot, server, self._api.store.keys())
         if not password:
             raise ListError("its password is not set, or can't be read on this node")
-        owned = await self._find_owned(panel)
+        owned = {apex: version async for apex, version, _ in find_owned(self._api, panel)}
         listed = await self._ask(server, password)
         percent = self._api.settings.limits.mass_delete_percent
         found = compare(watched.memory, owned, listed, percent)
@@ -133,16 +136,6 @@ class PanelComparison:
         client = PanelClient(self._reactor, server, password, world=self._api.world)
         return await client.list_domains()
 
-    async def _find_owned(self, panel: Panel) -> Owned:
-        owned, slices = {}, Slices(self._reactor)
-        with self._api.store.snapshot() as snapshot:
-            for apex, header in snapshot.zones():
-                await slices.rest()
-                match owner_of(header):
-                    case Panel(panel.account, panel.hostname):
-                        owned[apex] = header.zone_id, header.serial
-        return owned
-
     async def _remove(self, panel: Panel, found: Finding) -> str:
         """Remove the zones in ``found.remove``, provided that they have not changed since the
         check. Return the reason for a failure, or '' on success."""
@@ -157,10 +150,23 @@ class PanelComparison:
         edits = Edits(tuple(map(DropZone, found.remove)), tuple(conditions), reason)
         answer = await self._api.store.change(Actor.of_node(DIRECTADMIN, self._api.node_id), edits)
         if isinstance(answer, Done):
+            for apex in found.remove:
+                self._refused.end(refusal_key(DIRECTADMIN, panel.account, plain(apex)))
             what = counted(len(found.remove), "zone")
             _log.warning("%s: %s removed: %s", panel.hostname, what, _names(found.remove))
             return ""
         return refusal_text(answer)
+
+
+async def find_owned(api: NodeApi, panel: Panel) -> AsyncIterator[tuple[WireName, Version, Panel]]:
+    """Yield the apex, the version and the owner of each zone that the server *panel* has sent."""
+    slices = Slices(api.reactor)
+    with api.store.snapshot() as snapshot:
+        for apex, header in snapshot.zones():
+            await slices.rest()
+            match owner_of(header):
+                case Panel(panel.account, panel.hostname) as owner:
+                    yield apex, (header.zone_id, header.serial), owner
 
 
 def _names(apexes: Iterable[WireName]) -> str:

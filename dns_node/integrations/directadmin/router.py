@@ -1,6 +1,7 @@
 """Handles the requests of DirectAdmin servers.
 
 A reply with ``error=0`` means that the change is committed, and survives any later failure.
+DirectAdmin never repeats a request, so a zone that is not saved raises an alarm.
 """
 
 import base64
@@ -21,10 +22,11 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.diagnostics.printable import printable
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.owner import DIRECTADMIN, Panel
+from dns_node.dns.zone.owner import DIRECTADMIN, Panel, describe_owner, owner_of, owner_prefix
 from dns_node.features.accounts.accounts import find_actor
 from dns_node.features.accounts.logins import LoginRefusal, Logins
 from dns_node.features.accounts.session_cookies import refuse_other_sites
+from dns_node.features.alarms.refused_changes import RefusedChanges, refusal_key
 from dns_node.features.zone_files.load_run import ZonePush
 from dns_node.features.zone_files.managed_files import ManagedFiles, guard_owner
 from dns_node.integrations.directadmin import replies
@@ -78,8 +80,8 @@ _log = logging.getLogger("dns_node.directadmin")
 class PanelRouter:
     """Executes the requests of DirectAdmin servers through the node's *api*."""
 
-    def __init__(self, api: NodeApi, files: ManagedFiles, logins: Logins):
-        self._api, self._files, self._logins = api, files, logins
+    def __init__(self, api: NodeApi, files: ManagedFiles, logins: Logins, refused: RefusedChanges):
+        self._api, self._files, self._logins, self._refused = api, files, logins, refused
         self._locks: dict[WireName, DeferredLock] = {}
         """One lock per zone, so that changes to a zone are made in the order of arrival."""
 
@@ -106,6 +108,8 @@ class PanelRouter:
         except Exception as error:
             _log.error("a request failed", exc_info=error)
             status, body = 500, replies.refusal("internal error; see the node's log")
+        if status not in (401, 429, 503):
+            await self._refused.try_to_save()
         return HttpReply(status, body, "text/plain; charset=utf-8", headers)
 
     def find_account(self, headers: Mapping[str, str]) -> str:
@@ -205,8 +209,10 @@ class PanelRouter:
     async def _save(self, actor: Actor, wanted: SaveZone) -> None:
         panel = Panel(actor.name, wanted.hostname, wanted.username)
         options = Options(reason=f"sent by {wanted.hostname or actor.name}")
+        before = self._version(wanted.apex)
 
         async def save(versions: Versions, _: bool) -> Answer:
+            nonlocal before
             before = versions[wanted.apex]
             if before is None:
                 with self._api.store.snapshot() as snapshot:
@@ -226,12 +232,39 @@ class PanelRouter:
                 return Refused.because(Code.CONFLICT, "this node is stopping; ask another one")
             return report.answers[0]
 
-        await self._make(actor, (wanted.apex,), save)
+        try:
+            await self._make(actor, (wanted.apex,), save)
+        except Exception as error:
+            self._raise_alarm(wanted.apex, before, panel, str(error))
+            raise
+        self._end_alarms(wanted.apex, panel)
+
+    def _raise_alarm(self, apex: WireName, before: Version | None, panel: Panel, why: str) -> None:
+        """Report that the zone at *apex* was not saved, unless it has changed from the version
+        *before*: DirectAdmin sends each zone to all nodes."""
+        (key, foreign_key), console = _refusal_keys(apex, panel), ""
+        zone = self._api.store.shared_snapshot().zone(apex)
+        if zone and not zone.origin.startswith(owner_prefix(panel)):
+            key, owner = foreign_key, owner_of(zone)
+            if isinstance(owner, Panel) and owner.account == panel.account:
+                names = f"{panel.account} {owner.hostname or '-'} {panel.hostname or '-'}"
+                console = f"If the server was only renamed, run ZONE hand-over {names} instead."
+        text = (
+            f"The zone {plain(apex)} from {describe_owner(panel)} is not published until you "
+            f"correct this and save it in DirectAdmin again: {why[:600].removesuffix('.')}."
+        )
+        self._refused.note(key, panel.account, text, console, ZoneIs(apex, *(before or (None,))))
+
+    def _end_alarms(self, apex: WireName, panel: Panel) -> None:
+        for key in _refusal_keys(apex, panel):
+            self._refused.end(key)
 
     async def _delete(self, actor: Actor, wanted: DeleteZones) -> None:
         """Delete as many of the requested zones as allowed; raise PanelError with the reasons if
         any were refused."""
         panel = Panel(actor.name, wanted.hostname)
+        for apex in wanted.apexes:  # The server gives up its claim, even if the zone stays.
+            self._refused.end(_refusal_keys(apex, panel)[1])
         refused: list[PanelError] = []
         for at in range(0, len(wanted.apexes), TOGETHER_MAX):
             refused += await self._drop(actor, wanted.apexes[at : at + TOGETHER_MAX], panel)
@@ -260,6 +293,8 @@ class PanelRouter:
             if len(apexes) == 1 or error.status == 503:
                 return [error]
             return [each for apex in apexes for each in await self._drop(actor, (apex,), panel)]
+        for apex in apexes:
+            self._end_alarms(apex, panel)
         return []
 
     def _version(self, apex: WireName) -> Version | None:
@@ -295,6 +330,13 @@ class PanelRouter:
             raise PanelError(503, f"{answer.why}; the outcome is not known: send it again")
         if isinstance(answer, Refused):
             raise PanelError(_STATUSES[answer.code], "; ".join(answer.reasons))
+
+
+def _refusal_keys(apex: WireName, panel: Panel) -> tuple[str, str]:
+    """Return the keys for a refusal to the zone's owner, which may get another host name, and for
+    one to another server, which may share the owner's account."""
+    key = partial(refusal_key, DIRECTADMIN, panel.account)
+    return key(plain(apex)), key(f"{plain(apex)}@{panel.hostname}")
 
 
 def _should_retry(answer: Answer) -> bool:

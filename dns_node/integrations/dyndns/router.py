@@ -1,7 +1,7 @@
 """Serves ``/nic/update``.
 
 A reply has only the protocol's codes, because clients search its whole text for them. The reason
-for a failure goes to the log.
+for a failure goes to the log, and into an alarm.
 """
 
 import re
@@ -19,6 +19,7 @@ from dns_node.cluster.operations.records import Replace
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.accounts.logins import Logins
+from dns_node.features.alarms.refused_changes import RefusedChanges, refusal_key
 from dns_node.integrations.dyndns.old_prefix import renumbering_reason
 from dns_node.integrations.dyndns.parameters import INTERFACE, Address, DynDnsError, Parameters
 from dns_node.integrations.dyndns.prefixes import plan_renumbering
@@ -54,8 +55,9 @@ _CHALLENGE: Final = (("WWW-Authenticate", 'Basic realm="dyndns2"'),)
 class DynDnsRouter:
     """Answers dyndns2 requests on the node of *api*. Only a token authenticates a client."""
 
-    def __init__(self, api: NodeApi, logins: Logins):
-        endpoint = Endpoint("POST", "/nic/update", update_hosts, None, dict, is_optimistic=True)
+    def __init__(self, api: NodeApi, logins: Logins, refused: RefusedChanges):
+        update = partial(update_hosts, refused)
+        endpoint = Endpoint("POST", "/nic/update", update, None, dict, is_optimistic=True)
         self._api, self._router = api, Router(api, logins, (endpoint,), INTERFACE)
 
     async def answer(self, request: HttpRequest) -> HttpReply:
@@ -95,16 +97,22 @@ def _as_change(request: HttpRequest) -> HttpRequest:
     return replace(request, method="POST", target=target, headers=headers, body=b"")
 
 
-async def update_hosts(call: Call[dict[str, str]]) -> HttpReply:
+async def update_hosts(refused: RefusedChanges, call: Call[dict[str, str]]) -> HttpReply:
     """Update each host name on its own; reply with a line for each."""
     parameters = Parameters(call.query)
     lines: list[str] = []
+    hosts = [""]
     try:
         hosts = parameters.hosts()
         parameters.check_options()
         addresses = parameters.addresses(_client_address(call))
     except DynDnsError as error:
-        return _reply(200, await _log_failure(call, error))
+        code = await _log_failure(call, error)
+        for host in hosts:
+            _raise_alarm(refused, call, host, "", error)
+        return _reply(200, code)
+    # Some routers send a request for each address family, and only one of them may be refused.
+    families = sorted({f"/IPv{each.version}" for each in addresses}) or ["/prefix"]
     for host in hosts:
         if TRY_LATER in lines:  # Without a leader, each name would wait for the same timeout.
             lines.append(TRY_LATER)
@@ -113,9 +121,28 @@ async def update_hosts(call: Call[dict[str, str]]) -> HttpReply:
             lines.append(await _update(call, _parse_host(host), addresses, parameters))
         except DynDnsError as error:
             lines.append(await _log_failure(call, error))
+            if error.code != TRY_LATER:
+                _raise_alarm(refused, call, host, families[0], error)
+        else:
+            for item in (("", ""), (host, ""), *((host, family) for family in families)):
+                refused.end(_key(call, *item))
     if ignored := next(parameters.describe_ignored(), ""):
         _log(call, ignored)
     return _reply(200, *lines)
+
+
+def _key(call: Call, host: str, family: str) -> str:
+    return refusal_key(INTERFACE, call.actor.name, host.lower().removesuffix(".") + family)
+
+
+def _raise_alarm(
+    refused: RefusedChanges, call: Call, host: str, family: str, error: DynDnsError
+) -> None:
+    text = (
+        f"A router (dyndns2, account {call.actor.name}) could not update {host[:255] or 'a name'}: "
+        f"{str(error).removesuffix('.')}. Correct that, and have the router send its address again."
+    )
+    refused.note(_key(call, host, family), call.actor.name, text)
 
 
 def _client_address(call: Call) -> str | None:

@@ -4,6 +4,7 @@ ExternalDNS compares records as text, so the form matters: names have no final d
 formatted by `compose_target`.
 """
 
+import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
@@ -11,6 +12,7 @@ import msgspec
 
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.dns.zone.record_line import TTL_S_MAX
+from dns_node.service.requests.mass_removal import Record, count_lost
 from dns_node.wire.names import ParseError, name_text, spell_name
 from dns_node.wire.rdata import parse_type, rdata_text, spell_rdata, type_text
 from dns_node.wire.rrset import RRset, WireName
@@ -21,6 +23,7 @@ from dns_node.wire.spelling import fold_rdata
 TYPES: Final = frozenset(code for code, known in ALL_TYPES.items() if known.in_external_dns)
 """The record types that ExternalDNS supports."""
 _WITHOUT_DOT: Final = frozenset((CNAME, DNAME, MX, NS, PTR))
+_OWNER_ID: Final = re.compile(r'external-dns/owner=([^,"]*)')
 
 
 class EndpointJson(msgspec.Struct, omit_defaults=True, rename="camel"):
@@ -51,6 +54,15 @@ class ChangesJson(msgspec.Struct, rename="camel"):
         self.update_old = self.update_old or self.older_update_old
         self.update_new = self.update_new or self.older_update_new
         self.delete = self.delete or self.older_delete
+
+
+class NameChange(msgspec.Struct, frozen=True):
+    """The *operations* for one owner name, which are applied all or nothing. *is_removal* says
+    whether they remove records without replacing them."""
+
+    owner: WireName
+    operations: tuple[Replace | Remove, ...]
+    is_removal: bool
 
 
 class DomainFilter(msgspec.Struct, omit_defaults=True):
@@ -92,7 +104,7 @@ def adjust(endpoint: EndpointJson) -> EndpointJson:
     return msgspec.structs.replace(endpoint, targets=targets)
 
 
-def read_changes(changes: ChangesJson) -> tuple[list[tuple[Replace | Remove, ...]], list[str]]:
+def read_changes(changes: ChangesJson) -> tuple[list[NameChange], list[str]]:
     """Return the operations grouped by owner name, and an error message for each name that was
     skipped because of a malformed endpoint."""
     names: dict[str, dict[str, list[EndpointJson]]] = {}
@@ -103,10 +115,26 @@ def read_changes(changes: ChangesJson) -> tuple[list[tuple[Replace | Remove, ...
     found, faults = [], []
     for lists in names.values():
         try:
-            found.append(tuple(operations_for(ChangesJson(**lists))))
+            if operations := tuple(operations_for(part := ChangesJson(**lists))):
+                old = _records(part.delete, part.update_old)
+                lost = count_lost(old, _records(part.create, part.update_new))
+                found.append(NameChange(operations[0].owner, operations, lost > 0))
         except ParseError as error:
             faults.append(str(error))
     return found, faults
+
+
+def _records(*lists: Iterable[EndpointJson] | None) -> Iterator[Record]:
+    for endpoints in lists:
+        for (owner, rrtype, rdatas), _ in _parsed(endpoints):
+            yield from ((owner.lower(), rrtype, rdata) for rdata in rdatas)
+
+
+def find_owner_id(changes: ChangesJson) -> str:
+    """Return the ``--txt-owner-id`` of the instance that has sent *changes*; '' if it has none."""
+    lists = changes.create, changes.update_new, changes.delete
+    targets = (text for some in lists for each in some or () for text in each.targets or ())
+    return next((found[1] for found in map(_OWNER_ID.search, targets) if found), "")
 
 
 def operations_for(changes: ChangesJson) -> Iterator[Replace | Remove]:

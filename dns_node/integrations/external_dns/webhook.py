@@ -1,11 +1,11 @@
 """The HTTP endpoints of the ExternalDNS webhook provider.
 
-ExternalDNS shows its users only the status of an error, so the reason is logged here. It retries
-after a status of 500 or above; any other error status makes it exit.
+ExternalDNS shows its users only the status of an error, so the reason is logged here, and a refusal
+raises an alarm. It retries after a status of 500 or above; any other error status makes it exit.
 """
 
 import logging
-from collections.abc import AsyncGenerator, Iterable, Iterator, Sequence
+from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final
 
@@ -13,17 +13,19 @@ import msgspec
 from msgspec import structs
 
 from dns_node.cluster.operations.needs import plain
-from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.diagnostics.printable import printable
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.alarms.refused_changes import RefusedChanges, refusal_key
 from dns_node.integrations.external_dns.endpoints import (
     TYPES,
     ChangesJson,
     DomainFilter,
     EndpointJson,
+    NameChange,
     adjust,
     describe_rrset,
+    find_owner_id,
     read_changes,
 )
 from dns_node.integrations.powerdns.lookup import edited_records
@@ -35,7 +37,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.actions.retries import change_with_retries
 from dns_node.service.changes.preparation import EDITS_MAX
-from dns_node.service.reports.answer import Answer, Refused, Unknown
+from dns_node.service.reports.answer import Refused, Unknown
 from dns_node.service.requests.request import Edits, Options
 from dns_node.service.signing.zone_signing import is_ours
 from dns_node.service.slices import Slices, is_long, run_step
@@ -47,8 +49,8 @@ from dns_node.wire.rrtypes import NS
 KIND: Final = "application/external.dns.webhook+json;version=1"
 REASON: Final = "ExternalDNS"
 LOGGED_MAX: Final = 1000
-Name = tuple[Replace | Remove, ...]
-"""The operations for one owner name, which are applied all or nothing."""
+SHOWN_MAX: Final = 3
+"""Number of reasons in an alarm."""
 
 _log = logging.getLogger("dns_node.external_dns")
 _encoder = msgspec.json.Encoder()
@@ -77,8 +79,11 @@ async def _search_zones(
             yield apex, header
 
 
-async def list_records(call: Call) -> HttpReply:
-    """List the records that ExternalDNS may change, of all zones."""
+async def list_records(refused: RefusedChanges, call: Call) -> HttpReply:
+    """List the records that ExternalDNS may change, of all zones. Each round begins with this
+    request, and sends no changes if none are left."""
+    refused.count_round(refusal_key(REASON, call.actor.name))
+    await refused.try_to_save()
     found, slices = [], Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         async for apex, header in _search_zones(call, snapshot):
@@ -121,96 +126,137 @@ def _has_zone(snapshot: LmdbReader, name: str) -> bool:
         return False
 
 
-async def change_records(call: Call[object, ChangesJson]) -> HttpReply:
+async def change_records(refused: RefusedChanges, call: Call[object, ChangesJson]) -> HttpReply:
     """Apply the changes to all zones atomically; a very large request is split into batches.
     ExternalDNS always resends all pending changes, so refused names are skipped and reported
     instead of blocking the rest."""
     read = partial(read_changes, call.body)
     wanted, faults = await run_step(read, call.api.reactor, is_slow=is_long(call.body))
-    names: list[Name] = []
-    outside: list[WireName] = []
+    zones: dict[WireName, WireName] = {}
     slices = Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
-        for each in filter(None, wanted):
+        for each in wanted:
             await slices.rest()
-            owner = each[0].owner
-            if call.watch(snapshot).enclosing_zone(owner) is None:
-                outside.append(owner)
-            else:
-                names.append(each)
-    for batch in _batches(names):
-        faults += await _make(call, batch)
+            if zone := call.watch(snapshot).enclosing_zone(each.owner):
+                zones[each.owner] = zone[0]
+    plan = _Plan(call, zones, faults)
+    for batch in _batches(each for each in wanted if each.owner in zones):
+        await plan.make(batch)
+    await call.api.store.verify_reads(call.actor)  # In case there was nothing to submit.
+    # For example the TXT ownership record for a zone apex, if its prefix has no dot.
+    outside = [f"There is no zone for {plain(e.owner)}." for e in wanted if e.owner not in zones]
     if outside:
-        await call.api.store.verify_reads(call.actor)  # In case there was nothing to submit.
-        # For example the TXT ownership record for a zone apex, if its prefix has no dot.
-        text = ", ".join(plain(owner) for owner in outside[:LOGGED_MAX])
-        _log.warning("skipping names outside all zones: %s", printable(text[:LOGGED_MAX]))
+        _log.warning("skipping names: %s", printable(" ".join(outside)[:LOGGED_MAX]))
+    faults = [*plan.held.values(), *sorted(plan.faults)]
+    await _update_alarm(refused, call, faults + sorted(outside), is_removal_held=bool(plan.held))
     if faults:
         raise ActionError(Code.INTERNAL, *map(ProblemItem, faults), title="Some names were refused")
     return HttpReply(204, b"", "")
 
 
-def _batches(names: Iterable[Name]) -> Iterator[list[Name]]:
-    """Split the per-name operations in *names* into batches that each fit into one atomic
-    change."""
-    batch: list[Name] = []
+async def _update_alarm(
+    refused: RefusedChanges,
+    call: Call[object, ChangesJson],
+    faults: Sequence[str],
+    *,
+    is_removal_held: bool,
+) -> None:
+    account, percent = call.actor.name, call.api.settings.limits.mass_delete_percent
+    key = refusal_key(REASON, account, find_owner_id(call.body))
+    if faults:
+        shown = " ".join(f"{fault[:300].removesuffix('.')}." for fault in faults[:SHOWN_MAX])
+        more = f" And {len(faults) - SHOWN_MAX} more." * (len(faults) > SHOWN_MAX)
+        text = f"Changes of ExternalDNS (account {account}) are refused. {shown}{more}"
+        console = (
+            "To allow the removal, run SETTINGS limits.mass_delete_percent 100, wait for the next "
+            f"round of ExternalDNS, and run SETTINGS limits.mass_delete_percent {percent}."
+        )
+        advice = "Correct that here or in Kubernetes; ExternalDNS tries again by itself."
+        refused.note(key, account, f"{text} {advice}", console if is_removal_held else "")
+    else:
+        refused.end(key)
+    await refused.try_to_save()
+
+
+def _batches(names: Iterable[NameChange]) -> Iterator[list[NameChange]]:
+    """Split *names* into batches that each fit into one atomic change."""
+    batch: list[NameChange] = []
     size = 0
     for name in names:
-        if size + len(name) > EDITS_MAX:
+        if size + len(name.operations) > EDITS_MAX:
             yield batch
             batch, size = [], 0
         batch.append(name)
-        size += len(name)
+        size += len(name.operations)
     if batch:
         yield batch
 
 
-async def _make(call: Call, names: Sequence[Name]) -> list[str]:
-    """Apply the changes to *names*, skipping the names that are refused; return the reasons for the
-    refusals."""
-    answer = await _change(call, names)
-    faults: list[str] = []
-    if (
-        isinstance(answer, Refused)
-        and not answer.is_temporary
-        and answer.code is not Code.NEEDS_FORCE
-    ):
-        good, faults = await _evaluate(call, names)
-        if not good:
-            return faults
-        answer = await _change(call, good)
-    if isinstance(answer, Unknown):
-        raise ActionError.of(Code.OUTCOME_UNKNOWN, f"{answer.why}; the outcome is not known.")
-    if isinstance(answer, Refused) and answer.is_temporary:
-        raise ActionError.of(Code.UNAVAILABLE, "; ".join(answer.reasons))
-    return [*faults, *answer.reasons] if isinstance(answer, Refused) else faults
+class _Plan:
+    """Applies the changes of one request. *zones* has the apex for each owner name, and *faults*
+    collects the reasons why names were skipped."""
 
+    def __init__(self, call: Call, zones: Mapping[WireName, WireName], faults: list[str]):
+        self._call, self._zones, self.faults = call, zones, faults
+        self.held: dict[WireName, str] = {}
+        """The zones whose removals are refused as a mass deletion, with the reasons."""
 
-async def _change(call: Call, names: Sequence[Name]) -> Answer:
-    options = Options(wait="all", reason=REASON)
-    return await change_with_retries(
-        partial(call.api.store.change, call.actor, _edits(names)), options, call.api.reactor
-    )
+    async def make(self, names: Sequence[NameChange]) -> None:
+        """Apply *names* in one change or, if that is refused, all parts that are acceptable."""
+        names = [e for e in names if not (e.is_removal and self._zones[e.owner] in self.held)]
+        refusal = await self._change(names, Options(wait="all", reason=REASON)) if names else None
+        if refusal is None:
+            return
+        good = await self._find_acceptable(names)
+        if len(good) < len(names):
+            await self.make(good)
+        elif len(parts := self._split(names)) > 1:
+            for half in parts[: len(parts) // 2], parts[len(parts) // 2 :]:
+                await self.make([each for part in half for each in part])
+        elif refusal.code is Code.NEEDS_FORCE and names[0].is_removal:
+            what = f"The removal of {min(plain(each.owner) for each in names)} and other names"
+            self.held[self._zones[names[0].owner]] = f"{what}: {refusal.problems[0].what}"
+        else:
+            for each in names:
+                self._skip(each, refusal)
 
+    def _split(self, names: Sequence[NameChange]) -> list[list[NameChange]]:
+        """Return the smallest parts of *names* that may be applied separately. The removals of a
+        zone stay together, because they would pass the guard against mass deletion one by one."""
+        parts: dict[tuple[bool, WireName], list[NameChange]] = {}
+        for each in names:
+            is_alone = not each.is_removal
+            key = is_alone, each.owner if is_alone else self._zones[each.owner]
+            parts.setdefault(key, []).append(each)
+        return [parts[key] for key in sorted(parts)]
 
-async def _evaluate(call: Call, names: Sequence[Name]) -> tuple[list[Name], list[str]]:
-    """Return the *names* that can be changed, and the reasons why the others can't. Bisects with
-    dry runs, to find a few bad names among thousands quickly."""
-    answer = await call.api.store.change(call.actor, _edits(names), Options(is_dry_run=True))
-    if not isinstance(answer, Refused) or answer.code is Code.NEEDS_FORCE:
-        return list(names), []
-    if len(names) == 1:
-        problems = (structs.replace(problem, where="") for problem in answer.problems)
-        return [], [f"{plain(names[0][0].owner)}: {' '.join(map(str, problems))}"]
-    middle = len(names) // 2
-    (good, faults), (more, others) = [
-        await _evaluate(call, half) for half in (names[:middle], names[middle:])
-    ]
-    return good + more, faults + others
+    async def _find_acceptable(self, names: Sequence[NameChange]) -> list[NameChange]:
+        """Return *names* without those that are refused on their own. Bisects with dry runs, to
+        find a few bad names among thousands quickly."""
+        refusal = await self._change(names, Options(is_dry_run=True))
+        if refusal is None or refusal.code is Code.NEEDS_FORCE:
+            return list(names)
+        if len(names) == 1:
+            self._skip(names[0], refusal)
+            return []
+        halves = names[: len(names) // 2], names[len(names) // 2 :]
+        return [each for half in halves for each in await self._find_acceptable(half)]
 
+    def _skip(self, name: NameChange, refusal: Refused) -> None:
+        problems = (structs.replace(problem, where="", change=0) for problem in refusal.problems)
+        self.faults.append(f"{plain(name.owner)}: {' '.join(map(str, problems))}")
 
-def _edits(names: Sequence[Name]) -> Edits:
-    return Edits(tuple(operation for name in names for operation in name))
+    async def _change(self, names: Sequence[NameChange], options: Options) -> Refused | None:
+        """Submit *names*, and return the refusal, if any. Raises ActionError for a failure that
+        may pass by itself."""
+        api, edits = self._call.api, Edits(tuple(e for name in names for e in name.operations))
+        change = partial(api.store.change, self._call.actor, edits)
+        answer = await change_with_retries(change, options, api.reactor)
+        if isinstance(answer, Unknown):
+            raise ActionError.of(Code.OUTCOME_UNKNOWN, f"{answer.why}; the outcome is not known.")
+        if isinstance(answer, Refused) and answer.is_temporary:
+            raise ActionError.of(Code.UNAVAILABLE, "; ".join(answer.reasons))
+        return answer if isinstance(answer, Refused) else None
 
 
 def _reply(value: object) -> HttpReply:
@@ -228,20 +274,16 @@ def translate(answer: HttpReply) -> HttpReply:
     return answer
 
 
-_PATH: Final = "/external-dns"
-ENDPOINTS: Final = (
-    Endpoint("GET", _PATH, negotiate, None, is_search=True),
-    Endpoint("GET", f"{_PATH}/", negotiate, None, is_search=True),
-    Endpoint("GET", f"{_PATH}/records", list_records, None, is_search=True),
-    Endpoint(
-        "POST", f"{_PATH}/records", change_records, None, body=ChangesJson, is_optimistic=True
-    ),
-    Endpoint(
-        "POST",
-        f"{_PATH}/adjustendpoints",
-        adjust_endpoints,
-        None,
-        body=list[EndpointJson] | None,
-        may_lag=True,
-    ),
-)
+def endpoints(refused: RefusedChanges) -> tuple[Endpoint, ...]:
+    """Return the endpoints of the webhook, which report to *refused*."""
+    path, proposals = "/external-dns", list[EndpointJson] | None
+    read, change = partial(list_records, refused), partial(change_records, refused)
+    return (
+        Endpoint("GET", path, negotiate, None, is_search=True),
+        Endpoint("GET", f"{path}/", negotiate, None, is_search=True),
+        Endpoint("GET", f"{path}/records", read, None, is_search=True),
+        Endpoint("POST", f"{path}/records", change, None, body=ChangesJson, is_optimistic=True),
+        Endpoint(
+            "POST", f"{path}/adjustendpoints", adjust_endpoints, None, body=proposals, may_lag=True
+        ),
+    )

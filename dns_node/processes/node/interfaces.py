@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from dns_node.config.address import Address
 from dns_node.features.accounts.logins import Logins
+from dns_node.features.alarms.refused_changes import RefusedChanges
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.integrations.directadmin.router import PanelRouter
 from dns_node.integrations.dyndns.router import DynDnsRouter
@@ -72,7 +73,8 @@ class Listeners:
                 HttpListener(self._api, router, ports["metrics"], None, self._proxies)
             )
         if "directadmin" in ports:
-            panels = PanelRouter(self._api, self._files, self._features.get(Logins))
+            logins, refused = self._features.get(Logins), self._features.get(RefusedChanges)
+            panels = PanelRouter(self._api, self._files, logins, refused)
             https = self._make_certificate(), self._proxies
             self._listeners.append(
                 HttpListener(self._api, panels, ports["directadmin"], *https, redirects=False)
@@ -132,13 +134,13 @@ class Interfaces:
             *tsig_keys.ENDPOINTS,
             *view_endpoints.ENDPOINTS,
         )
-        logins = features.get(Logins)
+        logins, refused = features.get(Logins), features.get(RefusedChanges)
         self._own = Router(api, logins, endpoints_of(features))
-        self._dyndns = DynDnsRouter(api, logins)
+        self._dyndns = DynDnsRouter(api, logins, refused)
         self._others: dict[str, tuple[Router, Callable[[HttpReply], HttpReply]]] = {
             "api": (Router(api, logins, powerdns, "PowerDNS API"), replies.translate),
             "external-dns": (
-                Router(api, logins, webhook.ENDPOINTS, "ExternalDNS"),
+                Router(api, logins, webhook.endpoints(refused), "ExternalDNS"),
                 webhook.translate,
             ),
         }

@@ -42,7 +42,7 @@ def files_of(node):
 
 @pytest.fixture
 def router(node):
-    return PanelRouter(node, files_of(node), node.logins)
+    return PanelRouter(node, files_of(node), node.logins, node.refused)
 
 
 def account(node, *rules, name="panel", password=None):

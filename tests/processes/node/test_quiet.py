@@ -53,7 +53,7 @@ def test_no_directadmin_server_is_asked(node):
         return frozenset()
 
     clock = Clock()
-    task = PanelComparison(clock, node, lambda: True, list_domains)
+    task = PanelComparison(clock, node, node.refused, lambda: True, list_domains)
     set_quiet(node, "true")
     run_tasks(node, task)
     assert not asked

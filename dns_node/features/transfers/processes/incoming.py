@@ -63,7 +63,7 @@ FEW_NAMES: Final = 1000
 history."""
 SLICE_OCTETS: Final = 128 * 1024
 _ROWS_AT_ONCE: Final = 2000
-_WIDEST_LIMITS: Final = ZoneLimits(types_per_name=0xFFFF)
+_WIDEST_LIMITS: Final = ZoneLimits(types_per_name=0xFFFF, is_lenient=True)
 """Permissive limits for parsing; the cluster's configured limits are checked during apply."""
 
 
@@ -265,9 +265,7 @@ class Fetcher:
         contents = ZoneContents(apex, builder.finish(), has_serial=True)
         problems = Problems()
         # Accept what other secondary servers accept, such as a CNAME next to other data.
-        builder.evaluate(
-            contents, problems, is_legacy=True, is_secondary=True, limits=_WIDEST_LIMITS
-        )
+        builder.evaluate(contents, problems, is_legacy=True, limits=_WIDEST_LIMITS)
         problems.raise_if_any()
         verify_zone(apex, contents.nodes)
         return contents.nodes
