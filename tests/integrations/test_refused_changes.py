@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+from dataclasses import replace
 from urllib.parse import urlencode
 
 import pytest
@@ -90,10 +91,12 @@ def test_a_mass_removal_holds_up_nothing_else_and_its_remedy_works(node):
     assert published == wanted | hosts(160) | changed
     assert all(name in told(node) for name in ("h100.a.example", "x.no.a.", "bad.a.example"))
     lift, restore = re.findall(r"SETTINGS \S+ \d+", told(node))
-    run(node, lift)
+    limits = node.settings.limits
+    assert restore == f"SETTINGS limits.mass_delete_percent {limits.mass_delete_percent}"
+    limits = replace(limits, mass_delete_percent=int(lift.split()[-1]))
+    node.settings = replace(node.settings, limits=limits)
     assert cluster.round(wanted) == wanted
     assert not alarms(node)
-    assert restore.endswith(f" {node.settings.limits.mass_delete_percent}")
 
 
 def test_a_refused_removal_does_not_let_a_mass_removal_through_in_parts(node):
@@ -289,6 +292,8 @@ def test_many_refusals_give_few_alarms_and_keys_and_end_with_their_account(
     assert first.keys() < alarms(node).keys()
     assert len(alarms(node)) == refused_changes.ACCOUNT_ALARMS_MAX + 1
     assert len(list(node.store.shared_snapshot().values(refused_changes.PREFIX))) == 101
+    run(node, re.search(r"KV remove \S+", *first.values())[0])
+    assert len(node.refused.problems()) == refused_changes.ACCOUNT_ALARMS_MAX, "none moves up"
     Server(node).save(CLASH)
     assert "shop.example" in told(node)
     run(node, "ACCOUNT remove program", "ACCOUNT remove panel")

@@ -18,7 +18,7 @@ from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
-from dns_node.diagnostics.printable import counted, printable
+from dns_node.diagnostics.printable import printable
 from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check, refusal_text
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done
@@ -28,9 +28,7 @@ from dns_node.service.scheduler import task
 REFUSED: Final = AlarmKind(
     "refused", place=Place("zones"), ended="the refusal of {} is resolved or was dismissed"
 )
-MORE_REFUSED: Final = AlarmKind(
-    "more refusals", place=Place("zones"), ended="each remaining refusal has its own alarm"
-).about()
+MORE_REFUSED: Final = AlarmKind("more refusals", place=Place("zones")).about()
 
 PREFIX: Final = "dns-node/refused/"
 STORED_MAX: Final = 10_000
@@ -69,6 +67,7 @@ class RefusedChanges:
         self._repeated: set[str] = set()
         """The keys that this node has noted since it last counted a round of their sender."""
         self._stored: dict[str, Refusal] = {}
+        self._others: set[str] = set()
         self._read_revision = -1
 
     def note(
@@ -154,21 +153,24 @@ class RefusedChanges:
 
     @alarm_check()
     def problems(self) -> dict[Subject, str]:
-        """Return an alarm for each of the oldest refusals, and one for all others. A new refusal
-        thus never displaces an alarm, which would look like its end."""
+        """Return an alarm for each of the oldest refusals, and one for all others. A refusal never
+        moves between the two, which would look like its end or like a new one."""
         with suppress(StoreError):
             self._refresh()
         alarms: dict[Subject, str] = {}
         by_account: Counter[str] = Counter()
+        others: dict[str, Refusal] = {}
         for key, refusal in self._stored.items():
-            if len(alarms) < ALARMS_MAX and by_account[refusal.account] < ACCOUNT_ALARMS_MAX:
+            is_full = len(alarms) >= ALARMS_MAX or by_account[refusal.account] >= ACCOUNT_ALARMS_MAX
+            if is_full or key in self._others:
+                others[key] = refusal
+            else:
                 by_account[refusal.account] += 1
                 alarms[REFUSED.about(key.removeprefix(PREFIX))] = _describe(key, refusal)
-            else:
-                newest = key, refusal
-        if others := len(self._stored) - len(alarms):
-            count = f"{counted(others, 'more change')} of programs were refused. The newest: "
-            alarms[MORE_REFUSED] = AlarmText.of(count, _describe(*newest))
+        self._others = set(others)
+        if others:
+            count = f"Refusals without an alarm of their own: {len(others)}. The newest: "
+            alarms[MORE_REFUSED] = AlarmText.of(count, _describe(*others.popitem()))
         return alarms
 
 

@@ -108,8 +108,6 @@ class PanelRouter:
         except Exception as error:
             _log.error("a request failed", exc_info=error)
             status, body = 500, replies.refusal("internal error; see the node's log")
-        if status not in (401, 429, 503):
-            await self._refused.try_to_save()
         return HttpReply(status, body, "text/plain; charset=utf-8", headers)
 
     def find_account(self, headers: Mapping[str, str]) -> str:
@@ -151,6 +149,7 @@ class PanelRouter:
                 await self._save(actor, wanted)
             case DeleteZones():
                 await self._delete(actor, wanted)
+        await self._refused.try_to_save()
         return replies.DONE
 
     async def _wait_for_store(self) -> None:
@@ -236,6 +235,8 @@ class PanelRouter:
             await self._make(actor, (wanted.apex,), save)
         except Exception as error:
             self._raise_alarm(wanted.apex, before, panel, str(error))
+            if isinstance(error, PanelError) and error.status != 503:
+                await self._refused.try_to_save()
             raise
         self._end_alarms(wanted.apex, panel)
 
