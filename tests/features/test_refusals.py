@@ -182,7 +182,10 @@ def check(node, kind, line):
     assert {name: said for name, (_, said) in replies.items() if MARK.search(said)} == {}
     if kind == "quotes" and not re.search("/undo|/delegation", line):  # These are for readers.
         assert replies["writer"][0] == refusal, replies["writer"]
-    assert node.revision() == before
+    with node.store.snapshot() as snapshot:
+        made = [snapshot.history(each + 1) for each in range(before, snapshot.revision())]
+    # The only change is that a refusal to DirectAdmin is stored for its alarm.
+    assert all(line.startswith("PANEL ") and row.interface == "alarms" for row in made)
 
 
 @pytest.mark.parametrize(("kind", "line"), REQUESTS)

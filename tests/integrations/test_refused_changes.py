@@ -89,7 +89,7 @@ def test_a_mass_removal_holds_up_nothing_else_and_its_remedy_works(node):
     wanted = hosts(50) | changed | hosts(2, "b.example")
     published = cluster.round(wanted | {"x.no.a.example": NEW, "bad.a.example": "nonsense"})
     assert published == wanted | hosts(160) | changed
-    assert all(name in told(node) for name in ("h100.a.example", "x.no.a.", "bad.a.example"))
+    assert all(name in told(node) for name in ("h50.a.example", "x.no.a.", "bad.a.example"))
     lift, restore = re.findall(r"SETTINGS \S+ \d+", told(node))
     limits = node.settings.limits
     assert restore == f"SETTINGS limits.mass_delete_percent {limits.mass_delete_percent}"
