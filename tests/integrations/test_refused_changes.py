@@ -105,6 +105,9 @@ def test_a_refused_removal_does_not_let_a_mass_removal_through_in_parts(node):
     gone = [endpoint(name, "A", OLD) for name in hosts(110)]
     gone.insert(55, endpoint("x.no.a.example", "A", OLD))
     assert cluster.ask("POST", f"{HOOK}/records", {"delete": gone})[0] == 500
+    before = alarms(node)
+    cluster.ask("POST", f"{HOOK}/records", {"delete": gone[::-1]})
+    assert alarms(node) == before, "the order of a plan varies, and must not cause revisions"
     assert len(listed(cluster)) == 160
 
 

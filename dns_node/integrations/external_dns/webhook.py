@@ -214,8 +214,9 @@ class _Plan:
             for half in parts[: len(parts) // 2], parts[len(parts) // 2 :]:
                 await self.make([each for part in half for each in part])
         elif refusal.code is Code.NEEDS_FORCE and names[0].is_removal:
-            # Ownership records have longer names than their hosts.
-            what = f"The removal of {min((plain(e.owner) for e in names), key=len)} and other names"
+            # Name a host, not its longer ownership record, and the same one in every round.
+            host = min(sorted(plain(each.owner) for each in names), key=len)
+            what = f"The removal of {host} and other names"
             self.held[self._zones[names[0].owner]] = f"{what}: {refusal.problems[0].what}"
         else:
             for each in names:
