@@ -42,12 +42,13 @@ REMARKS = {
     rf"key powerdns {ZONE}(\.\S+)?$": "PowerDNS",
     f"disabled {ZONE}$": "disabled",
     f"comment {ZONE}$": "comment",
-    "key (?!powerdns |dnssec )": "key-value",
+    "key (?!powerdns |dnssec |dns-node/)": "key-value",
 }
 """For each kind of stored data, a word in the comments of the export that lacks it. That is the
 file of the *zone* if there is one, and otherwise the output of SETTINGS."""
 DERIVED = (
     "secret cookies$",
+    "key dns-node/refused/",
     r"setting (id |resolver\.(flush|update-lists|learnt-keys))",
     r"key dnssec \S+$",
     r"key powerdns \S+ \S+ \S+$",

@@ -3,7 +3,8 @@
 import asyncio
 import re
 from dataclasses import replace
-from urllib.parse import urlencode
+from functools import partial
+from urllib.parse import quote, urlencode
 
 import pytest
 
@@ -294,7 +295,7 @@ def test_many_refusals_give_few_alarms_and_keys_and_end_with_their_account(
         router.send(f"hostname={','.join(f'h{batch}-{n}.nowhere.test' for n in range(20))}")
     assert first.keys() < alarms(node).keys()
     assert len(alarms(node)) == refused_changes.ACCOUNT_ALARMS_MAX + 1
-    assert len(list(node.store.shared_snapshot().values(refused_changes.PREFIX))) == 101
+    assert len(list(node.store.shared_snapshot().values(refused_changes.REFUSALS))) == 101
     run(node, re.search(r"KV remove \S+", *first.values())[0])
     assert len(node.refused.problems()) == refused_changes.ACCOUNT_ALARMS_MAX, "none moves up"
     Server(node).save(CLASH)
@@ -302,3 +303,13 @@ def test_many_refusals_give_few_alarms_and_keys_and_end_with_their_account(
     run(node, "ACCOUNT remove program", "ACCOUNT remove panel")
     node.refused.problems()
     assert not alarms(node)
+
+
+def test_the_right_for_keys_does_not_forge_or_dismiss_an_alarm(node):
+    program, key = Program(node, "allow keys"), quote(refusal_key("x", "program"), safe="")
+    ask_for = partial(
+        program.raw, authorization=f"Bearer {program.token}", **{"content-type": "application/json"}
+    )
+    assert ask_for("PUT", "/v1/keys/colour", {"value": "{}"}).status == 200
+    assert ask_for("PUT", f"/v1/keys/{key}", {"value": "{}"}).status == 403
+    assert ask_for("DELETE", f"/v1/keys/{key}").status == 403

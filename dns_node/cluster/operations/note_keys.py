@@ -37,6 +37,9 @@ ACKNOWLEDGED: Final = "acknowledged:"
 """Begins the last field in the key of a note that acknowledges a finding of a zone's check."""
 ACKNOWLEDGED_SINCE: Final = 9
 
+REFUSALS: Final = "dns-node/refused/"
+"""Prefix of the keys that hold the alarms about refused changes."""
+
 _TTLS: Final = "ttls:"
 
 Subject = tuple[WireName, WireName | None, int | None]
@@ -155,6 +158,8 @@ def need_of(key: str) -> Need:
     """Return the right required to change *key* in the key-value store."""
     if zones := parse_delegation_key(key):
         return Need("update", plain(zones[0]), plain(zones[1]), DS)
+    if key.startswith(REFUSALS):  # Administrators follow the advice in them.
+        return Need("settings")
     if key.startswith(SIGNING):
         return Need("apex", key.removeprefix(SIGNING).removesuffix(".") or ".")
     subject = parse_key(key)

@@ -16,6 +16,7 @@ from twisted.internet.defer import DeferredLock
 
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
+from dns_node.cluster.operations.note_keys import REFUSALS
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.diagnostics.printable import printable
@@ -30,7 +31,6 @@ REFUSED: Final = AlarmKind(
 )
 MORE_REFUSED: Final = AlarmKind("more refusals", place=Place("zones")).about()
 
-PREFIX: Final = "dns-node/refused/"
 STORED_MAX: Final = 10_000
 """Beyond this number of keys, all further refusals of an account share one key."""
 ALARMS_MAX: Final = 20
@@ -54,7 +54,7 @@ class Refusal(msgspec.Struct, frozen=True):
 
 def refusal_key(program: str, account: str, item: str = "") -> str:
     """Return the key for the refusal of *item*, such as a zone, which *program* has sent."""
-    return PREFIX + quote(f"{program}/{account}/{item}", "/@", errors="replace")[:450]
+    return REFUSALS + quote(f"{program}/{account}/{item}", "/@", errors="replace")[:450]
 
 
 class RefusedChanges:
@@ -144,7 +144,7 @@ class RefusedChanges:
         snapshot = self._api.store.shared_snapshot()
         if snapshot.last_change() == self._read_revision:
             return
-        self._stored = dict(sorted(self._read(PREFIX), key=lambda item: item[1].revision))
+        self._stored = dict(sorted(self._read(REFUSALS), key=lambda item: item[1].revision))
         self._read_revision = snapshot.last_change()
         self._repeated &= self._stored.keys()
         for key, refusal in self._stored.items():
@@ -166,7 +166,7 @@ class RefusedChanges:
                 others[key] = refusal
             else:
                 by_account[refusal.account] += 1
-                alarms[REFUSED.about(key.removeprefix(PREFIX))] = _describe(key, refusal)
+                alarms[REFUSED.about(key.removeprefix(REFUSALS))] = _describe(key, refusal)
         self._others = set(others)
         if others:
             count = f"Refusals without an alarm of their own: {len(others)}. The newest: "

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from dns_node.cluster.operations.needs import SIGNING
+from dns_node.cluster.operations.note_keys import REFUSALS
 from dns_node.cluster.operations.settings import ANCHOR
 from dns_node.config.cluster_settings import shown_value
 from dns_node.service.access.rules import Need
@@ -18,6 +19,7 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import NOTE_PREFIX
 
 DOMAINS_PER_LINE: Final = 1000
+_OWN_KEYS: Final = NOTE_PREFIX, SIGNING, REFUSALS
 
 
 @action(right=Need("read"))
@@ -60,7 +62,7 @@ def _remarks(snapshot: LmdbSnapshot, states: Sequence[SettingState]) -> Iterator
         "negative trust anchors from NTA": any(
             n.startswith(ANCHOR) for n, _ in snapshot.settings()
         ),
-        "the key-value store": any(not key.startswith((NOTE_PREFIX, SIGNING)) for key in keys),
+        "the key-value store": any(not key.startswith(_OWN_KEYS) for key in keys),
     }
     if stored := [what for what, is_stored in kinds.items() if is_stored]:
         yield f"# Not in this list, but in a backup: {'; '.join(stored)}."
