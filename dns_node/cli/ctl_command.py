@@ -3,6 +3,7 @@
 import argparse
 import os
 import re
+import signal
 import sys
 from collections.abc import Sequence
 from typing import Final, NamedTuple
@@ -142,16 +143,26 @@ def _find_mistake(command: CommandLine) -> str | None:
 
 
 def _run_on(world: World, data_dir: str, command: CommandLine, output: str) -> int:
+    ending = signal.SIGINT
+
+    def interrupt(number: int, _: object) -> None:
+        nonlocal ending
+        ending = signal.Signals(number)
+        raise KeyboardInterrupt
+
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        # The line editor has handlers of its own.
+        if command.words and signal.getsignal(number) == signal.SIG_DFL:
+            signal.signal(number, interrupt)
     try:
         status = run_ctl(
             data_dir, command.words, output=output, options=command.verb_options, world=world
         )
     except KeyboardInterrupt:
-        say("Interrupted. The node may go on; HISTORY shows which changes were made.", sys.stderr)
-        import signal
-
-        signal.signal(signal.SIGINT, signal.SIG_DFL)
-        signal.raise_signal(signal.SIGINT)  # A shell ends its loop only if the signal kills us.
+        if command.words != ["-"]:
+            say("Interrupted. The node may go on; HISTORY shows its changes.", sys.stderr)
+        signal.signal(ending, signal.SIG_DFL)
+        signal.raise_signal(ending)  # A shell ends its loop only if the signal kills us.
         return UNKNOWN
     if status == NO_NODE and (running := running_nodes()):
         say(f"These nodes are running:\n{describe_nodes(running)}", sys.stderr)

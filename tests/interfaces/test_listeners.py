@@ -345,6 +345,7 @@ class ConsoleTest(InterfaceTest):
         self.console = Console(
             reactor, session_at(self.node),
             on_quit=lambda: self.quits.callback(None), descriptor=self.read, out=self.out,
+            checkpoint_file=str(self.folder / "checkpoint"),
         )  # fmt: skip
         self.console.start()
 

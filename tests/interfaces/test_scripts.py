@@ -257,7 +257,7 @@ class StandardInputTest(InterfaceTest):
         self.quits: Deferred[None] = Deferred()
         self.console = Console(
             reactor, session_at(self.node), on_quit=lambda: self.quits.callback(None),
-            descriptor=self.read,
+            descriptor=self.read, checkpoint_file=str(self.folder / "checkpoint"),
             out=Printed(lambda: None if self.refused.called else self.refused.callback(None)),
         )  # fmt: skip
         self.console.start()

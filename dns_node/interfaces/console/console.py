@@ -5,21 +5,38 @@ stopped with ctrl-S can block the reactor. The commands themselves run on the re
 """
 
 import contextlib
+import logging
 import os
 import queue
+import select
 import signal
+import stat
 import sys
 import threading
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterator
 from itertools import chain
-from typing import Any, TextIO
+from typing import Any, TextIO, TypeVar
 
 from twisted.internet.defer import ensureDeferred
+from twisted.internet.task import deferLater
 
+from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.logs import CONSOLE_VARIABLE
-from dns_node.diagnostics.printable import fit_to_terminal, printable_lines, tolerate_encoding
+from dns_node.diagnostics.printable import (
+    fit_to_terminal,
+    flush_output,
+    printable_lines,
+    tolerate_encoding,
+)
+from dns_node.interfaces.console.checkpoint import (
+    CheckpointFile,
+    UnsavedError,
+    is_named_pipe,
+    line_id,
+)
 from dns_node.interfaces.console.completion import complete
+from dns_node.interfaces.console.conversation import Transaction
 from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.final_semicolon import without_final_semicolon
 from dns_node.interfaces.console.layout import Terminal
@@ -32,7 +49,8 @@ from dns_node.interfaces.console.line_reader import (
     terminal_columns,
 )
 from dns_node.interfaces.console.log_listener import LogListener
-from dns_node.interfaces.console.script_reader import ScriptReader
+from dns_node.interfaces.console.script_position import Position
+from dns_node.interfaces.console.script_reader import READ_OCTETS, ScriptReader, poll_events
 from dns_node.interfaces.console.session import LONG_LINE_OCTETS_MAX, Session
 from dns_node.interfaces.console.shared_terminal import (
     ANSWERED,
@@ -44,21 +62,40 @@ from dns_node.interfaces.console.shared_terminal import (
 )
 from dns_node.service.actions.progress import SHOWN_EVERY_S, ProgressLine
 from dns_node.service.actions.replies import DONE, STALE, UNKNOWN, VerbReply
+from dns_node.service.alarms import AlarmKind
 
 BACKGROUND_POLL_S = 1.0
 COMPLETION_S = 1.0
+FINISH_S = 3.0
+"""How long a stopping node waits for the replies to the lines that are under way."""
+FINISH_POLL_S = 0.01
+PASTE_END_S = 0.5
+"""A pause of this length ends a paste."""
 LINES_PER_WRITE = 32
 CLOSED = (
     "The console is closed; the node keeps running until you press Ctrl-C or close",
     "this terminal. A node that is started with nohup outlives its terminal.",
 )
+INPUT_IGNORED = AlarmKind(
+    "standard input", ended="nothing writes to standard input any more"
+).about()
+_INTERRUPTED = "The script on standard input was interrupted."
+_IGNORED = (
+    "This node no longer reads its standard input. Run the remaining lines with dns-node ctl -, or "
+    "stop the node and the programs that write to it, and start them again."
+)
+_GOES_ON = "It still runs the lines of its input, and names those that fail on standard error."
+
+_Result = TypeVar("_Result")
+_log = logging.getLogger("dns_node.control")
 
 
 class Console:
     """Reads lines until the end of the input, QUIT, or `stop`.
 
     *on_quit* is called on the reactor's thread after QUIT has been answered, or when the user
-    has confirmed a Ctrl-C.
+    has confirmed a Ctrl-C. After a restart, a script goes on only if *checkpoint_file* shows that
+    the previous process was idle.
     """
 
     def __init__(
@@ -67,6 +104,7 @@ class Console:
         session: Session,
         *,
         on_quit: Callable[[], None],
+        checkpoint_file: str,
         history_file: str | None = None,
         descriptor: int = 0,
         out: TextIO | None = None,
@@ -80,13 +118,17 @@ class Console:
         tolerate_encoding(self._out)
         self._progress = ProgressLine(self._out)
         self._is_terminal = os.isatty(descriptor)
-        self._script = ScriptReader(descriptor, LONG_LINE_OCTETS_MAX, world=self._world)
+        self._is_typed = self._is_terminal or shared_columns() is not None
+        self._is_output_closed = self._is_answering = self._has_ended = False
+        self._script = self._new_script()
+        self._checkpoints = CheckpointFile(checkpoint_file, descriptor, is_typed=self._is_typed)
+        self._position, self._batch_id = Position(), b""
+        self._is_saved_idle = True
         self._failed = FailedLines()
         self._terminal_state: Any = None
         self._replies: queue.SimpleQueue[list[VerbReply]] = self._world.new_queue()
         """The replies of each reactor iteration. An empty list means that the console stops."""
         self._unsent: list[VerbReply] = []
-        self._counts: queue.SimpleQueue[int] = self._world.new_queue()
         self._is_stopped = self._world.new_event()
         self._reader: LineReader | None = None
         self._logs: LogListener | None = None
@@ -108,11 +150,32 @@ class Console:
                     self._logs = LogListener(self._world, path, self._show)
         self._thread = self._world.start_thread("console", self._run)
 
+    async def narrow_report(self) -> None:
+        """Log how far the lines got that the previous process left under way. Call this once the
+        node has caught up."""
+        store, previous = self._session.talk.api.store, self._checkpoints.previous
+        if previous.batch_id and await store.is_current():
+            position = previous.narrow_position(store.shared_snapshot())
+            if position != previous.position:
+                _log.error("The store shows how far the script got. %s", position.describe())
+
+    async def finish(self, *, is_restart: bool) -> None:
+        """Start no more lines, and let those that are under way get their replies. Log how far an
+        unfinished script got; if this *is_restart*, the next process does that."""
+        self._is_stopped.set()
+        end_s = self._reactor.seconds() + FINISH_S
+        while self._is_answering and self._reactor.seconds() < end_s:
+            await deferLater(self._reactor, FINISH_POLL_S)
+        if is_restart or self._has_ended:
+            return
+        is_unreported = self._is_output_closed or self._has_octets()
+        if not self._is_saved_idle or (is_unreported and not self._is_typed):
+            _log.error("%s %s", _INTERRUPTED, self._position.describe())
+
     def stop(self) -> None:
         """Stop answering and put the terminal back as it was."""
         self._is_stopped.set()
         self._session.talk.interrupt()
-        self._counts.put(1)
         self._replies.put([])
         if self._reader is not None:
             self._reader.close()
@@ -139,8 +202,19 @@ class Console:
             self._progress.clear()
             self._print((text,))
 
-    async def _handle(self, lines: list[str]) -> None:
-        self._counts.put(count := await self._session.start(lines))
+    def _new_batch_id(self) -> bytes:
+        """Return an id for lines that start together; b"" until the node has joined its cluster,
+        because such an id would count as too old."""
+        store = self._session.talk.api.store
+        with contextlib.suppress(StoreError):
+            return store.new_id() if store.is_formed() else b""
+        return b""
+
+    async def _handle(self, lines: list[str], counts: "queue.SimpleQueue[int]") -> None:
+        numbers = range(self._position.answered + 1, self._position.started + 1)
+        ids = [line_id(self._batch_id, number) for number in numbers]
+        count = 0 if self._is_stopped.is_set() else await self._session.start(lines, ids)
+        counts.put(count)
         for line in lines[:count]:
             await self._reply(self._session.handle(line))
 
@@ -164,19 +238,110 @@ class Console:
 
         set_title("console")
         try:
-            self._answer_lines(self._typed_lines() if self._is_terminal else self._piped_lines())
+            if not self._resume():
+                self._ignore_input(self._checkpoints.previous.position)
+            elif self._is_terminal:
+                self._answer_lines(self._typed_lines())
+            else:
+                self._answer_scripts()
+        except UnsavedError as error:
+            _log.error("%s", error)
+            self._ignore_input(self._position)
         except KeyboardInterrupt:
             self._reactor.callFromThread(self._on_quit)
         finally:
             if self._reader is not None:
                 self._reader.close()
 
-    def _answer_lines(self, lines: Iterator[str]) -> None:
-        for line in lines:
-            if self._is_stopped.is_set() or not self._answer_from(line):
-                return
-        if self._is_stopped.is_set():
+    def _resume(self) -> bool:
+        """Take over from the previous process. Return whether the input can be read."""
+        previous, talk = self._checkpoints.previous, self._session.talk
+        report = f"{_INTERRUPTED} {previous.position.describe()}"
+        if not self._checkpoints.is_same_input:
+            if not (previous.is_idle or previous.is_typed):
+                _log.error("Before this start: %s", report)
+        elif previous.is_idle:
+            self._position, talk.lines = previous.position, previous.position.answered
+            self._failed = FailedLines(talk.lines)
+            if talk.lines and not self._is_typed:
+                _log.info("Standard input goes on after line %d.", talk.lines)
+        elif self._is_typed:
+            self._discard_paste()
+            if previous.position.is_in_transaction:  # The user may not notice the restart.
+                talk.transaction = Transaction(1, problems=["The node process has restarted."])
+                self._position = Position(0, 1, 1)
+                report += " Type ABORT to go on."
+            self._save(is_idle=talk.transaction is None)
+            self._print(tuple(self._session.lay_out([report])))
+        else:
+            return False
+        return True
+
+    def _discard_paste(self) -> None:
+        with contextlib.suppress(OSError):
+            while self._world.await_input([self._descriptor], PASTE_END_S):
+                if not os.read(self._descriptor, READ_OCTETS):
+                    return
+
+    def _ignore_input(self, position: Position) -> None:
+        """Say that the script stops at *position*. Keep an alarm on while it can be written to."""
+        self._has_ended = True
+        report = f"{_INTERRUPTED} {position.describe()} {_IGNORED}"
+        _log.error("%s", report)
+        self._print((f"ERROR {report}",))
+        if stat.S_ISREG(os.fstat(self._descriptor).st_mode):
             return
+        note, may_reopen = self._session.talk.api.alarms.note, is_named_pipe(self._descriptor)
+        while may_reopen or not poll_events(self._descriptor) & select.POLLHUP:
+            self._reactor.callFromThread(
+                note, INPUT_IGNORED, f"A script was interrupted. {_IGNORED}"
+            )
+            if self._is_stopped.wait(BACKGROUND_POLL_S):
+                return
+        self._reactor.callFromThread(note, INPUT_IGNORED, "")
+
+    def _answer_scripts(self) -> None:
+        """Answer the lines of a pipe or a file, or those of each writer of a FIFO in turn."""
+        while self._answer_lines(self._piped_lines()) and is_named_pipe(self._descriptor):
+            if self._position.is_in_transaction:  # The next writer might send the rest of it.
+                self._ignore_input(self._position)
+                return
+            while not self._has_octets():
+                if self._is_stopped.wait(BACKGROUND_POLL_S):
+                    return
+            self._script, self._has_ended = self._new_script(), False
+            self._session.talk.failed_line = None
+
+    def _has_octets(self) -> bool:
+        return bool(poll_events(self._descriptor) & select.POLLIN)
+
+    def _new_script(self) -> ScriptReader:
+        def before_read() -> None:
+            if self._is_stopped.is_set():
+                raise InterruptedError  # The input belongs to the next process.
+            self._save(is_idle=False)
+
+        return ScriptReader(
+            self._descriptor, LONG_LINE_OCTETS_MAX, world=self._world, before_read=before_read
+        )
+
+    def _save(self, *, is_idle: bool) -> None:
+        self._is_saved_idle = is_idle
+        self._checkpoints.save(self._position, self._batch_id, is_idle=is_idle)
+
+    def _answer_lines(self, lines: Iterator[str]) -> bool:
+        """Answer *lines*, and return whether their end was reached."""
+        for line in lines:
+            self._is_answering = True
+            try:
+                if not self._answer_from(line):
+                    return False
+            finally:
+                self._is_answering = False
+        if self._is_stopped.is_set():
+            return False
+        self._has_ended = True
+        self._save(is_idle=self._is_typed or not self._position.is_in_transaction)
         self._summarize()
         if self._reader is not None:
             self._reader.close()
@@ -185,6 +350,7 @@ class Console:
             self._print_replies(self._next_replies())
         if self._is_terminal and not self._session.talk.is_silent:
             self._print(("", *self._session.lay_out(CLOSED)))
+        return True
 
     def _answer_from(self, first: str, *, is_confirmed: bool = False) -> bool:
         """Answer the line *first*, and the waiting lines that are sent together with it. Return
@@ -197,18 +363,18 @@ class Console:
         if is_relayed:
             first = first.removeprefix(ASK_MARK)
         lines = [first, *(reader.waiting() if talk.transaction is None else ())]
-        self._reactor.callFromThread(lambda: ensureDeferred(self._handle(lines)))
-        count = self._counts.get()
-        reader.skip(count - 1)
-        unanswered = deque(lines[:count])
+        unanswered = deque(lines[: self._start(lines)])
+        if not unanswered:
+            return False
+        reader.skip(len(unanswered) - 1)
         while unanswered:
             replies = self._next_replies()
             if talk.failed_line is not None and self._is_idle():
                 # The user sees this reply before the next line.
                 talk.failed_line = None
-            if not replies or not self._print_replies(replies):
-                self._reactor.callFromThread(talk.interrupt)
+            if not replies:
                 return False
+            self._print_replies(replies)
             if is_relayed:
                 self._print((NEEDS_CONFIRMATION if replies[0].needs_confirmation else ANSWERED,))
             elif replies[0].needs_confirmation and self._reader and self._reader.confirm_change():
@@ -216,14 +382,44 @@ class Console:
             for reply in replies:
                 line, status = unanswered.popleft(), reply.exit_status
                 self._failed.note(line, has_failed=status != DONE, is_unknown=status == UNKNOWN)
+                is_open = talk.transaction is not None
+                self._position = self._position.answer(is_in_transaction=is_open)
+            self._poll_interrupt()
+            self._save(is_idle=not self._holds_state())
             if replies[-1].is_quit:
+                self._has_ended = True
                 self._summarize()
                 self._reactor.callFromThread(self._on_quit)
                 return False
-            self._poll_interrupt()
-        if self._is_idle():
+        if self._is_idle() or self._is_output_closed or self._is_stopped.is_set():
             self._summarize()
-        return True
+        return not self._is_stopped.is_set()
+
+    def _start(self, lines: list[str]) -> int:
+        """Start the first *lines*, and return their number; 0 if the console has stopped."""
+        self._batch_id = self._call(self._new_batch_id).get() if len(lines) > 1 else b""
+        offered = lines if self._batch_id else lines[:1]
+        self._position = self._position.start(len(offered))
+        self._save(is_idle=False)
+        counts: queue.SimpleQueue[int] = self._world.new_queue()
+        self._reactor.callFromThread(lambda: ensureDeferred(self._handle(offered, counts)))
+        self._position = self._position.start(count := counts.get())
+        if count < len(offered):
+            self._save(is_idle=False)
+        return count
+
+    def _call(self, function: Callable[[], _Result]) -> "queue.SimpleQueue[_Result]":
+        """Call *function* on the reactor's thread, and return a queue that gets its result."""
+        results: queue.SimpleQueue[_Result] = self._world.new_queue()
+        self._reactor.callFromThread(lambda: results.put(function()))
+        return results
+
+    def _holds_state(self) -> bool:
+        """Return whether this process has anything that the next lines depend on."""
+        position, reader = self._position, self._reader
+        if position.done < position.started or self._session.talk.failed_line is not None:
+            return True
+        return not (self._script.is_empty() if reader is None else reader.is_idle())
 
     def _poll_interrupt(self) -> bool:
         """Return whether Ctrl-C was pressed, which stops the lines that are not under way yet."""
@@ -235,7 +431,11 @@ class Console:
     def _summarize(self) -> None:
         """Name the lines that have failed. Scripts read standard output, so it stays as it is."""
         is_pasted = self._session.talk.terminal is not None
-        lines = self._failed.take_summary(restarts_numbers=is_pasted)
+        lines = self._failed.take_summary(
+            restarts_numbers=is_pasted, is_unseen=self._is_output_closed
+        )
+        if is_pasted and not self._position.is_in_transaction:
+            self._position = Position()
         if is_pasted:
             self._print(tuple(self._session.lay_out(lines)))
         elif lines:
@@ -274,20 +474,23 @@ class Console:
         else:
             self._progress.show(text)
 
-    def _print_replies(self, replies: list[VerbReply]) -> bool:
+    def _print_replies(self, replies: list[VerbReply]) -> None:
         stale = tuple(self._session.lay_out([STALE]))
         shown = (stale * each.is_stale + each.lines for each in replies)
-        return self._print(tuple(chain.from_iterable(shown)))
+        self._print(tuple(chain.from_iterable(shown)))
 
-    def _print(self, lines: tuple[str, ...]) -> bool:
-        """Print the lines; return False if the output is closed."""
+    def _print(self, lines: tuple[str, ...]) -> None:
+        """Print the lines, unless the output is closed."""
         try:
             for at in range(0, len(lines), LINES_PER_WRITE):
                 self._out.write("\n".join(lines[at : at + LINES_PER_WRITE]) + "\n")
             self._out.flush()
-        except (OSError, ValueError):
-            return False
-        return True
+        except (OSError, ValueError) as error:
+            with contextlib.suppress(OSError, ValueError):
+                flush_output()
+            if not self._is_output_closed:
+                self._is_output_closed = True
+                _log.warning("The console can't write its output (%s). %s", error, _GOES_ON)
 
     def _piped_lines(self) -> Iterator[str]:
         """Yield the lines of a pipe or file. A read error is treated as the end of input."""
@@ -335,10 +538,9 @@ class Console:
 
     def _complete(self, line: str) -> list[str]:
         """Return the completions for the last word of *line*; a busy node offers none."""
-        found: queue.SimpleQueue[list[str]] = self._world.new_queue()
         api, interface = self._session.talk.api, self._session.talk.actor.interface
         table = self._session.table
-        self._reactor.callFromThread(lambda: found.put(complete(table, api, line, interface)))
+        found = self._call(lambda: complete(table, api, line, interface))
         try:
             return found.get(timeout=COMPLETION_S)
         except queue.Empty:

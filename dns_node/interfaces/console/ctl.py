@@ -43,6 +43,7 @@ from dns_node.diagnostics.printable import fit_to_terminal, say
 from dns_node.interfaces.console.ctl_output import Output
 from dns_node.interfaces.console.ctl_words import find_flag, join_words, with_options
 from dns_node.interfaces.console.failed_lines import FailedLines
+from dns_node.interfaces.console.script_position import Position
 from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.interfaces.console.shell_question import confirm_in_shell, is_typed_command
 from dns_node.system.unix_socket import path_to_connect
@@ -119,7 +120,7 @@ def run_ctl(
             return client.run_command(words)
         script = _read_standard_input(world) if lines is None else map(_Line, lines)
         try:
-            return client.run_script(script)
+            return client.run_script(script, is_piped=True)
         except _UnreadableError as error:
             printer.notify(str(error))
             return REFUSED
@@ -136,6 +137,7 @@ class _Client:
         self.options = tuple(dict.fromkeys(options))
         self.last = _Outcome(DONE)
         self._failed = FailedLines()
+        self._position = Position()
         self._taken = 0
         """How many of the waiting lines the node has started with the last request."""
 
@@ -152,8 +154,23 @@ class _Client:
         confirm = confirm_in_shell if is_typed_command() else None
         return self.run_script(iter([_Line(words[0], confirm=confirm)]), words[1:])
 
-    def run_script(self, script: Iterator[_Line], arguments: Sequence[str] = ()) -> int:
-        """Run each line of *script*, followed by *arguments*; return the worst exit status."""
+    def run_script(
+        self, script: Iterator[_Line], arguments: Sequence[str] = (), *, is_piped: bool = False
+    ) -> int:
+        """Run each line of *script*, followed by *arguments*; return the worst exit status. If
+        anything interrupts a script that *is_piped*, or a paste, say how far it got."""
+        is_complete = False
+        try:
+            worst = self._run_lines(script, arguments)
+            is_complete = self.last.is_answered
+            return worst
+        finally:
+            position = self._position
+            self.summarize()
+            if not is_complete and (is_piped or position.started > 1):
+                self._output.notify(f"The script was interrupted. {position.describe()}")
+
+    def _run_lines(self, script: Iterator[_Line], arguments: Sequence[str]) -> int:
         # Release 1.0.0 takes this for a request to complete a comment, and finds nothing.
         if (worst := self.ask({"protocol": PROTOCOL, "complete": "#"})) != DONE:
             return worst
@@ -168,7 +185,6 @@ class _Client:
         if self.last.is_in_transaction:
             self._run({"line": "", "end": True})
             worst = max(worst, REFUSED)
-        self.summarize()
         return worst
 
     def _run_from(self, line: _Line, request: dict[str, Any]) -> int:
@@ -180,18 +196,17 @@ class _Client:
         if waiting:
             request["waiting"] = [with_options(each, self.options) for each in waiting]
         self._taken = 0
+        self._position = self._position.start(1 + len(waiting))
         worst = self._run_confirmed(line, request)
+        if self.last.is_answered:
+            self._position = self._position.start(1 + self._taken)
         self._note(line.text)
         if line.reader:
             line.reader.skip(self._taken)
         for text in waiting[: self._taken]:
             if self.last.is_answered:
                 worst = max(worst, self._print_reply(_replies(self._link, self._replies, {})))
-            self._note(text)
-        if waiting and not self.last.is_answered:
-            self._output.notify(
-                "The script stops here. Its next record changes may have been made too."
-            )
+                self._note(text)
         return worst
 
     def _run_confirmed(self, line: _Line, request: dict[str, Any]) -> int:
@@ -203,13 +218,17 @@ class _Client:
         return self._run(request)
 
     def _note(self, text: str) -> None:
-        status = self.last.exit_status
-        self._failed.note(text, has_failed=status != DONE, is_unknown=status == UNKNOWN)
+        if self.last.is_answered:
+            status = self.last.exit_status
+            self._failed.note(text, has_failed=status != DONE, is_unknown=status == UNKNOWN)
+            self._position = self._position.answer(is_in_transaction=self.last.is_in_transaction)
 
     def summarize(self) -> None:
         """Name the lines that have failed since the last summary, on standard error."""
         for line in self._failed.take_summary():
             self._output.notify(line)
+        if not self._position.is_in_transaction:
+            self._position = Position()
 
     def _request_for(self, line: _Line, arguments: Sequence[str]) -> dict[str, Any] | None:
         """Return the request for a line, or print why the node would misread it and return None."""

@@ -13,10 +13,10 @@ _QUOTED_CHARACTERS_MAX: Final = 64
 
 
 class FailedLines:
-    """Collects the failures among consecutive lines, the first of which has the number 1."""
+    """Collects the failures among consecutive lines, which follow the line *number*."""
 
-    def __init__(self) -> None:
-        self._number = 0
+    def __init__(self, number: int = 0):
+        self._number = number
         self._commands = self._unknown = 0
         self._failed: list[tuple[int, str]] = []
 
@@ -30,9 +30,11 @@ class FailedLines:
         if has_failed:
             self._failed.append((self._number, _excerpt(text)))
 
-    def take_summary(self, *, restarts_numbers: bool = True) -> list[str]:
-        """Return the summary of the lines since the last call; [] if they need none."""
-        lines = self._summary() if self._failed and self._commands >= COMMANDS_MIN else []
+    def take_summary(self, *, restarts_numbers: bool = True, is_unseen: bool = False) -> list[str]:
+        """Return the summary of the lines since the last call; [] if they need none. If the output
+        *is_unseen*, even a single failure needs one."""
+        is_needed = self._failed and (is_unseen or self._commands >= COMMANDS_MIN)
+        lines = self._summary() if is_needed else []
         self._failed = []
         self._commands = self._unknown = 0
         if restarts_numbers:

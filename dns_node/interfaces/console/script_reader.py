@@ -8,6 +8,7 @@ import os
 import re
 import select
 from collections import deque
+from collections.abc import Callable
 from typing import Final
 
 from dns_node.interfaces.console.continued_lines import (
@@ -38,9 +39,14 @@ def split_lines(text: str) -> list[str]:
 
 def has_input(descriptor: int, timeout_ms: int = 0) -> bool:
     """Return whether *descriptor* has input now, or gets some within *timeout_ms*."""
+    return bool(poll_events(descriptor, timeout_ms))
+
+
+def poll_events(descriptor: int, timeout_ms: int = 0) -> int:
+    """Return the events of poll(2) for reading *descriptor*."""
     poll = select.poll()
     poll.register(descriptor, select.POLLIN)
-    return bool(poll.poll(timeout_ms))
+    return dict(poll.poll(timeout_ms)).get(descriptor, 0)
 
 
 class ScriptDecoder:
@@ -68,6 +74,13 @@ class ScriptDecoder:
         self._unfinished = lines.pop() if octets or not lines[-1] else ""
         return lines
 
+    def is_between_lines(self) -> bool:
+        """Return whether a new decoder could go on from here."""
+        if self._decoder is None:
+            return not self._head
+        is_utf_8 = self._decoder.errors != "replace"
+        return is_utf_8 and not self._unfinished and not self._decoder.getstate()[0]
+
     def _decode(self, octets: bytes) -> str:
         is_end = not octets
         if self._decoder is None:
@@ -89,10 +102,18 @@ def _choose_decoder(head: bytes) -> codecs.IncrementalDecoder:
 
 
 class ScriptReader:
-    """An iterator over the lines that arrive on *descriptor*; see `ScriptDecoder`."""
+    """An iterator over the lines that arrive on *descriptor*; see `ScriptDecoder`. An OSError from
+    *before_read* counts as a read error."""
 
-    def __init__(self, descriptor: int, characters_max: int, *, world: World):
-        self._descriptor, self._world = descriptor, world
+    def __init__(
+        self,
+        descriptor: int,
+        characters_max: int,
+        *,
+        world: World,
+        before_read: Callable[[], None] = lambda: None,
+    ):
+        self._descriptor, self._world, self._before_read = descriptor, world, before_read
         self._decoder = ScriptDecoder(characters_max)
         self._lines: deque[str] = deque()
         self._has_ended = False
@@ -139,6 +160,7 @@ class ScriptReader:
 
     def _read(self) -> None:
         try:
+            self._before_read()
             octets = os.read(self._descriptor, READ_OCTETS)
         except BlockingIOError:  # Another process has made the descriptor non-blocking.
             pass
@@ -147,6 +169,10 @@ class ScriptReader:
         else:
             self._has_ended = not octets
             self._lines += self._decoder.feed(octets)
+
+    def is_empty(self) -> bool:
+        """Return whether everything that was read has been consumed."""
+        return not self._lines and self._decoder.is_between_lines()
 
     def is_idle(self) -> bool:
         """Return whether no further input is pending."""

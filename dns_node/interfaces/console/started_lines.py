@@ -38,9 +38,9 @@ class StartedLines:
     def __len__(self) -> int:
         return len(self._lines)
 
-    def start(self, request: Request, call: Call[Any, Any]) -> None:
+    def start(self, request: Request, call: Call[Any, Any], operation_id: bytes | None) -> None:
         """Start the change of the next line."""
-        turn = self._pipeline.add_turn()
+        turn = self._pipeline.add_turn(operation_id)
         answer = ensureDeferred(change_records(structs.replace(call, turn=turn)))
         waiting = structs.replace(request.invocation, action=lambda _: answer)
         self._lines.append((structs.replace(request, invocation=waiting), turn))

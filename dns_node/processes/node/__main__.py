@@ -47,7 +47,7 @@ from dns_node.features.monitoring.resources import Resources
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.features.zone_files.verbs import reply_to_load
-from dns_node.interfaces.console import history_file
+from dns_node.interfaces.console import checkpoint, history_file
 from dns_node.interfaces.console.console import Console
 from dns_node.interfaces.console.conversation import Conversation
 from dns_node.interfaces.console.ctl_listener import ControlListener
@@ -301,9 +301,12 @@ class NodeProcess:
         self._features.get(Listeners).start()
         actor = Actor("console", os.environ.get("USER", ""))
         talk = Conversation(self._api, self._features, actor, is_silent=self._launch.is_silent)
-        history = os.path.join(node.data_dir, history_file.NAME)
         self._console = Console(
-            self._reactor, Session(talk), on_quit=self.stop, history_file=history
+            self._reactor,
+            Session(talk),
+            on_quit=self.stop,
+            checkpoint_file=os.path.join(node.data_dir, checkpoint.NAME),
+            history_file=os.path.join(node.data_dir, history_file.NAME),
         )
         self._console.start()
 
@@ -355,6 +358,8 @@ class NodeProcess:
     async def _begin_serving(self) -> None:
         background = list(filter(iscoroutine, self._hooks.run(NodeEvent.CAUGHT_UP)))
         self._print("Raft initialized!")
+        if self._console is not None:
+            background.append(self._console.narrow_report())
         for coroutine in background:
             self._watch(ensureDeferred(coroutine))
         self._print("Loading zonefile...")
@@ -396,6 +401,8 @@ class NodeProcess:
 
     async def _stop(self, by: int) -> None:
         self._hooks.run(NodeEvent.STOPPING)
+        if self._console is not None:
+            await self._console.finish(is_restart=by == signal.SIGUSR2)
         if by != signal.SIGUSR2 and self._launch.settings.leave_on_stop and self._startup.has_begun:
             self._print(await self._leave_cluster(), is_always=True)
         self._files.stop()

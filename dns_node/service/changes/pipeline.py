@@ -18,10 +18,11 @@ _INTERRUPTED: Final = "INTERRUPTED."
 
 
 class Turn:
-    """The place of one change in *pipeline*, behind the change that has the turn *earlier*."""
+    """The place of one change in *pipeline*, behind the change that has the turn *earlier*. The
+    change gets *operation_id*, if there is one."""
 
-    def __init__(self, pipeline: "Pipeline", earlier: "Turn | None"):
-        self._pipeline = pipeline
+    def __init__(self, pipeline: "Pipeline", earlier: "Turn | None", operation_id: bytes | None):
+        self._pipeline, self.operation_id = pipeline, operation_id
         self._ended: Deferred[None] = Deferred()
         self._earlier_ended = earlier._ended if earlier else None
 
@@ -56,9 +57,9 @@ class Pipeline:
         self.is_cancelled = False
         """Set this to have the changes refused that are not under way yet."""
 
-    def add_turn(self) -> Turn:
+    def add_turn(self, operation_id: bytes | None = None) -> Turn:
         """Return the turn for the next change."""
-        self._last = turn = Turn(self, self._last)
+        self._last = turn = Turn(self, self._last, operation_id)
         self._undecided[turn] = None
         return turn
 

@@ -311,7 +311,7 @@ class ReplicatedStore:
         resources: Collection[Resource] = (),
         turn: Turn | None = None,
     ) -> Answer | Edits:
-        read_set, operation_id = actor.read_set, options.operation
+        read_set, operation_id = actor.read_set, turn.operation_id if turn else options.operation
         if read_set is not None:
             read_set.has_asked_leader = True
             operation_id, read_set.unused_id = operation_id or read_set.unused_id, None
