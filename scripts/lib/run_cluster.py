@@ -26,6 +26,7 @@ from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.interfaces.console.ctl import completions
 from dns_node.interfaces.console.final_semicolon import without_final_semicolon
 from dns_node.interfaces.console.line_reader import prompt_for
+from dns_node.interfaces.console.script_position import INTERRUPTED
 from dns_node.interfaces.console.shared_terminal import (
     ANSWERED,
     ASK_MARK,
@@ -90,6 +91,8 @@ class RunningNode:
                 self._unanswered.popleft().put(line == NEEDS_CONFIRMATION)
             elif self._cluster.output.is_shown(self.node_id, line):
                 self._cluster.say(labelled(self.node_id, line))
+            if INTERRUPTED in line and not self._cluster.terminal.is_interactive:
+                self._cluster.has_failed = True
             if READY_LINE in line:
                 self._cluster.on_ready(self.node_id)
         self._cluster.terminal.show_progress(self.node_id, "")

@@ -7,7 +7,6 @@ import dns.rcode
 import dns.update
 
 from dns_node.interfaces.console.ctl import completions
-from tests.driver.promises import Script
 from tests.driver.requests import LAST_REVISION, ZONES, Requests
 from tests.driver.site import CATALOG, SECONDARY
 from tests.driver.step import NODE, step
@@ -89,9 +88,8 @@ def pipe(run, n, count):
     """Write lines to the console, without waiting for replies."""
     if run.site.is_up(n):
         process, first = run.site.cluster.processes[n], len(run.site.transcript)
-        names = [f"line{number}.at{first}.{SCRIPTED}" for number in range(count)]
-        process.write("".join(f"ADD: {name} A 10.0.0.9\n" for name in names))
-        run.promises.scripts.append(Script(process, names))
+        if not process.is_stdin_closed():
+            process.write(run.promises.scripts[process].extend(count, f"at{first}.{SCRIPTED}"))
 
 
 def write_zone_file(ttl_s, address):

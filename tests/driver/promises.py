@@ -1,8 +1,10 @@
 """What the cluster has promised by its replies: what got OK is served."""
 
 import re
-from dataclasses import dataclass
+from collections import defaultdict
+from math import inf
 
+from tests.driver.scripts import Script, reported_range
 from tests.driver.site import Site
 from tests.driver.violation import check
 from tests.end_to_end import dns_client
@@ -10,14 +12,6 @@ from tests.end_to_end.cluster import REPLY
 from tests.end_to_end.processes import NodeProcess
 
 SERVED = "what got OK is served"
-
-
-@dataclass
-class Script:
-    """Lines that were piped into the console of *process*. Each adds one of the *names*."""
-
-    process: NodeProcess
-    names: list[str]
 
 
 class Promises:
@@ -34,7 +28,7 @@ class Promises:
         """The writes with an unknown outcome, which may take effect at any time."""
         self._is_suspended = False
         """Whether a drawn request has an unknown outcome."""
-        self.scripts: list[Script] = []
+        self.scripts: defaultdict[NodeProcess, Script] = defaultdict(Script)
 
     def note_done(self, n: int, name: str, address: str, reply: str = "") -> None:
         """Note that node *n* has given *name* only *address*, unless its *reply* warns, or says
@@ -71,24 +65,20 @@ class Promises:
         return next(filter(None, found), "")
 
     def find_dropped_lines(self) -> str:
-        """Describe piped lines that a running node has neither answered nor applied, unless its log
-        says so."""
-        for script in self.scripts:
-            process = script.process
-            if not process.is_running() or re.search(
-                r"\b(lines|input|output)\b", str(process.err.since())
-            ):
-                continue
-            said = "\n".join(process.out.since())
-            mentioned = set(re.findall(r"resource record (\S+)\. ", said))
-            refusals = sum(
-                not line.startswith("OK") for line in re.findall(REPLY + ".*", said, re.M)
-            )
-            silent = [name for name in script.names if name not in mentioned]
-            lost = [name for name in silent if not self._is_served(name)]
-            if len(lost) > refusals:
-                return f"{len(lost)} of {len(script.names)} lines, from the one for {lost[0]}"
+        """Describe a hole in a script that its node has not reported, or return ''."""
+        for process, script in self.scripts.items():
+            log, said = "\n".join(process.err.since()), "\n".join(process.out.since())
+            failures = sum(reply != "OK" for reply in re.findall(REPLY, said, re.M))
+            failures += sum(map(int, re.findall(r"(?m)^(\d+) of \d+ commands", log)))
+            served = set(filter(self._is_served, script.names()))
+            if hole := script.find_hole(served, log, failures if process.is_running() else inf):
+                return hole
         return ""
+
+    def forget_scripts(self) -> None:
+        """Stop checking the lines that have been piped so far."""
+        for script in self.scripts.values():
+            script.changes.clear()
 
     def _is_served(self, name: str) -> bool:
         reply = self._site.ask(0, name)
@@ -98,4 +88,8 @@ class Promises:
         """Note that the cluster is at rest, so that no request is under way."""
         for name, _ in self._undecided:
             self.addresses.pop(name, None)
-        self._undecided, self._is_suspended, self.scripts = [], False, []
+        self._undecided, self._is_suspended = [], False
+        self.forget_scripts()
+        for process in self.scripts:
+            if reported_range("\n".join(process.err.since())):
+                process.close_stdin()  # The alarm lasts as long as the writer.

@@ -126,7 +126,7 @@ class Run:
         self.promises.note_drawn(n, request, is_decided=is_decided)
         is_undo = "undo" in request.lower()
         if is_undo:
-            self.promises.scripts.clear()
+            self.promises.forget_scripts()
         for zone in (each for each in (*ZONES, *self.file_zones) if each in request or is_undo):
             self.disturbed_zones.add(zone)
             if "force" in request or "warning" in reply:

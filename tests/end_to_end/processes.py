@@ -188,6 +188,10 @@ class NodeProcess:
         assert self._popen.stdin
         self._popen.stdin.close()
 
+    def is_stdin_closed(self) -> bool:
+        """Say whether `close_stdin` has been called."""
+        return self._popen.stdin.closed
+
     def close_stdout(self) -> None:
         """Stop reading the console's output, so that writing it fails."""
         with open(os.devnull) as nothing:

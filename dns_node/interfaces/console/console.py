@@ -49,7 +49,7 @@ from dns_node.interfaces.console.line_reader import (
     terminal_columns,
 )
 from dns_node.interfaces.console.log_listener import LogListener
-from dns_node.interfaces.console.script_position import Position
+from dns_node.interfaces.console.script_position import INTERRUPTED, Position
 from dns_node.interfaces.console.script_reader import READ_OCTETS, ScriptReader, poll_events
 from dns_node.interfaces.console.session import LONG_LINE_OCTETS_MAX, Session
 from dns_node.interfaces.console.shared_terminal import (
@@ -79,7 +79,7 @@ CLOSED = (
 INPUT_IGNORED = AlarmKind(
     "standard input", ended="nothing writes to standard input any more"
 ).about()
-_INTERRUPTED = "The script on standard input was interrupted."
+_EARLIER = "that was interrupted before this start"
 _IGNORED = (
     "This node no longer reads its standard input. Run the remaining lines with dns-node ctl -, or "
     "stop the node and the programs that write to it, and start them again."
@@ -157,7 +157,8 @@ class Console:
         if previous.batch_id and await store.is_current():
             position = previous.narrow_position(store.shared_snapshot())
             if position != previous.position:
-                _log.error("The store shows how far the script got. %s", position.describe())
+                script = "on standard input" if self._checkpoints.is_same_input else _EARLIER
+                _log.error("The script %s, according to the store: %s", script, position.describe())
 
     async def finish(self, *, is_restart: bool) -> None:
         """Start no more lines, and let those that are under way get their replies. Log how far an
@@ -170,7 +171,7 @@ class Console:
             return
         is_unreported = self._is_output_closed or self._has_octets()
         if not self._is_saved_idle or (is_unreported and not self._is_typed):
-            _log.error("%s %s", _INTERRUPTED, self._position.describe())
+            _log.error("%s %s", INTERRUPTED, self._position.describe())
 
     def stop(self) -> None:
         """Stop answering and put the terminal back as it was."""
@@ -256,23 +257,23 @@ class Console:
     def _resume(self) -> bool:
         """Take over from the previous process. Return whether the input can be read."""
         previous, talk = self._checkpoints.previous, self._session.talk
-        report = f"{_INTERRUPTED} {previous.position.describe()}"
+        report = f"{INTERRUPTED} {previous.position.describe()}"
         if not self._checkpoints.is_same_input:
             if not (previous.is_idle or previous.is_typed):
-                _log.error("Before this start: %s", report)
+                _log.error("The script %s: %s", _EARLIER, previous.position.describe())
         elif previous.is_idle:
             self._position, talk.lines = previous.position, previous.position.answered
             self._failed = FailedLines(talk.lines)
             if talk.lines and not self._is_typed:
                 _log.info("Standard input goes on after line %d.", talk.lines)
         elif self._is_typed:
-            self._discard_paste()
             if previous.position.is_in_transaction:  # The user may not notice the restart.
                 talk.transaction = Transaction(1, problems=["The node process has restarted."])
                 self._position = Position(0, 1, 1)
                 report += " Type ABORT to go on."
-            self._save(is_idle=talk.transaction is None)
             self._print(tuple(self._session.lay_out([report])))
+            self._discard_paste()
+            self._save(is_idle=talk.transaction is None)
         else:
             return False
         return True
@@ -286,7 +287,7 @@ class Console:
     def _ignore_input(self, position: Position) -> None:
         """Say that the script stops at *position*. Keep an alarm on while it can be written to."""
         self._has_ended = True
-        report = f"{_INTERRUPTED} {position.describe()} {_IGNORED}"
+        report = f"{INTERRUPTED} {position.describe()} {_IGNORED}"
         _log.error("%s", report)
         self._print((f"ERROR {report}",))
         if stat.S_ISREG(os.fstat(self._descriptor).st_mode):

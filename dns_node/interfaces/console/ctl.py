@@ -43,7 +43,7 @@ from dns_node.diagnostics.printable import fit_to_terminal, say
 from dns_node.interfaces.console.ctl_output import Output
 from dns_node.interfaces.console.ctl_words import find_flag, join_words, with_options
 from dns_node.interfaces.console.failed_lines import FailedLines
-from dns_node.interfaces.console.script_position import Position
+from dns_node.interfaces.console.script_position import INTERRUPTED, Position
 from dns_node.interfaces.console.script_reader import ScriptReader
 from dns_node.interfaces.console.shell_question import confirm_in_shell, is_typed_command
 from dns_node.system.unix_socket import path_to_connect
@@ -124,6 +124,9 @@ def run_ctl(
         except _UnreadableError as error:
             printer.notify(str(error))
             return REFUSED
+        except OSError as error:
+            printer.notify(f"cannot go on with the script: {error.strerror}.")
+            return UNKNOWN
 
 
 class _Client:
@@ -168,7 +171,7 @@ class _Client:
             position = self._position
             self.summarize()
             if not is_complete and (is_piped or position.started > 1):
-                self._output.notify(f"The script was interrupted. {position.describe()}")
+                self._output.notify(f"{INTERRUPTED} {position.describe()}")
 
     def _run_lines(self, script: Iterator[_Line], arguments: Sequence[str]) -> int:
         # Release 1.0.0 takes this for a request to complete a comment, and finds nothing.

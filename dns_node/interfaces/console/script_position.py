@@ -3,7 +3,9 @@
 ``dns-node ctl`` uses this module, so it imports nothing heavy.
 """
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+INTERRUPTED: Final = "The script on standard input was interrupted."
 
 
 class Position(NamedTuple):

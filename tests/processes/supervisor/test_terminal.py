@@ -151,6 +151,8 @@ def test_a_killed_node_leaves_the_terminal_with_its_echo(terminal: Terminal) -> 
     terminal.wait_for_line("dns-node>")
     terminal.type("BEGIN\n")
     terminal.wait_for_line("dns-node (transaction)>")
+    os.kill(terminal.children()[-1], signal.SIGKILL)
+    terminal.wait_for_line("dns-node (failed transaction)>")
     os.kill(terminal.popen.pid, signal.SIGTERM)
     assert terminal.popen.wait(15) == 0
     assert termios.tcgetattr(terminal.master)[3] & termios.ECHO
