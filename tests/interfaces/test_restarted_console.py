@@ -113,7 +113,9 @@ class RestartTest(InterfaceTest):
         await self.assert_ignored(0)
 
     async def test_no_line_runs_without_a_checkpoint(self) -> None:
-        self.checkpoint.mkdir()
+        await self.stop()
+        self.checkpoint = self.folder / "missing" / "checkpoint"
+        self.start()
         await self.assert_ignored(0)
 
     async def test_a_closed_output_stops_no_line(self) -> None:

@@ -69,15 +69,19 @@ class CheckpointFile:
         mode = os.fstat(descriptor).st_mode
         is_rewound = stat.S_ISREG(mode) and not os.lseek(descriptor, 0, os.SEEK_CUR)
         self.is_same_input = self.previous.source == self._source and not is_rewound
+        self._has_lines = is_typed or not stat.S_ISCHR(mode)  # Services read /dev/null.
+        self._file: int | None = None
         if not self.is_same_input:
-            with suppress(OSError):
-                os.unlink(path)
             # A FIFO keeps its contents only while some program has it open. The same holds for its
             # capacity, so an unusual one tells whether the rest of a script may still be in it.
             with suppress(OSError):
                 fcntl.fcntl(descriptor, fcntl.F_SETPIPE_SZ, 2 * _capacity(descriptor))
             self._source = self._identify(descriptor)
-        self._has_lines = is_typed or not stat.S_ISCHR(mode)  # Services read /dev/null.
+            with suppress(OSError, UnsavedError):  # Take the space before the disk is full.
+                if self._has_lines:
+                    self.save(Position(), b"", is_idle=True)
+                else:
+                    os.unlink(path)
 
     def _identify(self, descriptor: int) -> str:
         status = os.fstat(descriptor)
@@ -91,8 +95,9 @@ class CheckpointFile:
             return
         checkpoint = Checkpoint(self._source, self._is_typed, is_idle, position, batch_id)
         try:
-            with open(os.open(self._path, os.O_WRONLY | os.O_CREAT, 0o600), "wb", 0) as file:
-                file.write(msgspec.json.encode(checkpoint).ljust(_FILE_OCTETS))
+            if self._file is None:
+                self._file = os.open(self._path, os.O_WRONLY | os.O_CREAT, 0o600)
+            os.pwrite(self._file, msgspec.json.encode(checkpoint).ljust(_FILE_OCTETS), 0)
         except OSError as error:
             if not self._is_typed:
                 raise UnsavedError(f"Cannot write {self._path}: {error.strerror}.") from None

@@ -16,12 +16,11 @@ import threading
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterator
 from itertools import chain
-from typing import Any, TextIO, TypeVar
+from typing import Any, TextIO
 
 from twisted.internet.defer import ensureDeferred
 from twisted.internet.task import deferLater
 
-from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.logs import CONSOLE_VARIABLE
 from dns_node.diagnostics.printable import (
     fit_to_terminal,
@@ -86,7 +85,6 @@ _IGNORED = (
 )
 _GOES_ON = "It still runs the lines of its input, and names those that fail on standard error."
 
-_Result = TypeVar("_Result")
 _log = logging.getLogger("dns_node.control")
 
 
@@ -119,12 +117,19 @@ class Console:
         self._progress = ProgressLine(self._out)
         self._is_terminal = os.isatty(descriptor)
         self._is_typed = self._is_terminal or shared_columns() is not None
-        self._is_output_closed = self._is_answering = self._has_ended = False
+        """Whether a person types the input, possibly through ``scripts/cluster``."""
+        self._is_output_closed = False
+        self._is_answering = False
+        self._has_ended = False
+        """Whether the script is over, so that a stop does not interrupt it."""
         self._script = self._new_script()
         self._checkpoints = CheckpointFile(checkpoint_file, descriptor, is_typed=self._is_typed)
-        self._position, self._batch_id = Position(), b""
+        is_continued = self._checkpoints.is_same_input and not self._is_typed
+        self._position = self._checkpoints.previous.position if is_continued else Position()
+        self._batch_id = b""
         self._is_saved_idle = True
-        self._failed = FailedLines()
+        self._failed = FailedLines(self._position.answered)
+        session.talk.lines = self._position.answered
         self._terminal_state: Any = None
         self._replies: queue.SimpleQueue[list[VerbReply]] = self._world.new_queue()
         """The replies of each reactor iteration. An empty list means that the console stops."""
@@ -203,18 +208,11 @@ class Console:
             self._progress.clear()
             self._print((text,))
 
-    def _new_batch_id(self) -> bytes:
-        """Return an id for lines that start together; b"" until the node has joined its cluster,
-        because such an id would count as too old."""
-        store = self._session.talk.api.store
-        with contextlib.suppress(StoreError):
-            return store.new_id() if store.is_formed() else b""
-        return b""
-
     async def _handle(self, lines: list[str], counts: "queue.SimpleQueue[int]") -> None:
-        numbers = range(self._position.answered + 1, self._position.started + 1)
-        ids = [line_id(self._batch_id, number) for number in numbers]
-        count = 0 if self._is_stopped.is_set() else await self._session.start(lines, ids)
+        def id_of(index: int) -> bytes:
+            return line_id(self._batch_id, self._position.answered + 1 + index)
+
+        count = 0 if self._is_stopped.is_set() else await self._session.start(lines, id_of)
         counts.put(count)
         for line in lines[:count]:
             await self._reply(self._session.handle(line))
@@ -240,14 +238,14 @@ class Console:
         set_title("console")
         try:
             if not self._resume():
-                self._ignore_input(self._checkpoints.previous.position)
+                self._ignore_input()
             elif self._is_terminal:
                 self._answer_lines(self._typed_lines())
             else:
                 self._answer_scripts()
         except UnsavedError as error:
             _log.error("%s", error)
-            self._ignore_input(self._position)
+            self._ignore_input()
         except KeyboardInterrupt:
             self._reactor.callFromThread(self._on_quit)
         finally:
@@ -262,16 +260,14 @@ class Console:
             if not (previous.is_idle or previous.is_typed):
                 _log.error("The script %s: %s", _EARLIER, previous.position.describe())
         elif previous.is_idle:
-            self._position, talk.lines = previous.position, previous.position.answered
-            self._failed = FailedLines(talk.lines)
-            if talk.lines and not self._is_typed:
+            if talk.lines:
                 _log.info("Standard input goes on after line %d.", talk.lines)
         elif self._is_typed:
             if previous.position.is_in_transaction:  # The user may not notice the restart.
                 talk.transaction = Transaction(1, problems=["The node process has restarted."])
                 self._position = Position(0, 1, 1)
                 report += " Type ABORT to go on."
-            self._print(tuple(self._session.lay_out([report])))
+            self._print((fit_to_terminal(report, self._out),))
             self._discard_paste()
             self._save(is_idle=talk.transaction is None)
         else:
@@ -284,19 +280,17 @@ class Console:
                 if not os.read(self._descriptor, READ_OCTETS):
                     return
 
-    def _ignore_input(self, position: Position) -> None:
-        """Say that the script stops at *position*. Keep an alarm on while it can be written to."""
+    def _ignore_input(self) -> None:
+        """Say that the script stops here. Keep an alarm on while it can be written to."""
         self._has_ended = True
-        report = f"{INTERRUPTED} {position.describe()} {_IGNORED}"
+        report = f"{INTERRUPTED} {self._position.describe()} {_IGNORED}"
         _log.error("%s", report)
         self._print((f"ERROR {report}",))
         if stat.S_ISREG(os.fstat(self._descriptor).st_mode):
             return
         note, may_reopen = self._session.talk.api.alarms.note, is_named_pipe(self._descriptor)
         while may_reopen or not poll_events(self._descriptor) & select.POLLHUP:
-            self._reactor.callFromThread(
-                note, INPUT_IGNORED, f"A script was interrupted. {_IGNORED}"
-            )
+            self._reactor.callFromThread(note, INPUT_IGNORED, f"{INTERRUPTED} {_IGNORED}")
             if self._is_stopped.wait(BACKGROUND_POLL_S):
                 return
         self._reactor.callFromThread(note, INPUT_IGNORED, "")
@@ -305,7 +299,7 @@ class Console:
         """Answer the lines of a pipe or a file, or those of each writer of a FIFO in turn."""
         while self._answer_lines(self._piped_lines()) and is_named_pipe(self._descriptor):
             if self._position.is_in_transaction:  # The next writer might send the rest of it.
-                self._ignore_input(self._position)
+                self._ignore_input()
                 return
             while not self._has_octets():
                 if self._is_stopped.wait(BACKGROUND_POLL_S):
@@ -398,7 +392,7 @@ class Console:
 
     def _start(self, lines: list[str]) -> int:
         """Start the first *lines*, and return their number; 0 if the console has stopped."""
-        self._batch_id = self._call(self._new_batch_id).get() if len(lines) > 1 else b""
+        self._batch_id = self._session.talk.api.store.new_batch_id() if len(lines) > 1 else b""
         offered = lines if self._batch_id else lines[:1]
         self._position = self._position.start(len(offered))
         self._save(is_idle=False)
@@ -408,12 +402,6 @@ class Console:
         if count < len(offered):
             self._save(is_idle=False)
         return count
-
-    def _call(self, function: Callable[[], _Result]) -> "queue.SimpleQueue[_Result]":
-        """Call *function* on the reactor's thread, and return a queue that gets its result."""
-        results: queue.SimpleQueue[_Result] = self._world.new_queue()
-        self._reactor.callFromThread(lambda: results.put(function()))
-        return results
 
     def _holds_state(self) -> bool:
         """Return whether this process has anything that the next lines depend on."""
@@ -539,9 +527,10 @@ class Console:
 
     def _complete(self, line: str) -> list[str]:
         """Return the completions for the last word of *line*; a busy node offers none."""
+        found: queue.SimpleQueue[list[str]] = self._world.new_queue()
         api, interface = self._session.talk.api, self._session.talk.actor.interface
         table = self._session.table
-        found = self._call(lambda: complete(table, api, line, interface))
+        self._reactor.callFromThread(lambda: found.put(complete(table, api, line, interface)))
         try:
             return found.get(timeout=COMPLETION_S)
         except queue.Empty:

@@ -3,7 +3,7 @@
 import inspect
 import logging
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import islice, takewhile
@@ -93,10 +93,10 @@ class Session:
         self.talk = talk
         self.table = verb_table(tuple(talk.features.listed))
 
-    async def start(self, lines: Sequence[str], ids: Sequence[bytes] = ()) -> int:
+    async def start(self, lines: Sequence[str], id_of: Callable[[int], bytes] | None = None) -> int:
         """Start the changes of the first *lines* together, as far as they are changes of records.
-        Return how many lines the caller must now pass to `handle`, at least one. *ids* are the
-        operation ids for the lines, if the caller chooses them. Never raises."""
+        Return how many lines the caller must now pass to `handle`, at least one. *id_of* returns
+        the operation id for an index of *lines*, if the caller chooses them. Never raises."""
         talk, slices = self.talk, Slices(self.talk.api.reactor)
         if len(lines) == 1 or talk.transaction is not None or talk.failed_line is not None:
             return 1
@@ -111,7 +111,9 @@ class Session:
             if request is None:
                 started.add_blank()
             else:
-                started.start(request, self.call_of(request), ids[len(started)] if ids else None)
+                started.start(
+                    request, self.call_of(request), id_of(len(started)) if id_of else None
+                )
             await slices.rest()
         return len(started) or 1
 

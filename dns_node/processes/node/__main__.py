@@ -359,7 +359,7 @@ class NodeProcess:
         background = list(filter(iscoroutine, self._hooks.run(NodeEvent.CAUGHT_UP)))
         self._print("Raft initialized!")
         if self._console is not None:
-            background.append(self._console.narrow_report())
+            self._watch(ensureDeferred(self._console.narrow_report()))
         for coroutine in background:
             self._watch(ensureDeferred(coroutine))
         self._print("Loading zonefile...")

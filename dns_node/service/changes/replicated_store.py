@@ -417,6 +417,14 @@ class ReplicatedStore:
         self._random_octets = self._random_octets[OPERATION_ID_OCTETS:]
         return found
 
+    def new_batch_id(self) -> bytes:
+        """Like `new_id`, for any thread. Return b"" until a request has found the cluster formed,
+        because an earlier id could count as too old."""
+        octets = self._world.rng.randbytes(OPERATION_ID_OCTETS)
+        return (
+            new_operation_id(self._replica.progress.own_applied, octets) if self._has_begun else b""
+        )
+
     async def plan(self, name: str, work: Callable[[LmdbReader], Planned]) -> Planned:
         """Run the slow function *work* on a snapshot in another thread and return its result.
         *name* identifies the actor, for fair queuing."""
