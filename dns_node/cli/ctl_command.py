@@ -5,6 +5,7 @@ import os
 import re
 import signal
 import sys
+import threading
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
@@ -150,11 +151,13 @@ def _run_on(world: World, data_dir: str, command: CommandLine, output: str) -> i
         ending = signal.Signals(number)
         raise KeyboardInterrupt
 
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        # The line editor has handlers of its own.
-        if command.words and signal.getsignal(number) == signal.SIG_DFL:
-            signal.signal(number, interrupt)
+    # The line editor has handlers of its own.
+    may_handle = command.words and threading.current_thread() is threading.main_thread()
+    numbers = (signal.SIGTERM, signal.SIGHUP) if may_handle else ()
+    handled = [each for each in numbers if signal.getsignal(each) == signal.SIG_DFL]
     try:
+        for number in handled:
+            signal.signal(number, interrupt)
         status = run_ctl(
             data_dir, command.words, output=output, options=command.verb_options, world=world
         )
@@ -164,6 +167,9 @@ def _run_on(world: World, data_dir: str, command: CommandLine, output: str) -> i
         signal.signal(ending, signal.SIG_DFL)
         signal.raise_signal(ending)  # A shell ends its loop only if the signal kills us.
         return UNKNOWN
+    finally:
+        for number in handled:
+            signal.signal(number, signal.SIG_DFL)
     if status == NO_NODE and (running := running_nodes()):
         say(f"These nodes are running:\n{describe_nodes(running)}", sys.stderr)
     return status
