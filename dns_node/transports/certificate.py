@@ -87,30 +87,36 @@ def certificate_warnings(settings: "Settings") -> list[str]:
     return []
 
 
-def explain_missing_chain(path: str) -> str:
-    """Return why clients can't verify the certificate at *path* for lack of its chain, or ''."""
+def explain_missing_chain(path: str, *, may_be_root: bool = False) -> str:
+    """Return why clients can't verify the certificate at *path* for lack of its chain, or ''. With
+    *may_be_root*, also report a missing issuer that could be a private root."""
     with suppress(OSError, ValueError):
-        if issuer := _find_missing_issuer(Path(path).read_bytes()):
+        issuer, is_intermediate = _find_missing_issuer(Path(path).read_bytes())
+        if issuer and (is_intermediate or may_be_root):
+            who = "many clients" if is_intermediate else "clients that don't trust its issuer"
             return (
-                f"the certificate {path} lacks its chain, so many clients refuse it. Append the "
+                f"the certificate {path} lacks its chain, so {who} refuse it. Append the "
                 f"certificate of its issuer, {issuer}, or use the full chain (fullchain.pem)."
             )
     return ""
 
 
 @lru_cache(maxsize=2)
-def _find_missing_issuer(pem: bytes) -> str:
+def _find_missing_issuer(pem: bytes) -> tuple[str, bool]:
+    """Return the issuer unless it is in *pem* or trusted here, and whether the certificate links to
+    it, as those from a public intermediate do."""
     from cryptography import x509  # Workers don't need it.
 
     chain = x509.load_pem_x509_certificates(pem)
     issuer, access = chain[0].issuer, x509.AuthorityInformationAccess
-    # An unknown issuer may be a private root. Intermediates say where their certificate is.
+    if any(each.subject == issuer for each in chain):
+        return "", False
+    if any(
+        issuer.public_bytes() in root for root in client_context().get_ca_certs(binary_form=True)
+    ):
+        return "", False
     links = [link for e in chain[0].extensions if isinstance(e.value, access) for link in e.value]
-    methods = {link.access_method for link in links}
-    if x509.OID_CA_ISSUERS not in methods or any(each.subject == issuer for each in chain):
-        return ""
-    roots = client_context().get_ca_certs(binary_form=True)
-    return "" if any(issuer.public_bytes() in root for root in roots) else issuer.rfc4514_string()
+    return issuer.rfc4514_string(), any(link.access_method == x509.OID_CA_ISSUERS for link in links)
 
 
 def check_certificate(paths: Sequence[str]) -> str:

@@ -52,7 +52,8 @@ def accept_configuration(
         else:
             warnings.append(problem)
     for name in ("encrypted_dns", "http"):
-        if (path := getattr(settings, name).certificate) and (why := explain_missing_chain(path)):
+        path = getattr(settings, name).certificate
+        if path and (why := explain_missing_chain(path, may_be_root=True)):
             warnings.append(Problem(name, why))
     if mistakes:
         raise InputError(mistakes)

@@ -104,7 +104,8 @@ def certify(key, subject, issuer, has_link):
         ([("dns", "intermediate", True), ("root", "root", False)], True),
         ([("dns", "intermediate", True), ("intermediate", "root", True)], False),
         ([("dns", "dns", True)], False),
-        ([("dns", "private", False)], False),
+        ([("dns", "private", False)], True),
+        ([("dns", "private", False), ("private", "private", False)], False),
         ([("dns", "root", True)], False),
     ],
 )
