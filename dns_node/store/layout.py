@@ -37,7 +37,8 @@ data that other secondary servers also accept. Schema 5 moves notes to a table o
 marks derived records with a field. Schemas 10 and 11 add settings. Schema 12 adds checksums.
 Schema 13 lets parts of the history, and outcomes, expire. Schema 14 gives devices and views ids.
 Schema 15 keeps routes in a table, and adds settings. Schema 16 adds a setting, and a copy of the
-root zone no longer encloses names. Schema 17 allows a login in the URL of the webhook."""
+root zone no longer encloses names. Schema 17 allows a login in the URL of the webhook, and has new
+rules for the zones of DirectAdmin (`owner.PANEL_RULES_SINCE`)."""
 
 ROOT_COPY_SINCE = 16
 """The first schema in which a copy of the root zone encloses no names."""

@@ -25,7 +25,7 @@ REMARKS = {
     "zone ": "zones",
     "account ": "accounts",
     "secret (tsig|totp) ": "accounts",
-    r"secret \w+ password of ": "passwords",
+    r"secret \S+ password of ": "passwords",
     "secret acme ": "ACME",
     "setting resolver.nta ": "NTA",
     f"overlay {ZONE} /pools": "pools",

@@ -142,3 +142,28 @@ def test_an_alarm_about_the_leaders_work_outlasts_its_process_and_its_term(clust
     assert_lasts(receiver, "copy.example", 50)
     cluster.done(0, "SETTINGS", "transfers.secondaries", "[]")
     wait_for_ends(receiver, "copy.example")
+
+
+class Proxy(Handler):
+    """Takes the messages for one host on the Internet, and can't reach any other."""
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response(200 if self.path == "http://hooks.invalid/alarm" else 503)
+        self.end_headers()
+
+
+def test_a_proxy_is_used_but_does_not_hide_a_local_receiver(tmp_path, monkeypatch, receiver):
+    with Listener(Proxy) as proxy:
+        monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{proxy.server_port}")
+        monkeypatch.setenv("no_proxy", "")
+        node = Cluster(tmp_path, nodes=1)
+        try:
+            node.start_all(zones=False)
+            # This address reaches the loopback interface without looking like it.
+            local = f"http://me:hush%2Fhush@0.0.0.0:{receiver.server_port}/"
+            for url in "http://hooks.invalid/alarm", local:
+                node.done_with_keys(0, "SETTINGS", "alarms.webhook", url)
+                node.done(0, "WEBHOOK", "test")
+        finally:
+            node.stop()

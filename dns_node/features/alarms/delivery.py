@@ -37,6 +37,11 @@ class Outcome(NamedTuple):
         """Whether the receiver would answer the same if it got the message again soon."""
         return 300 <= self.status < 500 and self.status not in (407, 408, 425, 429)
 
+    @property
+    def may_be_from_proxy(self) -> bool:
+        """Whether a proxy gives this outcome if it can't or won't pass a request on."""
+        return self.status in (0, 403, 405, 407) or self.status >= 500
+
 
 class Delivery:
     """Sends this node's messages over HTTP."""
@@ -47,8 +52,21 @@ class Delivery:
         """The cluster's id, and the password by URL, as last read from the store."""
 
     async def post(self, url: str, notice: Notice) -> Outcome:
-        """Send *notice* to *url* once."""
+        """Send *notice* to *url*, through the proxy if there is one."""
         # The client takes a while to load, and many nodes have no webhook.
+        from dns_node.transports.http.client import has_proxy
+
+        uses_proxy = has_proxy(url) and not is_on_this_machine(url)
+        outcome = await self._post_once(url, notice, uses_proxy=uses_proxy)
+        if not (uses_proxy and outcome.may_be_from_proxy):
+            return outcome
+        # A proxy for the Internet often can't reach a receiver in the local network.
+        direct = await self._post_once(url, notice, uses_proxy=False)
+        return (
+            direct if direct.status else outcome._replace(text=f"through the proxy, {outcome.text}")
+        )
+
+    async def _post_once(self, url: str, notice: Notice, *, uses_proxy: bool) -> Outcome:
         from dns_node.transports.http.client import FetchError, fetch_in_thread, parse_retry_after
 
         api, parts = self._api, urlsplit(url)
@@ -68,7 +86,7 @@ class Delivery:
                 timeout_s=ANSWER_S,
                 total_s=ANSWER_S,
                 size_octets_max=4 * QUOTED_MAX,
-                uses_proxy=not is_on_this_machine(url),
+                uses_proxy=uses_proxy,
                 login=None if parts.username is None else f"{parts.username}:{password or ''}",
                 fallback=fallback_resolver(self._reactor, api),
             )

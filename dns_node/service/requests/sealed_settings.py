@@ -121,7 +121,7 @@ def has_passwords(operations: Iterable[Operation]) -> bool:
 
 def has_stored_passwords(snapshot: LmdbSnapshot) -> bool:
     """Return whether the store has the password of any server or list."""
-    kinds = "acme", "backend", "directadmin", "list", "openid"
+    kinds = "acme", "backend", "directadmin", "list", "openid", *PRIVATE
     return any(snapshot.secrets(_secret(kind, "")) for kind in kinds)
 
 

@@ -26,6 +26,8 @@ from urllib.request import (
     ProxyHandler,
     Request,
     build_opener,
+    getproxies,
+    proxy_bypass,
 )
 
 from dns_node import __version__
@@ -62,6 +64,12 @@ class FetchError(OSError):
 def is_global(address: str) -> bool:
     """Return whether the IP *address* belongs to the public Internet."""
     return ipaddress.ip_address(address).is_global
+
+
+def has_proxy(url: str) -> bool:
+    """Return whether the environment names a proxy for *url*."""
+    parts = urlsplit(url)
+    return parts.scheme in getproxies() and not proxy_bypass(parts.netloc.rpartition("@")[2])
 
 
 def parse_retry_after(text: str, now_s: float) -> float:
