@@ -21,14 +21,6 @@ class KnownFault:
 
 
 KNOWN_FAULTS = {
-    "a restart of the node process skips piped lines": KnownFault(
-        "no piped line is dropped",
-        Plan([["pipe", 0, 300], ["crash", 0, "node", 15], ["sleep", 20]] * 4),
-        '"pipe"',
-    ),
-    "the console ignores its input once its output is closed": KnownFault(
-        "no piped line is dropped", Plan([["close_output", 0], ["pipe", 0, 300]]), '"pipe"'
-    ),
     "the alarm about a disk that went back in time never ends": KnownFault(
         "every alarm ends", Plan([["roll_back_disk", 1]], nodes=3), '"roll_back_disk"'
     ),

@@ -44,6 +44,10 @@ FIXED = {
             ["send", 0, ["PUT", "/v1/zones/example.com/file", "@ 60 NS ns1.example.net.\n"]],
         ]
     ),
+    "the node process restarts during a piped script": Plan(
+        [["pipe", 0, 300], ["crash", 0, "node", 15], ["sleep", 20]] * 4
+    ),
+    "a script is piped after the output was closed": Plan([["close_output", 0], ["pipe", 0, 300]]),
     "an UPDATE equals an earlier one": Plan(
         [["set_addresses", 0, "www.example.com", ["10.0.0.1", "10.0.0.2"] * 2, 60, "update", 0]]
     ),
