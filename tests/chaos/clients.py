@@ -10,6 +10,7 @@ import uuid
 import dns.exception
 
 from dns_node.interfaces.console.ctl import run_ctl
+from dns_node.interfaces.console.script_position import INTERRUPTED
 from tests.chaos.nodes import KV_PORT, ChaosCluster
 from tests.chaos.record import DONE, REFUSED, UNKNOWN, Change, Record
 from tests.end_to_end.cluster import REPLY
@@ -52,6 +53,8 @@ class Client(threading.Thread):
         self._random = random.Random(f"{seed} {interface} {n}")
         self._stop_all = stop
         self._held: list[Change] = []
+        self._interrupted: object = None
+        """The node whose console has stopped reading."""
 
     def run(self) -> None:
         """Change things until told to stop; a fault is an outcome, never an exception."""
@@ -107,6 +110,8 @@ class Client(threading.Thread):
         process = self._cluster.processes.get(self._node)
         if process is None or not process.is_running():
             raise NotSentError
+        if process is self._interrupted:
+            return self._by_ctl(change, operation)
         before = process.out.position()
         try:
             process.write(f"{console_line(change, operation)}\n")
@@ -114,6 +119,8 @@ class Client(threading.Thread):
         except (OSError, ValueError, AssertionError) as error:
             self._resynchronise(process)
             return UNKNOWN, str(error).splitlines()[0]
+        if INTERRUPTED in line:
+            self._interrupted = process
         return outcome_of(line), line
 
     def _resynchronise(self, process) -> None:  # type: ignore[no-untyped-def]

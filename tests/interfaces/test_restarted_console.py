@@ -2,6 +2,7 @@
 
 import io
 import os
+import threading
 
 from twisted.internet import reactor
 from twisted.internet.task import deferLater
@@ -117,6 +118,22 @@ class RestartTest(InterfaceTest):
         self.checkpoint = self.folder / "missing" / "checkpoint"
         self.start()
         await self.assert_ignored(0)
+
+    async def test_the_store_shows_how_far_lines_without_replies_got(self) -> None:
+        await self.run_lines("ADD: example.com A 192.0.2.1\n", "OK")
+        has_crashed, revision = threading.Event(), self.node.machine.revision()
+        self.addCleanup(has_crashed.set)
+        self.out.write = lambda text: has_crashed.wait()
+        self.writer.write(
+            "".join(f"ADD: h{n}.example.com A 192.0.2.1\n" for n in range(9)).encode()
+        )
+        await self.until(lambda: self.node.machine.revision() == revision + 9)
+        self.console.stop()
+        self.start()
+        await self.until(lambda: self.out.getvalue().startswith("UNKNOWN"))
+        with self.assertLogs("dns_node.control") as logged:
+            await self.console.narrow_report()
+        assert reported_range(logged.output[0]) == (10, 10)
 
     async def test_a_closed_output_stops_no_line(self) -> None:
         self.out.close()

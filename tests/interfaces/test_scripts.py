@@ -20,6 +20,7 @@ from dns_node.interfaces.console.ctl_listener import ControlListener
 from dns_node.interfaces.console.json_session import JsonSession
 from dns_node.interfaces.console.script_reader import ScriptDecoder, ScriptReader
 from dns_node.interfaces.console.session import Session
+from tests.driver.scripts import reported_range
 from tests.interfaces.fake_node import FakeNode, ask, features_of, session_at
 from tests.interfaces.test_listeners import InterfaceTest, ctl, in_thread
 from tests.worlds import WORLD
@@ -209,6 +210,15 @@ class CtlTest(InterfaceTest):
         assert f"51: {lines[50]}".encode() in done.stderr
         undo = next(self.node.store.shared_snapshot().histories())
         assert undo.zones[0].diff[0].owner.startswith(b"\3h99")
+
+    async def test_an_interruption_reports_the_lines_that_started_together(self) -> None:
+        script = "".join(f"ADD: h{n}.example.com A 192.0.2.1\n" for n in range(9))
+        words = [sys.executable, "-m", "dns_node", "ctl", "--data-dir", str(self.folder), "-"]
+        with open("/dev/full", "w") as full:
+            done = await in_thread(lambda: subprocess.run(
+                words, input=script, stdout=full, stderr=subprocess.PIPE, text=True, cwd=ROOT
+            ))  # fmt: skip
+        assert done.returncode and reported_range(done.stderr) == (0, 9)
 
     async def test_a_dry_run_covers_the_waiting_lines(self) -> None:
         before = self.node.machine.revision()

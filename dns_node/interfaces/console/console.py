@@ -285,7 +285,8 @@ class Console:
         self._has_ended = True
         report = f"{INTERRUPTED} {self._position.describe()} {_IGNORED}"
         _log.error("%s", report)
-        self._print((f"ERROR {report}",))
+        # A program that waits for a reply takes this line for it.
+        self._print((f"{'UNKNOWN' if self._position.is_under_way else 'REFUSED'} {report}",))
         if stat.S_ISREG(os.fstat(self._descriptor).st_mode):
             return
         note, may_reopen = self._session.talk.api.alarms.note, is_named_pipe(self._descriptor)
