@@ -166,15 +166,16 @@ def test_ctl_reports_the_lines_that_were_under_way(clusters, rng, nodes, fault, 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("repeat", range(REPEATS))
-@pytest.mark.parametrize("fault", ["crash", "cut", "stall"])
-def test_lines_keep_their_order_and_replies_when_the_leader_fails(clusters, rng, fault, repeat):
+@pytest.mark.parametrize("fault", ["crash", "cut", "stall", "isolate"])
+def test_lines_keep_their_order_and_replies_when_the_leader_is_lost(clusters, rng, fault, repeat):
     trial = Trial(cluster := clusters(3), rng)
     trial.use_new_input()
     leader = int(cluster.document(0, "STATUS")["leader"])
 
     def strike() -> None:
-        if fault == "cut":
-            cluster.cut(leader, *cluster.ports.keys() - {leader})
+        if fault in ("cut", "isolate"):
+            alone = leader if fault == "cut" else trial.n
+            cluster.cut(alone, *cluster.ports.keys() - {alone})
         for process in simulation().processes(cluster.machines[leader]):
             if fault == "stall":
                 process.stalled_until_s = simulation().now_s + 50
@@ -182,7 +183,7 @@ def test_lines_keep_their_order_and_replies_when_the_leader_fails(clusters, rng,
                 simulation().kill(process.pid)
 
     trial.feed(trial.process.write, strike)
-    world().clock.sleep(rng.choice((1, 55)))
+    world().clock.sleep(rng.choice((1, 3, 8, 55)))
     cluster.heal()
     world().clock.sleep(55)
     served, log = trial.served(), "\n".join(trial.process.err.since())

@@ -10,7 +10,7 @@ from twisted.internet.task import deferLater
 from dns_node.interfaces.console.console import INPUT_IGNORED, Console
 from tests.driver.scripts import reported_range
 from tests.interfaces.fake_node import session_at
-from tests.interfaces.test_listeners import InterfaceTest
+from tests.interfaces.test_listeners import InterfaceTest, in_thread
 from tests.interfaces.test_scripts import ONE, TWO, keys
 
 
@@ -94,6 +94,7 @@ class RestartTest(InterfaceTest):
         await self.run_lines("BEGIN\n", "Transaction")
         await self.stop()
         await self.end()
+        await in_thread(self.console._thread.join)  # Its poll keeps the FIFO open.
         self.open_input()
         self.start()
         await self.run_lines(f"{TWO}\n", "OK")
