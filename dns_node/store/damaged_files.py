@@ -8,8 +8,6 @@ from typing import Final
 from dns_node.store.private_files import make_directory, sync_directory
 
 DIRECTORY: Final = "damaged"
-COPIES_MAX: Final = 3
-"""Number of versions that `prune` keeps, so that a dying disk does not fill up as well."""
 
 
 def set_aside(data_directory: Path, path: Path, name: str = "") -> Path:
@@ -18,18 +16,21 @@ def set_aside(data_directory: Path, path: Path, name: str = "") -> Path:
     The original stays in place, so that the caller can replace it atomically. It must not be
     written to any more, because the two may be hard links. Raises OSError.
     """
-    name = name or path.name
-    earlier = kept_versions(data_directory, name)
-    number = _number(earlier[-1]) + 1 if earlier else 1
-    target = data_directory / DIRECTORY / f"{name}.{number}"
-    make_directory(target.parent)
+    target = _new_version(data_directory, name or path.name)
     if path.is_dir():
         shutil.copytree(path, target, copy_function=_link_or_copy)
         sync_directory(target)
     else:
         _link_or_copy(path, target)
     sync_directory(target.parent)
-    sync_directory(data_directory)
+    return target
+
+
+def move_aside(data_directory: Path, path: Path, name: str = "") -> Path:
+    """Like `set_aside`, but the original does not stay."""
+    target = path.rename(_new_version(data_directory, name or path.name))
+    sync_directory(target.parent)
+    sync_directory(path.parent)
     return target
 
 
@@ -39,14 +40,11 @@ def kept_versions(data_directory: Path, name: str) -> list[Path]:
     return sorted((e for e in found if e.stem == name and e.suffix[1:].isdecimal()), key=_number)
 
 
-def prune(data_directory: Path, name: str) -> None:
-    """Delete all but the newest versions of *name*. Call this only if their contents exist
-    elsewhere too. Raises OSError."""
-    for path in kept_versions(data_directory, name)[:-COPIES_MAX]:
-        if path.is_dir():
-            shutil.rmtree(path)
-        else:
-            path.unlink()
+def _new_version(data_directory: Path, name: str) -> Path:
+    earlier = kept_versions(data_directory, name)
+    make_directory(data_directory / DIRECTORY)
+    sync_directory(data_directory)
+    return data_directory / DIRECTORY / f"{name}.{_number(earlier[-1]) + 1 if earlier else 1}"
 
 
 def _number(path: Path) -> int:

@@ -5,16 +5,12 @@ A snapshot is installed by switching CURRENT, durably, before any process opens 
 """
 
 import os
-import shutil
 from collections.abc import Callable
 from pathlib import Path
 
 from dns_node.diagnostics.errors import StoreError
-from dns_node.store import damaged_files
 from dns_node.store.private_files import replace_file, sync_directory
 
-REPLACED = "replaced-store"
-"""The name under which a damaged store is set aside when a peer's copy replaces it."""
 GEO_COPY = "geo.mmdb"
 """File name of the node's copy of the geo database, in the data directory (`geo_copy`)."""
 
@@ -40,10 +36,8 @@ def current_generation(data_directory: Path) -> int | None:
     except (OSError, UnicodeDecodeError) as error:
         raise StoreError(f"cannot read {pointer}: {error}.") from error
     if not text.isdigit():
-        raise StoreError(
-            f"{pointer} holds {text[:20]!r}, not the number of a generation. Set it to the highest "
-            "number among the directories next to it."
-        )
+        what = f"{pointer} holds {text[:20]!r}, not the number of a generation."
+        raise StoreError(f"{what} The node corrects that when it starts.")
     return int(text)
 
 
@@ -80,42 +74,6 @@ def adopt(data_directory: Path, copy: Path, on_flush: Callable[[], None] = lambd
         raise StoreError(f"cannot install the store {copy}: {error.strerror}.") from error
     point_at(data_directory, generation)
     return generation
-
-
-def set_aside(data_directory: Path) -> None:
-    """Keep the file of the current generation, which is damaged and is about to be replaced by a
-    verified copy. Raises StoreError."""
-    file = generation_path(data_directory, current_generation(data_directory) or 0) / "data.mdb"
-    try:
-        if file.exists():
-            damaged_files.set_aside(data_directory, file, REPLACED)
-            damaged_files.prune(data_directory, REPLACED)
-    except OSError as error:
-        raise StoreError(f"cannot set the damaged store aside: {error.strerror}.") from error
-
-
-def repair_pointer(data_directory: Path) -> bool:
-    """If CURRENT is malformed or names no generation, point it at the newest one, which is always
-    complete. Return whether that was necessary. Raises StoreError."""
-    pointer = pointer_path(data_directory)
-    try:
-        text, found = pointer.read_bytes().strip(), numbers(data_directory)
-        if not found or (text.isdigit() and int(text) in found):
-            return False
-        damaged_files.set_aside(data_directory, pointer)
-    except OSError:
-        return False  # There is no store yet, or opening it will report the error.
-    point_at(data_directory, found[-1])
-    return True
-
-
-def remove_others(data_directory: Path) -> list[int]:
-    """Remove every generation but the current one; return their numbers."""
-    current = current_generation(data_directory)
-    gone = [number for number in numbers(data_directory) if number != current]
-    for number in gone:
-        shutil.rmtree(generation_path(data_directory, number), ignore_errors=True)
-    return gone
 
 
 def sync_current(data_directory: Path, generation: int) -> None:

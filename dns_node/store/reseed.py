@@ -123,6 +123,9 @@ def reseed(
     transaction.put_member(seed.member.node, seed.member)
     for token, _ in transaction.tokens():
         transaction.put_token(token, None)
+    for name, account in transaction.accounts():
+        if account.links or account.sessions:  # The old cluster may have used or ended them since.
+            transaction.put_account(name, msgspec.structs.replace(account, links=(), sessions=()))
     for key, header in list(transaction.sources()):
         # The new machines may lack the zone files; that must not remove the zones that were just
         # restored.

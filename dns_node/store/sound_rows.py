@@ -285,6 +285,11 @@ def _is_node(key: bytes, value: bytes) -> bool:
     return is_canonical and node_row.compose_node(owner, node_row.parse_node(value)) == value
 
 
+def _is_key_or_setting(key: bytes, value: bytes) -> bool:
+    name, _ = key[1:].decode(), value.decode()
+    return key == rows.compose_setting_key(name) or key == rows.compose_key(name)
+
+
 _Parsers = dict[bytes, Callable[[bytes], object]]
 _META: Final[_Parsers] = {
     b"state": layout.parse_state,
@@ -298,7 +303,7 @@ _PARSERS: Final[dict[str, Callable[[bytes, bytes], object]]] = {
     "zones": lambda key, value: (layout.parse_zone_key(key), layout.parse_zone(value)),
     "history": lambda key, value: parse_history(value).revision == rows.parse_u64(key),
     "meta": lambda key, value: _META[key](value),
-    "kv": lambda key, value: key[0] in b"ksez" and (key.decode(), value.decode()),
+    "kv": _is_key_or_setting,
     "notes": lambda key, value: key[0] in b"k" and (key.decode(), value.decode()),
     "secrets": lambda key, value: (key.decode(), _SECRETS[key[:1]](value)),
     "files": lambda key, value: layout.compose_source_key(layout.parse_source(value)[0]) == key,

@@ -11,7 +11,7 @@ import lmdb
 from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import DamageError, StoreError
-from dns_node.store import generation, layout
+from dns_node.store import generation, layout, retention
 from dns_node.store.audit_process import AuditProcess
 from dns_node.store.cut_file import FILE_NAME
 from dns_node.store.garbage import delete_garbage
@@ -53,6 +53,7 @@ class StoreWriter:
         self._is_closed = False
         self.key_history_max = UNLIMITED
         """The limit (octets, rows) for history rows that change only the key-value store."""
+        retention.repair_pointer(self._data_directory)
         current = generation.current_generation(self._data_directory)
         if current is None:
             current = self._create()
@@ -236,7 +237,7 @@ class StoreWriter:
         check_schema(candidate)
         candidate.close()
         if self._tables.damage.first:
-            generation.set_aside(self._data_directory)
+            retention.keep_damaged(self._data_directory)
             self.flushes += 1
         fresh = generation.adopt(self._data_directory, Path(copy), self._count_flush)
         old = self._tables
@@ -253,7 +254,8 @@ class StoreWriter:
             if all(pid != os.getpid() for pid, _ in active_readers(tables.environment)):
                 tables.close()
         self._old.clear()
-        generation.remove_others(self._data_directory)
+        if not self._tables.damage.first:
+            retention.retire_others(self._data_directory, self.path)
 
     def close(self) -> None:
         """Close the store."""

@@ -14,6 +14,8 @@ from dns_node.system.privileges import User, acting_as
 from dns_node.system.running_nodes import LOCK_NAME
 from dns_node.system.world import Clock
 
+RESTORING = "restoring"
+"""The folder in which `dns-node restore` builds the new contents."""
 LOCK_WAIT_S = 3.0
 """Timeout for acquiring the lock. The children of a supervisor that was just killed hold it until
 the kernel has killed them too."""
@@ -149,6 +151,13 @@ def has_store(path: str) -> bool:
     """Return whether there is a store already; workers may then serve it before the node process
     runs."""
     return os.path.exists(os.path.join(path, "store", "CURRENT"))
+
+
+def is_restore_unfinished(path: str) -> bool:
+    """Return whether `dns-node restore` has been interrupted. It puts the journal in place last."""
+    with contextlib.suppress(OSError):
+        return "journal" not in os.listdir(path) and bool(os.listdir(os.path.join(path, RESTORING)))
+    return False
 
 
 def _problem(path: str, what: str, error: OSError) -> InputError:

@@ -1,6 +1,7 @@
 """The writer, its transactions, readers beside it, and generations."""
 
 import resource
+import shutil
 import subprocess
 import sys
 import threading
@@ -169,8 +170,8 @@ def test_a_reader_without_a_store_says_so(tmp_path):
 
 def test_a_pointer_to_nothing_is_told_and_no_empty_store_is_made(tmp_path):
     StoreWriter(tmp_path).close()
-    (tmp_path / "store" / "CURRENT").write_text("7\n")
-    with pytest.raises(StoreError, match="generation 7"):
+    shutil.rmtree(tmp_path / "store" / "1")
+    with pytest.raises(StoreError, match="generation 1"):
         StoreWriter(tmp_path)
 
 

@@ -3,6 +3,7 @@ tests run on both data paths."""
 
 import contextlib
 import os
+import shutil
 import socket
 import struct
 import threading
@@ -195,9 +196,9 @@ def test_a_new_generation_is_followed_without_a_failed_answer(tmp_path, data_pat
         asking = threading.Thread(target=ask_on, args=(worker.port,))
         asking.start()
         for copy in range(5):
-            generation.adopt(tmp_path / "a", tmp_path / f"b{copy}" / "store" / "1")
+            number = generation.adopt(tmp_path / "a", tmp_path / f"b{copy}" / "store" / "1")
             worker.send({"do": "generation"})
-            generation.remove_others(tmp_path / "a")
+            shutil.rmtree(generation.generation_path(tmp_path / "a", number - 1))
         worker.send({"do": "nothing"})
         query = dns.message.make_query("web.example.", "A").to_wire()
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp:

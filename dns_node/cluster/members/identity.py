@@ -20,6 +20,7 @@ from dns_node.store.file_repair import (
 )
 from dns_node.store.private_files import save_file
 from dns_node.store.rows import Member
+from dns_node.system.data_directory import is_restore_unfinished
 from dns_node.system.privileges import acting_as, service_user
 
 FILE_NAME = "node.json"
@@ -62,6 +63,9 @@ def open_identity(data_directory: Path, node: str = "") -> NodeIdentity:
     Raises InputError when ``node.json`` belongs to another node, can't be read or written, or is
     lost and can't be rebuilt.
     """
+    if is_restore_unfinished(str(data_directory)):
+        what = "holds an interrupted restore."
+        raise InputError([Problem(str(data_directory), what, "Run dns-node restore again.")])
     path = data_directory / FILE_NAME
     octets = read_from_disk(path)
     if octets is None and not (data_directory / "journal" / "data.mdb").exists():

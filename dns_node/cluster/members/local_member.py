@@ -45,7 +45,6 @@ from dns_node.cluster.replication.proposer import StoreQueries
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.diagnostics.errors import DamageError, StoreError
-from dns_node.store.generation import repair_pointer
 from dns_node.store.lmdb_snapshot import Tables
 from dns_node.store.reader import LmdbReader, describe_copy
 from dns_node.store.rows import Member
@@ -200,16 +199,12 @@ class LocalMember:
         """Open journal and store without sending anything yet. If the last process *has_crashed*,
         the journal is suspected. Raises DamageError if the store is unusable, and StoreError."""
         try:
-            if repair_pointer(self._directory):
-                log.warn("the file store/CURRENT was damaged, and was written again")
             if has_crashed:
                 with closing(self._open_machine(self._directory)) as machine:
                     journal = self._directory / JOURNAL
                     self.replica.journal_damage = find_fatal_damage(journal, machine.applied())
             self.replica.start()
             self._read_membership()
-            # A node that was killed soon after it installed a snapshot left the old store behind.
-            self._store().writer.remove_old_generations()
         except BaseException:
             self.replica.stop()
             self._close_store()
@@ -592,7 +587,7 @@ class LocalMember:
             return found
 
         await self.replica.install(swap_and_show, frozenset(manifest.voters))
-        self._forget_later()
+        self.retire_old_stores()
 
     async def install_compacted(self, copy: Path, original: Tables) -> bool:
         """Replace the store with *copy*, an audited copy of *original* that was made after
@@ -620,7 +615,7 @@ class LocalMember:
         self.replica.applier.run(swap)
         if not await ended:
             return False
-        self._forget_later()
+        self.retire_old_stores()
         return machine.writer.tables is not original
 
     def _show_generation(self) -> None:
@@ -630,7 +625,8 @@ class LocalMember:
         self._reactor.callFromThread(self._on_generation, has_followed.set)
         has_followed.wait(FOLLOW_S)
 
-    def _forget_later(self) -> None:
+    def retire_old_stores(self) -> None:
+        """Get rid of the earlier generations soon. Call this when the store has been audited."""
         if self._forgetting is not None and self._forgetting.active():
             self._forgetting.cancel()
         self._forgetting = self._reactor.callLater(OLD_GENERATION_S, self._forget_old)

@@ -88,7 +88,10 @@ def open_key(data_directory: Path, rng: Random) -> NodeKey:
     damage, or is missing although a journal exists."""
     path = data_directory / FILE_NAME
     if not path.exists():
-        return _make_key(data_directory, path, rng)
+        if (data_directory / "journal" / "data.mdb").exists():
+            what = "is missing, but there is a journal beside it."
+            raise InputError([Problem(str(path), what, LOST_IDENTITY_HINT)])
+        save_file(path, new_key(rng).pem)
     key = read_key(data_directory)
     with suppress(InputError):  # The running node tries again, and reports a failure.
         repair_key(data_directory, key)
@@ -133,14 +136,10 @@ def _compose(key: ec.EllipticCurvePrivateKey) -> bytes:
     )
 
 
-def _make_key(data_directory: Path, path: Path, rng: Random) -> NodeKey:
-    if (data_directory / "journal" / "data.mdb").exists():
-        what = "is missing, but there is a journal beside it."
-        raise InputError([Problem(str(path), what, LOST_IDENTITY_HINT)])
+def new_key(rng: Random) -> NodeKey:
+    """Return a random key."""
     curve = ec.SECP256R1()
-    key = NodeKey(ec.derive_private_key(rng.randrange(1, curve.group_order), curve))
-    save_file(path, key.pem)
-    return key
+    return NodeKey(ec.derive_private_key(rng.randrange(1, curve.group_order), curve))
 
 
 def _envelope(key: ec.EllipticCurvePrivateKey) -> x509.Certificate:

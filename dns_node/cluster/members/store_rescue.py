@@ -19,7 +19,7 @@ from dns_node.cluster.members.snapshot_messages import SnapshotManifest
 from dns_node.cluster.operations.members import VOTING
 from dns_node.cluster.replication.journal_disk import JournalDamageError, JournalDisk, PutMeta
 from dns_node.cluster.replication.journal_repair import JOURNAL
-from dns_node.store import generation
+from dns_node.store import generation, retention
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.system.world import World
 
@@ -109,7 +109,7 @@ class StoreRescue:
         # A damaged journal is repaired at the next start, from the new store.
         with suppress(JournalDamageError), self._open_journal() as disk:
             disk.write([PutMeta(b"announced", sorted(manifest.voters))])
-        generation.set_aside(self._directory)
+        retention.keep_damaged(self._directory)
         generation.adopt(self._directory, copy)
 
 

@@ -31,7 +31,7 @@ from dns_node.cluster.replication.journal_disk import (
 from dns_node.cluster.replication.memory import Mark
 from dns_node.cluster.replication.raft_messages import LogEntry, is_entry_intact
 from dns_node.diagnostics.errors import StoreError
-from dns_node.store import damaged_files
+from dns_node.store import damaged_files, retention
 from dns_node.store.cut_file import FILE_NAME
 from dns_node.store.private_files import sync_directory
 
@@ -163,5 +163,5 @@ def _replace(path: Path, writes: list[JournalWrite], name: str, rng: Random) -> 
     sync_directory(path)
     (path / write_ahead.FILE_NAME).unlink(missing_ok=True)
     shutil.rmtree(fresh)
-    damaged_files.prune(path.parent, JOURNAL)
+    retention.prune(path.parent, JOURNAL)
     return kept

@@ -3,7 +3,7 @@ existing store."""
 
 import os
 import shutil
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from random import Random
@@ -20,10 +20,9 @@ from dns_node.cluster.replication.raft_messages import LogEntry
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store import damaged_files
 from dns_node.store.private_files import sync_directory
-from dns_node.store.writer import StoreWriter
+from dns_node.store.transaction import WriteTransaction
 
 SET_ASIDE = "journal.before-recover"
-GROUP_OCTETS = 1 << 20
 
 
 def begin_journal(data_directory: Path, node: str, index: int, term: int, rng: Random) -> None:
@@ -86,45 +85,31 @@ def set_journal_aside(data_directory: Path, old: OldJournal) -> Path | None:
     """Durably move the journal out of the way, and return where it is kept, if there is one. Raises
     OSError."""
     journal, aside = data_directory / JOURNAL, data_directory / SET_ASIDE
+    if (unused := aside if old.path == journal else journal).exists():
+        damaged_files.move_aside(data_directory, unused, "earlier-journal")
     kept = None
     if journal.exists():
         if not old.is_whole:
             kept = damaged_files.set_aside(data_directory, journal)
-        if old.path == journal:
-            shutil.rmtree(aside, ignore_errors=True)
-            os.rename(journal, aside)
-        else:  # A failed start after an interrupted attempt has left it.
-            shutil.rmtree(journal)
+        os.rename(journal, aside)
         sync_directory(data_directory)
     return kept or (aside if aside.exists() else None)
 
 
-def replay(journal: OldJournal, writer: StoreWriter) -> None:
+def replay(journal: OldJournal, transaction: WriteTransaction) -> None:
     """Apply the entries of *journal* to the store.
 
     Some of these entries may never have been committed, but in a whole journal they include every
     committed entry that this node acknowledged. Raises StoreError.
     """
     try:
-        for group in _groups(journal.entries):
-            with writer.begin() as transaction:
-                for command, index, term in group:
-                    payload = parse_payload(command)
-                    if payload is None:
-                        transaction.put_applied(index, term)
-                    else:
-                        apply_entry(transaction, index, term, payload)
+        for command, index, term in journal.entries:
+            if (payload := parse_payload(command)) is None:
+                transaction.put_applied(index, term)
+            else:
+                apply_entry(transaction, index, term, payload)
     except (CodecError, UnknownSchemaError) as error:
         raise StoreError(f"{journal.path}: {error}. Run the release that wrote it.") from error
-
-
-def _groups(entries: Sequence[LogEntry]) -> Iterator[Sequence[LogEntry]]:
-    start = octets = 0
-    for end, (command, _, _) in enumerate(entries, 1):
-        octets += len(command)
-        if octets >= GROUP_OCTETS or end == len(entries):
-            yield entries[start:end]
-            start, octets = end, 0
 
 
 def _call_now(function: Callable[..., Any], *arguments: Any) -> None:

@@ -21,11 +21,9 @@ from dns_node.cluster.members.identity import (
     open_identity,
     replace_identity,
 )
-from dns_node.cluster.members.key_exchange import FILE_NAME as KEYS
 from dns_node.cluster.members.key_exchange import StoredKeys, read_keys
 from dns_node.cluster.members.new_cluster_keys import new_cluster_uuid
-from dns_node.cluster.members.node_key import FILE_NAME as NODE_KEY
-from dns_node.cluster.members.node_key import open_key
+from dns_node.cluster.members.node_key import NodeKey, new_key, open_key, read_key, repair_key
 from dns_node.cluster.replication import write_ahead
 from dns_node.cluster.replication.recovery_journal import (
     JOURNAL,
@@ -44,7 +42,6 @@ from dns_node.diagnostics.printable import counted, to_copy
 from dns_node.features.backups.backup import authenticate_backup, describe
 from dns_node.features.backups.restored_signatures import RestoredSignatures
 from dns_node.features.backups.restored_store import (
-    FOREIGN,
     renew_keys,
     restore_authenticated,
     take_rows,
@@ -55,7 +52,7 @@ from dns_node.store import damaged_files
 from dns_node.store.backup_file import BackupManifest, read_tail
 from dns_node.store.generation import generation_path, point_at, store_directory
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.store.private_files import save_file, sync_directory
+from dns_node.store.private_files import DIRECTORY_MODE, save_file, sync_directory
 from dns_node.store.reader import LmdbReader
 from dns_node.store.reseed import GAP_MAX, Seed, gap_after, known_serials, reseed
 from dns_node.store.rows import Keyring, Member
@@ -66,8 +63,13 @@ from dns_node.system.world import Clock, World
 
 BUT_SIGNED = "but secondary zones and zones that were signed elsewhere keep theirs"
 NOT_CONFIRMED = "Nothing was done. Repeat the command with --yes to proceed."
+ACCOUNTS_RESTORED = (
+    "ACCOUNTS, passwords, tokens and TSIG keys are back as in the backup, even those that were "
+    "changed or removed since: check them with ACCOUNT list"
+)
+LINKS_ENDED = "all invitations, reset links and sessions have ended"
 
-IGNORED_FILES = {"lock", "lost+found"}
+IGNORED_FILES = {"lock", "lost+found", damaged_files.DIRECTORY, data_directory.RESTORING}
 """Files that an "empty" data directory may contain."""
 
 
@@ -103,7 +105,7 @@ def restore(
 
     With the voters' *keys* (by id), the backup is authenticated and the secrets are restored. With
     None, the file is untrusted, so only zones, settings and the key-value store are restored. After
-    an InputError or StoreError, the data directory is left empty.
+    an InputError, a StoreError or an interruption, it can be repeated.
     """
     _check_gap(place)
     path = Path(file).absolute()
@@ -111,20 +113,35 @@ def restore(
     manifest, origin = tail.manifest, () if keys is None else authenticate_backup(file, tail, keys)
     with _locked_directory(place, world.clock) as directory:
         left = sorted(set(os.listdir(directory)) - IGNORED_FILES)
-        if left:
+        if left and not data_directory.is_restore_unfinished(place.data_dir):
             what = f"is not empty: it holds {', '.join(left[:5])}."
             hint = ("A restore makes a new cluster in an empty data directory: name another. "
                     "On a running cluster UNDO reverses single revisions.")  # fmt: skip
             raise InputError([Problem(place.data_dir, what, hint)])
-        try:
-            with _as_store_error(directory):
-                return [*origin, *_restore(world, path, manifest, directory, place, as_of, keys)]
-        except BaseException:
-            for name in ("store", JOURNAL, "journal.new"):
-                shutil.rmtree(directory / name, ignore_errors=True)
-            for name in (FILE_NAME, NODE_KEY, KEYS, FOREIGN, SETTINGS_COPY):
-                (directory / name).unlink(missing_ok=True)
-            raise
+        scratch = directory / data_directory.RESTORING
+        with _as_store_error(directory):
+            for name in left:
+                damaged_files.move_aside(directory, directory / name)
+            shutil.rmtree(scratch, ignore_errors=True)
+            try:
+                scratch.mkdir(DIRECTORY_MODE)
+                report = _restore(world, path, manifest, scratch, place, as_of, keys)
+            except BaseException:
+                shutil.rmtree(scratch, ignore_errors=True)
+                raise
+            _move_up(scratch)
+        return [*origin, *report]
+
+
+def _move_up(scratch: Path) -> None:
+    """Durably move the contents of *scratch* into its parent. A node starts only once the journal
+    is there."""
+    for name in sorted(os.listdir(scratch), key=lambda name: (name == JOURNAL, name)):
+        os.rename(scratch / name, scratch.parent / name)
+        sync_directory(scratch.parent)
+    scratch.rmdir()
+    with suppress(PermissionError):
+        sync_directory(scratch.parent.parent)
 
 
 def _restore(
@@ -151,15 +168,13 @@ def _restore(
     _copy_settings(directory)
     index, term = done.applied
     begin_journal(directory, place.node, index, term, world.rng)
-    with suppress(PermissionError):
-        sync_directory(directory.parent)
     return [
         f"backup: {describe(manifest)}",
         f"restored revision {done.revision} into {place.data_dir}: {counted(done.zones, 'zone')}, "
         f"{counted(done.records, 'record')}, as revision {done.fresh_revision} of the new cluster "
         f"{seed.cluster_uuid}, whose only member is {place.node}",
         *done.notes,
-        *([_export_hint(place)] if keys else []),
+        *([ACCOUNTS_RESTORED, LINKS_ENDED, _export_hint(place)] if keys else []),
         f"every serial was raised by at least {seed.serial_gap}, {BUT_SIGNED}",
         _join_hint(place),
         "QUIET: the new cluster sends nothing to other servers, since the old one may still run. "
@@ -189,13 +204,13 @@ def recover(place: FirstNode, is_agreed: bool, *, world: World) -> tuple[list[st
     repeated.
     """
     _check_gap(place)
+    backups = Path(place.backups or Path(place.data_dir, "backups"))
+    kept = sorted(backups.glob(f"{place.node}-*.backup"), reverse=True)
     if not os.path.isdir(store_directory(Path(place.data_dir))):
-        raise InputError([Problem(place.data_dir, "holds no store; there is nothing to recover.")])
+        raise InputError([Problem(place.data_dir, "holds no store.", _restore_hint(place, kept))])
     with _locked_directory(place, world.clock) as directory, _as_store_error(directory):
-        if _has_identity(directory):
+        if _has_identity(directory) or data_directory.is_restore_unfinished(place.data_dir):
             open_identity(directory, place.node)
-        backups = Path(place.backups or directory / "backups").glob(f"{place.node}-*.backup")
-        kept = sorted(backups, reverse=True)
         try:
             with sound_store(directory, kept, world.rng) as store:
                 with closing(LmdbReader(store.directory)) as snapshot:
@@ -204,12 +219,25 @@ def recover(place: FirstNode, is_agreed: bool, *, world: World) -> tuple[list[st
                     journal = find_journal(directory, snapshot.applied(), world.rng)
                     warning = _warning(snapshot, place, journal)
                     warning += _damage_warning(snapshot, store, journal)
+                _check_replay(store, journal)
                 if not is_agreed:
                     return [*warning, NOT_CONFIRMED], False
                 return [*warning, *_recover(world, directory, place, store, journal)], True
         except DamageError as error:
             what = f"holds a store from which nothing can be saved: {error.what}."
             raise InputError([Problem(place.data_dir, what, _restore_hint(place, kept))]) from None
+
+
+def _check_replay(store: SoundStore, journal: OldJournal) -> None:
+    """Raise StoreError unless *store* and *journal* add up to a cluster. Change nothing."""
+    with closing(StoreWriter(store.directory)) as writer:
+        transaction = writer.begin()
+        try:
+            replay(journal, transaction)
+            if not transaction.meta().cluster_uuid:
+                raise DamageError("it belongs to no cluster")
+        finally:
+            transaction.abort()
 
 
 def _restore_hint(place: FirstNode, kept: list[Path]) -> str:
@@ -225,33 +253,25 @@ def _has_identity(directory: Path) -> bool:
         return False
 
 
-def _open_key(directory: Path, rng: Random) -> str:
-    """Return the fingerprint of the node's key. A new cluster may replace a damaged one."""
+def _find_key(directory: Path, rng: Random) -> NodeKey:
+    """Return the node's key, or a new one if that is lost."""
     try:
-        return open_key(directory, rng).fingerprint
+        return read_key(directory)
     except InputError:
-        damaged_files.set_aside(directory, directory / NODE_KEY)
-        (directory / NODE_KEY).unlink()
-        return open_key(directory, rng).fingerprint
+        return new_key(rng)
 
 
 def _recover(
     world: World, directory: Path, place: FirstNode, store: SoundStore, journal: OldJournal
 ) -> list[str]:
     now_ms = world.clock.time_ns() // 1_000_000
-    written_ms = _last_written_ms(directory)
-    if (directory / FILE_NAME).exists() and not _has_identity(directory):
-        damaged_files.set_aside(directory, directory / FILE_NAME)
-    writer = StoreWriter(store.directory)
-    try:
-        aside = set_journal_aside(directory, journal)
-        replay(journal, writer)
-        fingerprint = _open_key(directory, world.rng)
-        seed = _new_seed(world.rng, place, fingerprint, "recover", now_ms, now_ms - written_ms)
+    key, elapsed_ms = _find_key(directory, world.rng), now_ms - _last_written_ms(directory)
+    seed = _new_seed(world.rng, place, key.fingerprint, "recover", now_ms, elapsed_ms)
+    is_identity_damaged = (directory / FILE_NAME).exists() and not _has_identity(directory)
+    with closing(StoreWriter(store.directory)) as writer:
         with writer.begin() as transaction:
+            replay(journal, transaction)
             was = transaction.meta().cluster_uuid
-            if not was:
-                raise StoreError(f"the store in {directory} belongs to no cluster yet.")
             text = f"cluster of node {place.node} alone, by force, from cluster {was}"
             notes = renew_keys(world.rng, transaction, directory, read_keys(directory))
             serials = known_serials(transaction)
@@ -264,9 +284,12 @@ def _recover(
             index, term = transaction.applied()
             transaction.put_applied(index, term := max(term, journal.term))
             revision = transaction.revision()
+            # Nothing is left to refuse. Without a journal, no node starts on a half-made cluster.
+            aside = set_journal_aside(directory, journal)
         writer.sync()
-    finally:
-        writer.close()
+    repair_key(directory, key)
+    if is_identity_damaged:
+        damaged_files.set_aside(directory, directory / FILE_NAME)
     if store.salvaged:
         notes += (f"the damaged store is kept in {install(store, directory)}",)
         _copy_settings(directory)
@@ -277,6 +300,7 @@ def _recover(
         f"{revision}; every serial was raised by at least {seed.serial_gap}, {BUT_SIGNED}",
         *notes,
         *([f"the old journal is kept in {aside}; remove it when all is well"] if aside else []),
+        LINKS_ENDED,
         _export_hint(place),
         _join_hint(place),
     ]

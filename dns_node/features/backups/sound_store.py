@@ -1,10 +1,9 @@
 """Finds the store with which ``dns-node recover`` continues: the node's own if that is sound, and
 otherwise one that is salvaged from it."""
 
-import mmap
 import shutil
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -13,9 +12,9 @@ from typing import Final
 
 from dns_node.cluster.replication.recovery_journal import find_journal
 from dns_node.config.cached_settings import read_cached_settings
-from dns_node.diagnostics.errors import DamageError, StoreError
+from dns_node.diagnostics.errors import DamageError
 from dns_node.features.backups.salvage import Salvage, salvage
-from dns_node.store import damaged_files, generation
+from dns_node.store import damaged_files, generation, retention
 from dns_node.store.audit_process import passes_audit
 from dns_node.store.cut_file import FILE_NAME
 from dns_node.store.private_files import sync_directory
@@ -37,14 +36,12 @@ class SoundStore:
 def sound_store(directory: Path, backups: Sequence[Path], rng: Random) -> Iterator[SoundStore]:
     """Yield a store with all that is sound in the data *directory*, whose own store is not changed.
     *backups* are the kept ones, newest first. Raises DamageError if nothing can be saved."""
-    numbers, current = generation.numbers(directory), None
-    with suppress(StoreError):
-        current = generation.current_generation(directory)
-    number = current if current in numbers else max(numbers, default=1)
+    retention.repair_pointer(directory)
+    number = generation.current_generation(directory) or 1
     file = generation.generation_path(directory, number) / FILE_NAME
     if not file.exists():
         raise DamageError(f"{file} is missing")
-    if number == current and _is_sound(file):
+    if passes_audit(file.parent):
         yield SoundStore(directory)
         return
 
@@ -63,19 +60,12 @@ def sound_store(directory: Path, backups: Sequence[Path], rng: Random) -> Iterat
         shutil.rmtree(scratch, ignore_errors=True)
 
 
-def _is_sound(file: Path) -> bool:
-    size_octets = file.stat().st_size
-    if not size_octets or size_octets % mmap.PAGESIZE:
-        return False
-    return passes_audit(file.parent)  # A damaged meta page can cause any failure.
-
-
 def install(store: SoundStore, directory: Path) -> Path:
     """Make the salvaged *store* that of the data *directory*, and return where the damaged one is
     kept. Raises OSError and StoreError."""
     kept = damaged_files.set_aside(directory, generation.store_directory(directory))
     for path in filter(Path.is_dir, kept.iterdir()):
         sync_directory(path)
-    generation.adopt(directory, generation.generation_path(store.directory, 1))
-    generation.remove_others(directory)
+    number = generation.adopt(directory, generation.generation_path(store.directory, 1))
+    retention.retire_others(directory, generation.generation_path(directory, number))
     return kept

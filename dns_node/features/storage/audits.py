@@ -5,7 +5,7 @@ import os
 from typing import Any, Final
 
 from dns_node.cluster.event import Event
-from dns_node.cluster.replication.replica import Replica
+from dns_node.cluster.members.local_member import LocalMember
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
@@ -28,8 +28,8 @@ _log = logging.getLogger("dns_node.disk")
 class Audits:
     """Audits the store in a child process, and marks it as damaged or sound."""
 
-    def __init__(self, reactor: Any, api: NodeApi, replica: Replica):
-        self._seconds, self._api, self._replica = reactor.seconds, api, replica
+    def __init__(self, reactor: Any, api: NodeApi, member: LocalMember):
+        self._seconds, self._api, self._member = reactor.seconds, api, member
         self._due_s, self._again_s = self._seconds() + FIRST_S, AGAIN_S_FIRST
         self._crash_s = float("-inf")
         self._process: AuditProcess | None = None
@@ -65,11 +65,12 @@ class Audits:
         _log.debug("the audit of the store took %.1f s", self._seconds() - began_s)
         if findings:
             tables.damage.report(findings[0].text)
-        elif tables is self._damaged and not self._replica.is_repairing:
+        elif tables is self._damaged and not self._member.replica.is_repairing:
             tables.damage.first = ""
         self._findings, self._damaged = findings, tables if tables.damage.first else None
         if self._damaged is None:
             self._due_s, self._again_s = self._seconds() + EVERY_S, AGAIN_S_FIRST
+            self._member.retire_old_stores()  # A crash may have left one behind.
         else:
             self._due_s = self._seconds() + self._again_s
             self._again_s = min(2 * self._again_s, AGAIN_S_MAX)

@@ -228,7 +228,8 @@ class NodeProcess:
         return self._exit_status
 
     async def _start(self) -> None:
-        damage = await self._open_store()
+        is_suspect = has_crashed(self._last_returncode) or self._last_returncode == EXIT_DAMAGED
+        damage = await self._open_store(is_suspect)
         self._reactor.addReader(self._supervisor)
         self._workers.start(self._reactor)
         if damage:
@@ -253,16 +254,16 @@ class NodeProcess:
         if self._launch.join is not None:
             await self._member.join(self._launch.join.member, self._launch.join.token)
 
-    async def _open_store(self) -> str:
-        """Open journal and store. If the store is unusable, return its damage."""
-        was_crash = has_crashed(self._last_returncode)
-        if was_crash or self._last_returncode == EXIT_DAMAGED:
+    async def _open_store(self, is_suspect: bool = True) -> str:
+        """Open journal and store; one that *is_suspect* is audited first. If the store is unusable,
+        return its damage."""
+        if is_suspect:
             with contextlib.suppress(StoreError):
                 data_dir = Path(self._launch.node.data_dir)
                 if damage := await find_damage(data_dir, self._world, self._reactor):
                     return damage
         try:
-            self._member.open(has_crashed=was_crash)
+            self._member.open(has_crashed=has_crashed(self._last_returncode))
         except DamageError as error:
             return error.what
         return ""
@@ -277,7 +278,7 @@ class NodeProcess:
             watchdog.clock = self._reactor
             watchdog.start(interval_s)
         self._open_listeners()
-        await rescue.run()
+        await rescue.run(self._open_store)
         self._restart(EXIT_REPAIRED)
 
     def _give_up_store(self, error: DamageError) -> None:

@@ -3,7 +3,7 @@
 import pytest
 
 from dns_node.store.damaged_files import kept_versions
-from dns_node.store.generation import REPLACED
+from dns_node.store.retention import REPLACED
 from tests.end_to_end.damage.harms import PAGE_OCTETS, overwrite, replace_octets
 from tests.end_to_end.damage.trials import DEADLINE_S, PLAIN, SIGNED, Trials
 from tests.end_to_end.waiting import eventually

@@ -103,24 +103,31 @@ def test_the_node_becomes_a_cluster_of_one_with_all_that_its_journal_has(node):
     assert identity.cluster_uuid in "\n".join(lines)
 
 
-@pytest.mark.parametrize("step", ["replay", "reseed", "replace_identity", "begin_journal"])
-def test_an_attempt_that_broke_off_leaves_no_node_that_starts_and_is_made_again(
-    node, monkeypatch, step
-):
-    with monkeypatch.context() as patched:
+def test_a_journal_of_a_newer_release_is_refused_before_anything_is_moved(node):
+    journal = open_journal(node / "journal")
+    journal.add(bytes((REGULAR_TYPE,)) + b"unknown", journal.last_index + 1, 7)
+    journal.close()
+    with pytest.raises(StoreError):
+        recover(place(node), True, world=WORLD)
+    with starting(node):
+        assert open_identity(node).cluster_uuid == CLUSTER
+    assert addresses(node) == [1]
 
-        def crash(*_, **__):
-            raise ZeroDivisionError
 
-        patched.setattr(restoring, step, crash)
-        with pytest.raises(ZeroDivisionError):
-            recover(place(node), True, world=WORLD)
-    for _ in range(2):
-        with pytest.raises(StoreError, match="no journal"), starting(node):
-            pass
-    assert recover(place(node), True, world=WORLD)[1] and addresses(node) == [1, 2, 3]
-    with starting(node) as (machine, _):
-        assert list(machine.members()) == ["0"]
+def test_an_empty_store_is_refused_before_anything_is_moved(node):
+    shutil.rmtree(node / "store")
+    StoreWriter(node).close()
+    for is_agreed in False, True:
+        with pytest.raises(InputError, match="dns-node restore"):
+            recover(place(node), is_agreed, world=WORLD)
+    assert (node / "journal").exists()
+
+
+def test_a_second_recovery_keeps_the_journal_of_the_first(node):
+    recover(place(node), True, world=WORLD)
+    first = (node / "journal.before-recover/data.mdb").read_bytes()
+    recover(place(node), True, world=WORLD)
+    assert first in [path.read_bytes() for path in node.rglob("data.mdb")]
 
 
 def test_a_store_whose_rows_do_not_fit_its_digest_is_said_to_be_damaged(node):
