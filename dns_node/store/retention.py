@@ -113,8 +113,7 @@ def retire_others(data_directory: Path, audited: Path) -> None:
 
 
 def _supersedes(new: _Position, old: _Position) -> bool:
-    is_earlier = old.cluster == new.cluster and (0, 0) < old.applied <= new.applied
-    return is_earlier or old.applied == (0, 0)
+    return old.cluster in (b"", new.cluster) and (0, 0) <= old.applied <= new.applied
 
 
 def prune(data_directory: Path, name: str, count: int = VERSIONS_MAX) -> None:

@@ -17,6 +17,7 @@ class Turn(msgspec.Struct, array_like=True):
     ahead_s: float
     cut_ports: tuple[int, ...]
     signals: list[int]
+    reports_files: bool
 
 
 class Pause(msgspec.Struct, tag=True, array_like=True):
@@ -37,6 +38,12 @@ class Kill(msgspec.Struct, tag=True, array_like=True):
 
     pid: int
     number: int
+
+
+class ChangeFile(msgspec.Struct, tag=True, array_like=True):
+    """Announces a call that creates, moves or deletes a file. *call* has its name and its path."""
+
+    call: str
 
 
 class Link:

@@ -18,13 +18,14 @@ import msgspec
 from dns_node.system.launch import START_VARIABLE, read_start
 from tests.simulator import namespace
 from tests.simulator.child import Program
-from tests.simulator.link import Kill, Link, Pause, Start, Turn
+from tests.simulator.link import ChangeFile, Kill, Link, Pause, Start, Turn
 from tests.simulator.scheduler import Scheduler
 from tests.simulator.streams import Pipe
 from tests.simulator.world import SimulatedWorld
 
 START_S = 0.02, 0.5
 """The range of the time that a process needs to start."""
+FILE_EVENTS = "os.link", "os.mkdir", "os.remove", "os.rename", "os.rmdir", "os.truncate"
 
 
 class _Process:
@@ -35,6 +36,7 @@ class _Process:
         rng = random.Random(seed)
         self.scheduler = Scheduler(rng, select.epoll.fromfd(epoll), self._pause)
         self.world = SimulatedWorld(self, self.scheduler, rng)
+        self._reports_files = False
 
     def _call(self, request, descriptors=()):
         self._link.send(request, descriptors)
@@ -47,6 +49,7 @@ class _Process:
         turn = self._call(Pause(due_s))
         self.scheduler.now_s, self.world.clock.ahead_s = turn.now_s, turn.ahead_s
         self.world.cut_off(turn.cut_ports)
+        self._reports_files = turn.reports_files
         for number in turn.signals:
             signal.raise_signal(number)
         return turn.now_s
@@ -56,6 +59,13 @@ class _Process:
 
     def kill(self, pid, number):
         self._call(Kill(pid, number))
+
+    def report_file(self, event: str, arguments: tuple) -> None:
+        """An audit hook, which lets the machine crash before any change of a directory."""
+        if self._reports_files and (
+            event in FILE_EVENTS or (event == "open" and arguments[2] & os.O_CREAT)
+        ):
+            self._call(ChangeFile(f"{event} {arguments[0]}"))
 
 
 def _is_local(host: str | bytes | None) -> bool:
@@ -100,6 +110,7 @@ def main(_real_world) -> int:
     random.seed(start["seed"])
     gc.collect()
     sys.addaudithook(_confine_network)
+    sys.addaudithook(process.report_file)
     for number in program.ignored_signals:
         signal.signal(number, signal.SIG_IGN)
     sys.stdin = io.TextIOWrapper(io.BufferedReader(Pipe(scheduler, 0)))

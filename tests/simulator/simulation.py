@@ -15,7 +15,7 @@ import msgspec
 
 from tests.fork_server import SIMULATED, ForkedProcess
 from tests.simulator.child import Child, Program
-from tests.simulator.link import Kill, Link, Pause, Start, Turn
+from tests.simulator.link import ChangeFile, Kill, Link, Pause, Start, Turn
 from tests.simulator.scheduler import Scheduler
 from tests.simulator.world import SimulatedWorld
 
@@ -33,6 +33,8 @@ class Machine:
     """How wrong its Unix time is."""
     cut_ports: tuple[int, ...] = ()
     """The TCP ports that it can't reach."""
+    crashes_before: Callable[[str], bool] | None = None
+    """Gets each `ChangeFile.call`. If it returns true, all processes are killed at that point."""
 
 
 @dataclass(slots=True, eq=False)
@@ -117,7 +119,7 @@ class Simulation:
             process.fork = ForkedProcess(
                 SIMULATED, passed, start=start, cwd=program.cwd, environment=program.environment
             )
-        process.pid, process.link = process.fork.pid, Link(near, Pause | Start | Kill)
+        process.pid, process.link = process.fork.pid, Link(near, Pause | Start | Kill | ChangeFile)
         process.due_s = process.link.receive()[0].due_s
         self._processes.append(process)
         self._poll.register(process.epoll, select.POLLIN)
@@ -165,12 +167,20 @@ class Simulation:
 
     def _give_turn(self, process: Process) -> None:
         machine, signals, process.signals = process.machine, process.signals, []
-        process.link.send(Turn(self.now_s, machine.ahead_s, machine.cut_ports, signals))
+        crashes = machine.crashes_before
+        turn = Turn(self.now_s, machine.ahead_s, machine.cut_ports, signals, bool(crashes))
+        process.link.send(turn)
         while True:
             match process.link.receive():
                 case Pause(due_s), _:
                     process.due_s = 0.0 if process.signals else due_s
                     return
+                case ChangeFile(call), _:
+                    if crashes(call):
+                        for each in self.processes(machine):
+                            self.kill(each.pid)
+                        return
+                    process.link.send(0)
                 case Kill(pid, number), _:
                     self.kill(pid, number)
                     process.link.send(0)

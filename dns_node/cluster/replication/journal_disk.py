@@ -48,8 +48,8 @@ END = b"end"
 """The key in ``meta`` of the last entry's (term, index), which survives damage to the entry."""
 
 AWAY = (
-    "Move the data directory away and let the node join again. If there is no other voter, run "
-    "dns-node recover --force-new-cluster instead."
+    "If the other voters have a leader, move the data directory away and let the node join again. "
+    "Otherwise run dns-node recover --force-new-cluster on the voter with the highest revision."
 )
 
 _DAMAGE = (*BAD_PAGE, lmdb.NotFoundError, lmdb.PanicError, msgspec.DecodeError, struct.error)

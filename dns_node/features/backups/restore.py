@@ -335,10 +335,10 @@ def _damage_warning(snapshot: LmdbSnapshot, store: SoundStore, journal: OldJourn
             losses.append(f"the changes after entry {last} are LOST")
         losses = losses or ["all its rows can be saved"]
         lines = [f"  The store is DAMAGED: {loss}." for loss in losses]
-        if store.salvaged.is_severe:
-            lines.append("  If you have a recent backup, dns-node restore may lose less.")
     if not journal.is_whole:
         lines.append(f"  The journal can't be verified: any changes after entry {last} are LOST.")
+    if not journal.is_whole or (store.salvaged and store.salvaged.is_severe):
+        lines.append("  If you have a recent backup, dns-node restore may lose less.")
     return lines
 
 
