@@ -173,6 +173,7 @@ PLANS = {
     ),
     "guides/monitoring.md": Plan(
         before={"$ curl -s http://192.0.2.1:9153": TOKEN},
+        checked={"ctl WEBHOOK test": Check("Discord can't be reached")},
         left_out={
             '{"node": "0", "subject"': SHOWN,
             "rest_command:": "test_home_assistant.py has it",
