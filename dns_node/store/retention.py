@@ -14,6 +14,7 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.store import damaged_files, generation, layout
 from dns_node.store.cut_file import FILE_NAME
 from dns_node.store.lmdb_pages import Pages
+from dns_node.store.reader import LmdbReader
 from dns_node.store.sound_rows import MALFORMED
 
 REPLACED: Final = "replaced-store"
@@ -94,16 +95,19 @@ def keep_damaged(data_directory: Path) -> None:
         raise StoreError(f"cannot set the damaged store aside: {error.strerror}.") from error
 
 
-def retire_others(data_directory: Path, audited: Path) -> None:
-    """Make *audited*, the generation in use, the only one. Delete the others that it supersedes,
-    and set the rest aside. Raises StoreError."""
-    _correct_pointer(data_directory, int(audited.name))
+def retire_others(data_directory: Path, audited: LmdbReader) -> None:
+    """Make the *audited* generation, which is in use, the only one. Delete the others that it
+    supersedes, and set the rest aside. Raises StoreError."""
+    with audited:
+        meta = audited.meta()
+    own = _Position((meta.applied_term, meta.applied_index), meta.cluster_uuid.encode())
+    _correct_pointer(data_directory, int(audited.path.name))
     try:
         for number in generation.numbers(data_directory):
-            if (path := generation.generation_path(data_directory, number)) == audited:
+            if (path := generation.generation_path(data_directory, number)) == audited.path:
                 continue
             is_set_aside = not (file := path / FILE_NAME).exists() or file.stat().st_nlink > 1
-            if is_set_aside or _supersedes(_read_position(audited), _read_position(path)):
+            if is_set_aside or _supersedes(own, _read_position(path)):
                 shutil.rmtree(path, ignore_errors=True)
             else:
                 kept = damaged_files.move_aside(data_directory, path, UNUSED)

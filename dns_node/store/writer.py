@@ -255,7 +255,7 @@ class StoreWriter:
                 tables.close()
         self._old.clear()
         if not self._tables.damage.first:
-            retention.retire_others(self._data_directory, self.path)
+            retention.retire_others(self._data_directory, self.reader())
 
     def close(self) -> None:
         """Close the store."""

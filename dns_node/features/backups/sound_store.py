@@ -3,7 +3,7 @@ otherwise one that is salvaged from it."""
 
 import shutil
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -18,6 +18,7 @@ from dns_node.store import damaged_files, generation, retention
 from dns_node.store.audit_process import passes_audit
 from dns_node.store.cut_file import FILE_NAME
 from dns_node.store.private_files import sync_directory
+from dns_node.store.reader import LmdbReader
 
 SCRATCH: Final = "salvage"
 BACKUPS_MAX: Final = 3
@@ -66,6 +67,7 @@ def install(store: SoundStore, directory: Path) -> Path:
     kept = damaged_files.set_aside(directory, generation.store_directory(directory))
     for path in filter(Path.is_dir, kept.iterdir()):
         sync_directory(path)
-    number = generation.adopt(directory, generation.generation_path(store.directory, 1))
-    retention.retire_others(directory, generation.generation_path(directory, number))
+    generation.adopt(directory, generation.generation_path(store.directory, 1))
+    with closing(LmdbReader(directory)) as reader:
+        retention.retire_others(directory, reader)
     return kept

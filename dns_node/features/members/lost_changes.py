@@ -94,7 +94,7 @@ class LostChanges:
         raise an alarm."""
         try:
             names = sorted(path.name for path in self._directory.iterdir())
-        except OSError:
+        except FileNotFoundError:
             names = []
         self._member.replica.set_losses(
             tuple(

@@ -14,11 +14,14 @@ from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.operations.codec import NO_OP, REGULAR_TYPE, parse_payload
 from dns_node.cluster.operations.command import compose_entry
 from dns_node.cluster.replication.journal import Journal
+from dns_node.cluster.replication.recovery_journal import begin_journal
 from dns_node.config.cluster_settings import QUIET
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.features.backups import restore as restoring
 from dns_node.features.backups.restore import recover
 from dns_node.store.damaged_files import kept_versions
+from dns_node.store.domain_sets import compose_row, row_name_of
+from dns_node.store.item_edits import ID_PREFIX
 from dns_node.store.writer import StoreWriter
 from dns_node.system import data_directory
 from dns_node.system.privileges import acting_as
@@ -139,6 +142,23 @@ def test_a_store_whose_rows_do_not_fit_its_digest_is_said_to_be_damaged(node):
     writer.close()
     lines, is_done = recover(place(node), False, world=WORLD)
     assert not is_done and any("DAMAGED: zone example.com." in line for line in lines)
+
+
+def test_settings_of_every_kind_are_saved_without_their_checksums(tmp_path):
+    settings = {
+        row_name_of("example.net"): compose_row({"example.net": "@far"}),
+        ID_PREFIX + "a": "1",
+    }
+    with store_in(tmp_path) as store:
+        store.do(add("www.example.com A 192.0.2.1"), candidates=EXAMPLE)
+        with store.writer.begin() as transaction:
+            transaction.put_settings(settings)
+        with (tables := store.writer.tables).map.write() as transaction:
+            transaction.drop(tables.checksums, delete=False)
+    begin_journal(tmp_path, "0", 2, 1, WORLD.rng)
+    assert recover(place(tmp_path), True, world=WORLD)[1] and kept_versions(tmp_path, "store")
+    with reading(tmp_path) as snapshot:
+        assert {name: snapshot.setting(name) for name in settings} == settings
 
 
 def test_a_node_starts_whose_last_election_brought_no_entry(node):

@@ -5,6 +5,7 @@ import os
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from dns_node.cluster.members.identity import open_identity
 from dns_node.cluster.members.node_key import open_key
@@ -23,7 +24,7 @@ from dns_node.features.backups import restore as restoring
 from dns_node.store.domain_sets import compose_row, find_set, row_name_of
 from dns_node.store.reader import LmdbReader
 from dns_node.store.reseed import GAP_MAX, GAP_MIN, Seed, known_serials, reseed
-from dns_node.store.rows import Member
+from dns_node.store.rows import AccountRow, LoginSession, Member, StoredLink
 from dns_node.wire.names import parse_name, spell_name
 from dns_node.wire.rrtypes import CNAME
 from dns_node.wire.soa import is_later, serial_after, with_serial
@@ -127,6 +128,17 @@ def test_domain_sets_are_restored(tmp_path, keys):
     restore(str(backup_of(tmp_path / "old", tmp_path / "b")), place(tmp_path / "new"), None, keys)
     with reading(tmp_path / "new") as snapshot:
         assert find_set(snapshot.setting, "example.net") == "@far"
+    assert is_sound(tmp_path / "new")
+
+
+def test_links_and_sessions_end_but_the_account_stays(tmp_path):
+    account = AccountRow("", ("zones",), password="hash")
+    used = replace(account, links=(StoredLink("a", NOW_MS),), sessions=(LoginSession("b", NOW_MS),))
+    with store_in(tmp_path / "old") as store, store.writer.begin() as transaction:
+        transaction.put_account("anna", used)
+    restore(str(backup_of(tmp_path / "old", tmp_path / "b")), place(tmp_path / "new"), None)
+    with reading(tmp_path / "new") as snapshot:
+        assert snapshot.accounts() == [("anna", account)]
     assert is_sound(tmp_path / "new")
 
 

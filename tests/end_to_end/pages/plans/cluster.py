@@ -173,8 +173,9 @@ PLANS = {
     ),
     "guides/monitoring.md": Plan(
         before={"$ curl -s http://192.0.2.1:9153": TOKEN},
-        checked={"ctl WEBHOOK test": Check("Discord can't be reached")},
         left_out={
+            "$ ctl SETTINGS alarms.webhook": "Discord can't be reached",
+            "$ ctl WEBHOOK test": "Discord can't be reached",
             '{"node": "0", "subject"': SHOWN,
             "rest_command:": "test_home_assistant.py has it",
             "rule_files:": FOR_ANOTHER_PROGRAM,
@@ -199,6 +200,7 @@ PLANS = {
         left_out={
             "import pytest": "tests/end_to_end/test_simulated_time.py has it",
             ".venv/bin/python -m tests.driver": "tests/driver/test_driver.py has it",
+            ".venv/bin/python -m tests.end_to_end": "tests/end_to_end/damage has it",
         },
     ),
     "development/replication-simulation.md": Plan(

@@ -36,6 +36,7 @@ PLANS = {
         },
         after={"dig @192.0.2.53": "systemctl stop named"},
         configured=('"zone_files"',),
+        left_out={"warning: conflict": SHOWN, '"zone_files": [{"file": "parked': SHOWN},
     ),
     "guides/records.md": Plan(
         after={"ctl SETTINGS round_robin": "ctl SETTINGS round_robin default"}
@@ -55,6 +56,7 @@ PLANS = {
             "ctl SETTINGS >settings.txt": "ctl -c other-cluster.json SETTINGS | cmp settings.txt"
         },
         typed_into={"ADD: www": "ctl -", "REPLACE: zone=": "ctl -"},
+        left_out={"The script on standard input": SHOWN},
     ),
     "guides/delegations.md": Plan(
         before={
