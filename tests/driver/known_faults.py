@@ -21,11 +21,6 @@ class KnownFault:
 
 
 KNOWN_FAULTS = {
-    "the alarm about a disk that went back in time never ends": KnownFault(
-        "every alarm ends",
-        Plan([["roll_back_disk", 1], ["roll_back_disk", 2]], nodes=3),
-        '"roll_back_disk"',
-    ),
     "the last of many secondary zones are never refreshed": KnownFault(
         "copies are complete",
         Plan([["follow_primary", 0, 0, 1200, 10]]),

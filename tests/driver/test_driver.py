@@ -58,6 +58,7 @@ FIXED = {
         ],
         file_zones=(*FILE_ZONES, "parked.example"),
     ),
+    "disks go back in time": Plan([["roll_back_disk", 1], ["roll_back_disk", 2]], nodes=3),
     "a cluster with every kind of data is exported": Plan(
         [
             *(["say", 0, line, -1] for line in EVERY_KIND),

@@ -381,7 +381,7 @@ class Cluster:
                     self.promises.check_node(node, host.replica)
                     if self.oracle.may_fork:
                         memory = host.replica.memory
-                        self.told |= memory.find_alarms(host.replica.losses).keys()
+                        self.told |= memory.find_alarms().keys()
         self.on_turn()
         if self.oracle.problem:
             raise Violation(self.oracle.problem)

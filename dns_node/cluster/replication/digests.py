@@ -35,40 +35,36 @@ class Digests:
         self.newest = (0, b"")
         self.note(own)
 
-    def note(self, own: Iterable[Digest]) -> list[str]:
-        """Record this store's latest digests; return alarm texts for newly found mismatches."""
+    def note(self, own: Iterable[Digest]) -> None:
+        """Record this store's latest digests, and compare those that have waited for them."""
         for index, digest in own:
             self._own[index] = digest
             self.newest = index, digest
         while len(self._own) > REMEMBERED:
             del self._own[next(iter(self._own))]
-        due = [node for node, (index, _) in self._ahead.items() if index <= self.newest[0]]
-        return [text for node in due if (text := self._compare(node, self._ahead.pop(node)))]
+        for node in [node for node, (index, _) in self._ahead.items() if index <= self.newest[0]]:
+            self._compare(node, *self._ahead.pop(node))
 
-    def hear(self, node: str, index: int, digest: bytes) -> str:
-        """Compare a digest received from *node*; return the alarm text for a new mismatch, else
-        ''."""
+    def hear(self, node: str, index: int, digest: bytes) -> None:
+        """Compare a digest received from *node*, as soon as this store has applied *index*."""
         if index > self.newest[0]:
             self._ahead[node] = index, digest
-            return ""
-        return self._compare(node, (index, digest))
+        else:
+            self._compare(node, index, digest)
 
-    def keep(self, nodes: Iterable[str]) -> None:
-        """Forget all nodes except *nodes*, which are the current members."""
-        for node in (self.alarms.keys() | self._ahead.keys()) - set(nodes):
-            self.alarms.pop(node, None)
-            self._ahead.pop(node, None)
+    def forget(self, node: str) -> None:
+        """Forget the digests of *node*."""
+        self.alarms.pop(node, None)
+        self._ahead.pop(node, None)
 
-    def _compare(self, node: str, theirs: Digest) -> str:
-        index, digest = theirs
+    def _compare(self, node: str, index: int, digest: bytes) -> None:
         own = self._own.get(index)
         if own is None:
-            return ""
+            return
         if own == digest:
             self.alarms.pop(node, None)
-            return ""
-        is_new = node not in self.alarms
-        self.alarms[node] = text = AlarmText(
+            return
+        self.alarms[node] = AlarmText(
             f"the store of node {node} differs from this one: after entry {index} its digest is "
             f"{digest.hex()[:16]}, here it is {own.hex()[:16]}. One of them is damaged: compare "
             "STATUS on all nodes, move the damaged node's data directory away and let it rejoin.",
@@ -76,4 +72,3 @@ class Digests:
             " so one of them is damaged. Find the node that differs from all others, move its data "
             "directory away, and let it join again.",
         )
-        return text if is_new else ""

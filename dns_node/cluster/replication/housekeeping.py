@@ -37,8 +37,7 @@ class Housekeeping:
         parts.consensus.measure_distance()
         self._remember()
         self._compact_log()
-        if parts.memory.look(parts.journal, now_s):
-            parts.reports.remind_all()
+        parts.memory.look(parts.journal, now_s)
         parts.reports.broadcast_progress()
         parts.reports.repeat(is_resting)
         parts.progress.check_waits()

@@ -27,6 +27,7 @@ from dns_node.cluster.replication.raft_messages import (
     parse_envelope,
     parse_message,
 )
+from dns_node.cluster.replication.reports import GREETING
 from dns_node.cluster.replication.round_trips import RoundTrips
 
 RECEIVING = "receiving"
@@ -173,12 +174,11 @@ class Incoming:
             case "roster":
                 self._permissions.take_roster(node, body, envelope.applied_term)
             case "memory":
-                parts.reports.repeat_storage(node)  # The peer may have been closed for a while.
+                parts.reports.resend(node, storage_health.KIND)  # Older releases don't greet.
                 reminder = parse_reminder(body)
                 if parts.journal.gap is not None:  # The loss is known, and is not a rollback.
                     reminder = replace(reminder, term=0, index=0)
-                if parts.memory.take_reminder(node, reminder, parts.journal):
-                    parts.reports.remind_all()
+                parts.memory.take_reminder(node, reminder, parts.journal)
             case "status":
                 parts.reports.take(node, body)
                 parts.reports.broadcast_progress()
@@ -191,6 +191,8 @@ class Incoming:
                 self._proposer.on_forward(node, body)
             case "refusal":
                 self._proposer.on_refusal(node, body)
+            case _ if kind == GREETING:
+                parts.reports.resend(node, "memory", "status", storage_health.KIND)
             case _ if kind == RECEIVING:
                 self._note_transfer(node)
             case _ if kind == QUESTION:

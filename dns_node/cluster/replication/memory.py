@@ -34,7 +34,7 @@ from dns_node.diagnostics.alarm_text import AlarmText
 
 START_S = 1.0
 SHOWN_S = 3600.0
-"""Time for which a node keeps reporting a disk rollback after it has caught up again."""
+"""Time for which a disk rollback is still shown after its node has caught up."""
 
 Mark = tuple[int, int]
 """(term, index) of a log entry. Tuple comparison matches Raft's "more up-to-date" order."""
@@ -150,10 +150,16 @@ class VoterMemory:
         """The latest term that had begun before this node started."""
         self.known: Mark = self._find_known()
         """The furthest entry that is known to be committed."""
-        self.rollback: DiskRollback | None = None
-        self._whole_s = 0.0
-        self.reminders: dict[str, Reminder] = {}
-        """The last reminder from each peer, which includes the state of that peer's disk."""
+        self._rollbacks: dict[str, DiskRollback] = {}
+        """The rollbacks of this node's disk and of the other voters' disks."""
+        self._since_s: dict[tuple[str, DiskRollback], float] = {}
+        self.losses: dict[str, tuple[LostRevisions, ...]] = {own: ()}
+        """The lost changes that this node and the other voters keep in backups."""
+
+    @property
+    def rollback(self) -> DiskRollback | None:
+        """The rollback of this node's own disk, if there was one recently."""
+        return self._rollbacks.get(self._own)
 
     def table(self) -> dict[str, Remembered]:
         """Return each voter's key fingerprint and confirmed log positions, for the journal to
@@ -187,58 +193,52 @@ class VoterMemory:
             self.known = max(self.known, mark)
 
     def keep(self, voters: Mapping[str, str]) -> None:
-        """Forget the acknowledged log positions of nodes that were removed or have a new key.
+        """Forget the log positions and the reports of nodes that were removed or have a new key.
         *voters* maps the current voters to their key fingerprints."""
-        for marks in (self._marks, self._own_marks):
-            for node in list(marks):
+        for by_node in (self._marks, self._own_marks, self._rollbacks, self.losses):
+            for node in by_node.keys() - {self._own}:
                 known = self._keys.get(node, "")
                 if node not in voters or (known and voters[node] and known != voters[node]):
-                    del marks[node]
+                    del by_node[node]
         self._keys = {node: key or self._keys.get(node, "") for node, key in voters.items()}
         self.known = self._find_known()
-        for node in self.reminders.keys() - voters.keys():
-            del self.reminders[node]
 
-    def remind(self, node: str, losses: tuple[LostRevisions, ...]) -> bytes:
+    def remind(self, node: str) -> bytes:
         """Return an encoded `Reminder` for *node*, with the last entry that *node* has confirmed
         and the state of this node's own disk."""
         mark = self._marks.get(node, NOTHING)
-        return _encoder.encode(Reminder(*mark, self.rollback, losses))
+        return _encoder.encode(Reminder(*mark, self.rollback, self.losses[self._own]))
 
-    def take_reminder(self, node: str, reminder: Reminder, log: Log) -> bool:
-        """Handle *reminder*, in which *node* reports how far this node has confirmed the log.
-        Return whether it reveals a new rollback of this node's disk."""
-        self.reminders[node] = reminder
+    def take_reminder(self, node: str, reminder: Reminder, log: Log) -> None:
+        """Handle *reminder*, in which *node* reports on its disk, and on how far this node has
+        confirmed the log. That may reveal a rollback of this node's disk."""
+        self.losses[node] = reminder.losses
+        self._rollbacks.pop(node, None)
+        if reminder.rollback is not None:
+            self._rollbacks[node] = reminder.rollback
         mark = reminder.term, reminder.index
         if mark <= self._given_up or is_held(mark, log):
-            return False
-        is_new = self.rollback is None or self.rollback.confirmed < reminder.index
+            return
         self._own_marks[node] = max(mark, self._own_marks.get(node, NOTHING))
         self.known = max(self.known, mark)
-        if is_new:
+        if self.rollback is None or self.rollback.confirmed < reminder.index:
             found = log.last_index if self.rollback is None else self.rollback.found
-            self.rollback = DiskRollback(reminder.index, found)
-        return is_new
+            self._rollbacks[self._own] = DiskRollback(reminder.index, found)
 
     def give_up(self, mark: Mark) -> None:
         """Record that this node discards its diverged log, which ends at *mark*. The missing
         entries are then not mistaken for a disk rollback."""
         self._given_up = mark
 
-    def look(self, log: Log, now_s: float) -> bool:
-        """Update the rollback state; return True if this node has just regained all entries that
-        its disk had lost."""
-        if self.rollback is None:
-            return False
-        if self.rollback.is_whole:
-            if now_s - self._whole_s > SHOWN_S:
-                self.rollback = None
-            return False
-        if not self.may_campaign(log):
-            return False
-        self.rollback = msgspec.structs.replace(self.rollback, is_whole=True)
-        self._whole_s = now_s
-        return True
+    def look(self, log: Log, now_s: float) -> None:
+        """Note whether this node has regained all entries that its disk had lost, and forget the
+        rollbacks that have been shown for `SHOWN_S`, even if their nodes are silent."""
+        if self.rollback is not None and self.may_campaign(log):
+            self._rollbacks[self._own] = msgspec.structs.replace(self.rollback, is_whole=True)
+        self._since_s = {each: self._since_s.get(each, now_s) for each in self._rollbacks.items()}
+        for (node, rollback), since_s in self._since_s.items():
+            if rollback.is_whole and now_s - since_s > SHOWN_S:
+                del self._rollbacks[node]
 
     def may_campaign(self, log: Log) -> bool:
         """Return whether this node may stand for election: *log* must include every entry known to
@@ -289,20 +289,14 @@ class VoterMemory:
     def rolled_back_nodes(self) -> frozenset[str]:
         """Return the nodes that have not recovered from a disk rollback, and so don't count towards
         a majority."""
-        rollbacks = {node: each.rollback for node, each in self.reminders.items()}
-        rollbacks[self._own] = self.rollback
-        return frozenset(n for n, each in rollbacks.items() if each and not each.is_whole)
+        return frozenset(node for node, each in self._rollbacks.items() if not each.is_whole)
 
-    def find_alarms(self, losses: tuple[LostRevisions, ...]) -> dict[str, str]:
-        """Return alarm texts about disk rollbacks and lost changes on all voters, by subject.
-        *losses* are this node's own."""
-        own = Reminder(0, 0, self.rollback, losses)
-        found = {}
-        for node, each in sorted((self.reminders | {self._own: own}).items()):
-            if each.rollback is not None:
-                found[f"disk of {node}"] = describe_rollback(node, each.rollback)
-            if each.losses:
-                found[f"changes of {node}"] = describe_losses(node, each.losses)
+    def find_alarms(self) -> dict[str, str]:
+        """Return alarm texts about disk rollbacks and lost changes on all voters, by subject."""
+        found = {f"disk of {n}": describe_rollback(n, each) for n, each in self._rollbacks.items()}
+        for node, each in self.losses.items():
+            if each:
+                found[f"changes of {node}"] = describe_losses(node, each)
         return found
 
 

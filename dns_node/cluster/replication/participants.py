@@ -50,6 +50,9 @@ class Participants:
         roles = {node: role for node, (_, role) in members.items()}
         parts.progress.take_members(roles or dict.fromkeys(voters, "voter"))
         is_changed = members != permissions.members
+        for node, (fingerprint, _) in permissions.members.items():
+            if node not in members or members[node][0] != fingerprint:
+                parts.reports.digests.forget(node)
         permissions.members = dict(members)
         table = permissions.table
         parts.memory.keep({node: table.get(node, ("", ""))[0] for node in voters})

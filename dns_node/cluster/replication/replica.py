@@ -296,6 +296,7 @@ class Replica:
         self.memory = VoterMemory(
             self.node, self.journal.marks, self.journal.getCurrentTerm(), self._seconds()
         )
+        self.memory.losses[self.node] = self.losses
         self.leadership = Leadership(self.node)
         self.reports = Reports(
             self.send,
@@ -303,7 +304,6 @@ class Replica:
             self.progress,
             self.memory,
             self.leadership,
-            self.losses,
             self._seconds,
         )
         self._parts = Parts(
@@ -506,11 +506,9 @@ class Replica:
 
     def set_losses(self, losses: tuple[LostRevisions, ...]) -> None:
         """Announce to all peers the revisions that this node applied but the cluster has lost."""
-        if losses != self.losses:
-            self.losses = losses
-            self._ticker.wake()
-            if self.is_open:
-                self.reports.remind_all(losses)
+        self.losses = losses
+        if self.is_open:
+            self.memory.losses[self.node] = losses
 
     def change_voter(self, node: str, is_added: bool) -> "Deferred[str]":
         """On the leader: add or remove one voter; only one change may be pending. The result is ''
@@ -805,7 +803,6 @@ class Replica:
             self._parts,
             self.failure,
             self.proposer.find_obstacle(),
-            self.losses,
             self.forked_from,
             self._round_trips,
             self._seconds(),

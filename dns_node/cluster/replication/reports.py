@@ -1,7 +1,8 @@
 """Status reports that members exchange in addition to Raft messages: applied index, store digest,
 disk state, and known voters."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from functools import partial
 
 import msgspec
 
@@ -10,7 +11,7 @@ from dns_node.cluster.replication import storage_health
 from dns_node.cluster.replication.digests import Digest, Digests
 from dns_node.cluster.replication.leadership import Leadership
 from dns_node.cluster.replication.member_progress import ProgressTracker
-from dns_node.cluster.replication.memory import LostRevisions, VoterMemory
+from dns_node.cluster.replication.memory import VoterMemory
 from dns_node.cluster.replication.peer_permissions import PeerPermissions
 from dns_node.cluster.replication.progress_questions import QUESTION, ProgressQuestions
 from dns_node.cluster.replication.raft_messages import (
@@ -23,6 +24,9 @@ STATUS_EVERY_S = 0.1
 """Minimum interval between a follower's reports to the leader. Changes can be much more frequent,
 and each report costs both nodes about as much as a small change."""
 ROSTER_EVERY_S = 1.0
+POLL_EVERY_S = 2.0
+GREETING = "greeting"
+"""The kind of the frame that asks a peer to report its state again. Older releases ignore it."""
 
 
 class Reports:
@@ -31,6 +35,9 @@ class Reports:
     Besides status reports, it sends *rosters*, which list the voters that this node knows, and
     *reminders*, which tell a peer how much of the log it has confirmed so that it can detect a disk
     rollback. *send(node, kind, body)* returns False when the connection could not accept the frame.
+
+    The state of the disk is compared with what each peer was last told, and is sent if it differs.
+    A node that may have missed such reports asks for them again with a *greeting*.
     """
 
     def __init__(
@@ -40,20 +47,17 @@ class Reports:
         progress: ProgressTracker,
         memory: VoterMemory,
         leadership: Leadership,
-        losses: tuple[LostRevisions, ...],
         seconds: Callable[[], float],
     ):
         self._send, self._seconds = send, seconds
         self._permissions, self._progress, self._memory = permissions, progress, memory
-        self._leadership, self._losses = leadership, losses
+        self._leadership = leadership
         self.digests = Digests()
         self.is_due = False
         """Whether this node's status has changed since its last report to the leader."""
         self._next_s = self._next_roster_s = 0.0
-        self._told_disk_low = False
-        self._unreminded: set[str] = set()
-        """The peers that still have to be sent a reminder with the state of this node's disk."""
-        self._told_storage: dict[str, storage_health.StorageReport] = {}
+        self._told: dict[str, dict[str, object]] = {}
+        """The state that each peer was last sent, by the kind of the frame."""
         self._questions = ProgressQuestions(
             lambda node, body: send(node, QUESTION, body), self._answer, seconds
         )
@@ -71,8 +75,7 @@ class Reports:
         if report is not None:
             low_on_disk = self._progress.low_on_disk
             (low_on_disk.add if report.is_disk_low else low_on_disk.discard)(node)
-            if self.digests.hear(node, report.index, report.digest):
-                self.is_due = True  # The leader compares digests as well.
+            self.digests.hear(node, report.index, report.digest)
         self._questions.answered(node, is_subscribed=bool(report and report.is_subscribed))
 
     def take_question(self, node: str, body: bytes, applied_index: int) -> None:
@@ -86,12 +89,10 @@ class Reports:
 
     def report_to_leader(self) -> None:
         """On a follower: send the leader a status report if the status has changed."""
-        now_s, is_disk_low = self._seconds(), bool(self._progress.disk_alarm)
-        is_due = self.is_due or self._told_disk_low != is_disk_low
-        if is_due and now_s >= self._next_s and (leader := self._leadership.other) is not None:
+        now_s = self._seconds()
+        if self.is_due and now_s >= self._next_s and (leader := self._leadership.other) is not None:
             self._next_s = now_s + STATUS_EVERY_S
             self.is_due = not self._tell(leader)
-            self._told_disk_low = is_disk_low
 
     def broadcast_progress(self) -> None:
         """On the leader: broadcast every member's applied index, if an update is due."""
@@ -101,43 +102,47 @@ class Reports:
             self._progress.check_waits()
 
     def greet(self, node: str) -> None:
-        """Tell the member *node*, which has just connected, how much of the log it has confirmed
-        and which voters this node knows."""
+        """Start reporting to the member *node* from scratch, because it has just connected or this
+        replica has started again."""
+        self._told = {each: self._told.get(each, {}) for each in self._permissions.up} | {node: {}}
         self._remind(node)  # Send this first: the peer's disk may have rolled back.
         self._tell_roster(node)
-        self.repeat_storage(node)
 
-    def repeat_storage(self, node: str) -> None:
-        """Have `tell_storage` send *node* a report even if nothing has changed."""
-        self._told_storage.pop(node, None)
+    def resend(self, node: str, *kinds: str) -> None:
+        """Schedule the reports of *kinds* to *node*, even if nothing has changed."""
+        for kind in kinds:
+            self._told.get(node, {}).pop(kind, None)
+
+    def poll(self, nodes: Iterable[str]) -> None:
+        """Request a status report from each of *nodes*, at most every `POLL_EVERY_S`. Only the
+        leader gets them unasked, but any node that shows an alarm about a peer must see it end."""
+        period = self._seconds() // POLL_EVERY_S
+        for node in filter(self._permissions.up.__contains__, nodes):
+            self._send_changed(node, QUESTION, period, lambda: msgspec.msgpack.encode(0))
 
     def tell_storage(self) -> None:
         """Send the state of this node's storage to the peers that don't know it."""
         report = self._progress.storage.of(self._leadership.node)
-        for node in self._permissions.up:
-            is_new = self._told_storage.get(node) != report
-            if is_new and self._send(node, storage_health.KIND, msgspec.msgpack.encode(report)):
-                self._told_storage[node] = report
-
-    def remind_all(self, losses: tuple[LostRevisions, ...] | None = None) -> None:
-        """Schedule a `Reminder` to every peer, to report the state of this node's disk. *losses*,
-        if given, replaces the reported list of lost changes."""
-        self._losses = self._losses if losses is None else losses
-        self._unreminded.update(self._permissions.up)
+        compose = partial(msgspec.msgpack.encode, report)
+        for node in list(self._permissions.up):
+            self._send_changed(node, storage_health.KIND, report, compose)
 
     def renew_roster(self) -> None:
         """Schedule sending the list of voters to all peers, because the members have changed."""
-        self.digests.keep(self._progress.members)
         self._next_roster_s = 0.0
 
     def repeat(self, is_resting: bool) -> None:
-        """Retry unsent reports on disk rollbacks and, once a second, send the list of voters.
+        """Send each peer the reports that it lacks and, once a second, the list of voters.
 
         While the cluster is idle (*is_resting*), the leader and its followers don't exchange that
         list: they agree already, and heartbeats show that they are alive.
         """
-        for node in self._unreminded & self._permissions.up.keys():
+        is_disk_low = bool(self._progress.disk_alarm)
+        for node in list(self._permissions.up):
+            self._send_changed(node, GREETING, True, bytes)
             self._remind(node)
+            self._send_changed(node, "status", is_disk_low, partial(self._compose_status, node))
+        self.poll(self.digests.alarms)
         now_s = self._seconds()
         if now_s >= self._next_roster_s:
             # Align to whole intervals, which is when an idle replica wakes up.
@@ -150,12 +155,18 @@ class Reports:
     def _role(self) -> str:
         return self._permissions.members.get(self._leadership.node, ("", ""))[1]
 
+    def _send_changed(
+        self, node: str, kind: str, state: object, compose: Callable[[], bytes]
+    ) -> None:
+        """Send *node* a frame of *kind*, unless the last one had the same *state*."""
+        if self._told[node].get(kind) != state and self._send(node, kind, compose()):
+            self._told[node][kind] = state
+
     def _remind(self, node: str) -> None:
-        """Send *node* the last entry that it has confirmed, and the state of this node's disk."""
-        is_told = self._role() not in VOTING or self._send(
-            node, "memory", self._memory.remind(node, self._losses)
-        )
-        (self._unreminded.discard if is_told else self._unreminded.add)(node)
+        """Send *node* the last entry that it has confirmed, if it lacks the state of this disk."""
+        if self._role() in VOTING:
+            state = self._memory.rollback, self._memory.losses[self._leadership.node]
+            self._send_changed(node, "memory", state, partial(self._memory.remind, node))
 
     def _tell_roster(self, node: str) -> None:
         """Send *node* the voters known to this node, in case its member table is outdated."""
@@ -167,13 +178,15 @@ class Reports:
         is_told = self._tell(node)
         if is_told and node == self._leadership.other:
             self._next_s, self.is_due = self._seconds() + STATUS_EVERY_S, False
-            self._told_disk_low = bool(self._progress.disk_alarm)
         return is_told
 
     def _tell(self, node: str) -> bool:
+        return self._send(node, "status", self._compose_status(node))
+
+    def _compose_status(self, node: str) -> bytes:
         report = HealthReport(
             *self.digests.newest,
             bool(self._progress.disk_alarm),
             self._questions.has_subscriber(node),
         )
-        return self._send(node, "status", compose_raft_frame(report))
+        return compose_raft_frame(report)

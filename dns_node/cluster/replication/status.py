@@ -7,7 +7,6 @@ from typing import Final
 from dns_node import __version__
 from dns_node.cluster.replication.log_compaction import LIVE_S, REACH_S
 from dns_node.cluster.replication.member_progress import ProgressTracker
-from dns_node.cluster.replication.memory import LostRevisions
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.peer_permissions import PeerPermissions
 from dns_node.cluster.replication.round_trips import RoundTrips
@@ -99,7 +98,6 @@ def describe(
     parts: Parts,
     failure: str,
     obstacle: str,
-    losses: tuple[LostRevisions, ...],
     forked_from: str | None,
     round_trips: RoundTrips,
     now_s: float,
@@ -155,7 +153,7 @@ def describe(
         alarms={
             **({"disk": progress.disk_alarm} if progress.disk_alarm else {}),
             **{f"store of {other}": w for other, w in parts.reports.digests.alarms.items()},
-            **parts.memory.find_alarms(losses),
+            **parts.memory.find_alarms(),
             **(describe_fork(node, forked_from) if forked_from else {}),
             **(describe_shortage(parts.memory.known[1]) if is_short else {}),
         },

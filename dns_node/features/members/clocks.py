@@ -37,7 +37,7 @@ class ClockWatch:
     def __init__(self, node: str, note: Callable[[Subject, str, str], None]):
         self._node, self._note = node, note
         self._streaks: dict[str, int] = {}
-        self._wrong: dict[str, int] = {}
+        self.wrong: dict[str, int] = {}
         """How far each clock that differs is ahead of cluster time, in milliseconds."""
         self._is_confirmed = True
 
@@ -46,41 +46,41 @@ class ClockWatch:
         time *now_ms*. A member without a reading keeps its previous alarm state."""
         for node in self._streaks.keys() - members.keys():
             del self._streaks[node]
-            self._wrong.pop(node, None)
+            self.wrong.pop(node, None)
             self._note(CLOCK.about(node), "", f"node {node} is no longer a member")
         for node in members.keys() & shown.keys():
             self._evaluate(node, shown[node] - now_ms)
-        if len(shown) > 1 and not self._wrong.keys().isdisjoint(shown):
+        if len(shown) > 1 and not self.wrong.keys().isdisjoint(shown):
             # A clock that was just corrected still counts as wrong, so it must not confirm itself.
-            agreeing = {node: now_ms + self._wrong.get(node, 0) for node in shown}
+            agreeing = {node: now_ms + self.wrong.get(node, 0) for node in shown}
             self._is_confirmed = is_confirmed(now_ms, agreeing, members, 0)
         for node in members:
-            is_blamed = self._is_confirmed and node in self._wrong
+            is_blamed = self._is_confirmed and node in self.wrong
             ended = f"the clock of node {node} is right again"
-            if node in self._wrong:
+            if node in self.wrong:
                 ended = f"it is no longer clear that the clock of node {node} is the wrong one"
-            text = self._text(node, self._wrong[node]) if is_blamed else ""
+            text = self._text(node, self.wrong[node]) if is_blamed else ""
             self._note(CLOCK.about(node), text, ended)
-        is_open = self._wrong and not self._is_confirmed
+        is_open = self.wrong and not self._is_confirmed
         text = self._describe_difference(shown) if is_open else ""
         ended = (
-            "a majority now says which clock is right" if self._wrong else "the clocks agree again"
+            "a majority now says which clock is right" if self.wrong else "the clocks agree again"
         )
         self._note(DIFFERENCE, text, ended)
 
     def _evaluate(self, node: str, ahead_ms: int) -> None:
-        is_known = node in self._wrong
+        is_known = node in self.wrong
         is_wrong = abs(ahead_ms) > (RIGHT_MS if is_known else WRONG_MS)
         streak = self._streaks[node] = 0 if is_wrong == is_known else self._streaks.get(node, 0) + 1
         if streak >= LOOKS:
             self._streaks[node] = 0
         if is_wrong and (is_known or streak >= LOOKS):
-            self._wrong[node] = ahead_ms
+            self.wrong[node] = ahead_ms
         elif streak >= LOOKS:
-            del self._wrong[node]
+            del self.wrong[node]
 
     def _describe_difference(self, shown: Mapping[str, int]) -> str:
-        ahead_ms = dict.fromkeys(shown, 0) | self._wrong
+        ahead_ms = dict.fromkeys(shown, 0) | self.wrong
         order = sorted(ahead_ms, key=lambda node: ahead_ms[node])
         first, last = order[0], order[-1]
         difference_ms = ahead_ms[last] - ahead_ms[first]
@@ -118,6 +118,8 @@ class MemberClocks:
         progress = self._replica.progress
         shown, now = progress.clocks.show(progress.members), progress.read_time()
         self._watch.look(shown, now.ms, progress.members)
+        if self._replica.is_open:
+            self._replica.reports.poll(self._watch.wrong)  # An idle edge talks only to the leader.
         text = describe_set_back(now) if self._signatures.first_expiry_ms() else ""
         if text and not self._is_set_back:
             _log.warning("%s", text)

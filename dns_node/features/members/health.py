@@ -13,13 +13,14 @@ from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.features.members.health_rules import (
     LAG,
     LEADER,
+    MAJORITY,
+    MEMBER,
     Arrivals,
     ClusterState,
     HealthRules,
     describe_end,
     find_conditions,
     follow_leader,
-    is_remote,
     settle,
 )
 from dns_node.features.monitoring.disk_reserve import DiskReserve
@@ -82,9 +83,10 @@ _OF_REPLICA: Final = (
         place=Place("backups"),
         ended="the backup with lost changes on node {} is gone",
     ),
-    DISK.kind,
 )
-"""The kinds of the alarms in `ReplicaStatus`."""
+"""The kinds of the alarms in `ReplicaStatus`, except for `DISK`."""
+_UNKNOWN: Final = (MAJORITY.kind, LEADER.kind, MEMBER, *_OF_REPLICA)
+"""The kinds of the alarms that a node can neither confirm nor end while it is not replicating."""
 
 LOOK_S: Final = 1.0
 
@@ -148,7 +150,8 @@ class HealthMonitor:
         self._is_voter = status.role in ("leader", "follower")
         state = self._cluster_state(status)
         expected = self._arrivals.observe(state, now_s)
-        found = {recognize(subject, _OF_REPLICA): text for subject, text in status.alarms.items()}
+        kinds = *_OF_REPLICA, DISK.kind
+        found = {recognize(subject, kinds): text for subject, text in status.alarms.items()}
         before = self._rules.conditions
         told = {subject: each.text for subject, each in before.items() if each.is_told}
         if (contacts := (state.leader, set(state.missing))) != self._contacts:
@@ -157,7 +160,7 @@ class HealthMonitor:
         if state.leader is None:  # Neither has ended, even if the majority is lost too.
             found |= {subject: text for subject, text in told.items() if subject in (LEADER, LAG)}
         if status.role in ("stopped", "waiting"):
-            found |= {subject: text for subject, text in told.items() if is_remote(subject)}
+            found |= {subject: text for subject, text in told.items() if subject.kind in _UNKNOWN}
         elif self._member.links.clones.is_on_standby:
             pass  # The other members are not lost, and a clone must not be told to recover.
         elif state.members or not expected:  # Voters can't be counted while they found a cluster.

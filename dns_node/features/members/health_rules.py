@@ -191,12 +191,6 @@ def _describe_expiry(state: ClusterState) -> str:
     )
 
 
-def is_remote(subject: Subject) -> bool:
-    """Return whether a condition concerns other nodes. A node that is not replicating cannot
-    re-evaluate these conditions."""
-    return subject.kind in (MAJORITY.kind, LEADER.kind, MEMBER)
-
-
 def describe_absent(
     absent: Sequence[int], starting: Sequence[int], workers: int, serving_s: float
 ) -> str:

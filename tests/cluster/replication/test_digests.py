@@ -22,41 +22,44 @@ def digest(number):
 @given(st.integers(1, 9), st.integers(1, 9))
 def test_a_difference_is_found_whoever_is_ahead(applied, at):
     digests = Digests()
-    alarms = digests.note([(index, digest(index)) for index in range(1, applied + 1)])
-    alarms.append(digests.hear("b", at, digest(99)))
-    alarms += digests.note([(index, digest(index)) for index in range(applied + 1, 10)])
-    assert [alarm for alarm in alarms if alarm] == [digests.alarms["b"]]
+    digests.note([(index, digest(index)) for index in range(1, applied + 1)])
+    digests.hear("b", at, digest(99))
+    digests.note([(index, digest(index)) for index in range(applied + 1, 10)])
+    assert list(digests.alarms) == ["b"]
 
 
 @given(st.integers(1, 9), st.integers(1, 9))
 def test_equal_stores_raise_no_alarm(applied, at):
     digests = Digests()
     digests.note([(index, digest(index)) for index in range(1, applied + 1)])
-    assert not digests.hear("b", at, digest(at))
-    assert not digests.note([(index, digest(index)) for index in range(applied + 1, 10)])
+    digests.hear("b", at, digest(at))
+    digests.note([(index, digest(index)) for index in range(applied + 1, 10)])
     assert not digests.alarms
 
 
-def test_an_alarm_is_told_once_and_ends_when_the_member_agrees_or_is_gone():
+def test_an_alarm_lasts_until_the_member_agrees_or_is_gone():
     digests = Digests()
     digests.note([(1, digest(1)), (2, digest(2))])
-    alarm = digests.hear("b", 1, digest(7))
+    digests.hear("b", 1, digest(7))
+    alarm = digests.alarms["b"]
     assert "node b differs" in alarm
     assert "entry 1" in alarm
-    assert not digests.hear("b", 2, digest(7))
+    digests.hear("b", 2, digest(7))
     assert digests.alarms
     digests.hear("b", 2, digest(2))
     assert not digests.alarms
     digests.hear("b", 1, digest(7))
-    digests.keep(["c"])
+    digests.forget("b")
     assert not digests.alarms
 
 
 def test_what_is_forgotten_is_not_compared():
     digests = Digests()
     digests.note((index, digest(index)) for index in range(1, REMEMBERED + 2))
-    assert not digests.hear("b", 1, digest(7))
-    assert digests.hear("b", 2, digest(7))
+    digests.hear("b", 1, digest(7))
+    assert not digests.alarms
+    digests.hear("b", 2, digest(7))
+    assert digests.alarms
 
 
 class TestDigestAlarm(MemberCase):

@@ -31,8 +31,10 @@ def new(own="0", marks=None, term=5):
 
 
 def remind(sender: VoterMemory, receiver: VoterMemory, log=LOG):
-    reminder = parse_reminder(sender.remind(receiver._own, ()))
-    return receiver.take_reminder(sender._own, reminder, log)
+    """Deliver a reminder, and return whether it reveals a new rollback to *receiver*."""
+    before = receiver.rollback
+    receiver.take_reminder(sender._own, parse_reminder(sender.remind(receiver._own)), log)
+    return receiver.rollback != before
 
 
 def hear_all(memory, term=5, mark=(5, 5)):
@@ -66,7 +68,7 @@ def test_changes_are_lost_only_if_no_connected_voter_has_them():
     assert not memory.is_lost(LOG, ("1", "2"))
     forgetful = new("1")
     remind(memory, forgetful)
-    memory.take_reminder("1", parse_reminder(forgetful.remind("0", ())), LOG)
+    memory.take_reminder("1", parse_reminder(forgetful.remind("0")), LOG)
     assert memory.is_lost(LOG, ("1", "2")), "its disk has lost them, too"
 
 
@@ -114,13 +116,14 @@ def test_a_disk_that_went_back_is_noticed_and_counts_again_when_it_is_whole():
     assert memory.rollback == DiskRollback(7, 5)
     assert memory.rolled_back_nodes() == {"0"}
     assert not remind(other, memory), "it is told once"
-    other.take_reminder("0", parse_reminder(memory.remind("1", ())), LOG)
+    other.take_reminder("0", parse_reminder(memory.remind("1")), LOG)
     assert other.rolled_back_nodes() == {"0"}
-    assert list(other.find_alarms(())) == ["disk of 0"]
-    assert not memory.look(LOG, NOW_S)
-    assert memory.look(Log(0, 1, 1, 5, 5, 5, 5), NOW_S)
+    assert list(other.find_alarms()) == ["disk of 0"]
+    memory.look(LOG, NOW_S)
+    assert memory.rolled_back_nodes() == {"0"}
+    memory.look(Log(0, 1, 1, 5, 5, 5, 5), NOW_S)
     assert memory.rolled_back_nodes() == frozenset()
-    assert list(memory.find_alarms(())) == ["disk of 0"]
+    assert list(memory.find_alarms()) == ["disk of 0"]
 
 
 def test_a_disk_in_order_raises_no_alarm():
@@ -129,7 +132,7 @@ def test_a_disk_in_order_raises_no_alarm():
         other.hear("0", 5, mark, NOW_S)
         assert not remind(other, memory)
     assert not remind(new("2"), memory), "who remembers nothing says nothing"
-    assert memory.find_alarms(()) == {}
+    assert memory.find_alarms() == {}
 
 
 def test_a_history_that_was_replaced_is_no_fault_of_the_disk_after_a_restart_either():
@@ -186,9 +189,9 @@ def test_what_a_voter_has_said_is_forgotten_when_it_is_removed():
 
 def test_lost_changes_are_an_alarm_on_every_node():
     memory, other = new("0"), new("1")
-    losses = (LostRevisions(3, 5, "/x/revisions-3-to-5.backup"),)
-    other.take_reminder("0", parse_reminder(memory.remind("1", losses)), LOG)
-    assert list(memory.find_alarms(losses)) == list(other.find_alarms(())) == ["changes of 0"]
+    memory.losses["0"] = (LostRevisions(3, 5, "/x/revisions-3-to-5.backup"),)
+    other.take_reminder("0", parse_reminder(memory.remind("1")), LOG)
+    assert list(memory.find_alarms()) == list(other.find_alarms()) == ["changes of 0"]
 
 
 @pytest.mark.parametrize("octets", [b"", b"\xc0", b"\x92\x01\xa1x", b"\x92\x01\xff"])

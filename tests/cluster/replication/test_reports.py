@@ -23,7 +23,6 @@ class Follower:
             ProgressTracker(FOLLOWER, lambda: self.now_s),
             VoterMemory(FOLLOWER, {}, 1, 0.0),
             Leadership(FOLLOWER, LEADER),
-            (),
             lambda: self.now_s,
         )
 
