@@ -217,9 +217,13 @@ class PeerLinks:
         return self._sides.channels()
 
     def send_hello(self) -> None:
-        """Send all connected peers a new hello, after this node's role or cluster has changed."""
-        for connection in list(self._live.values()):
-            connection.send_hello()
+        """Send a new hello on each link, after this node's state has changed. That includes the
+        links whose first hello is still unanswered."""
+        dialed = (each for each in self._connections.values() if each.dialed_node is not None)
+        waiting = [each for each in dialed if each.fingerprint and each.peer is None]
+        for connection in (*self._live.values(), *waiting):
+            if connection.kind == "raft":
+                connection.send_hello()
 
     def refuse(self, node: str, code: str, text: str) -> None:
         """Send *node* a refusal and disconnect it. `admit` must reject its later connections."""

@@ -196,6 +196,19 @@ class TestTransport(LinkCase):
         await until(lambda: high.transport.peers()["0"].cluster_uuid == "c")
 
     @coroutine
+    async def test_a_change_while_the_first_hello_awaits_its_answer_reaches_the_peer(self):
+        low, high = await self.link("0"), await self.link("1", calm=False)
+
+        def admit(peer, kind):
+            if not peer.is_calm:
+                high.hello["calm"] = True
+                high.transport.send_hello()
+
+        low.admit = admit
+        introduce(low, high)
+        await until(lambda: low.connected and low.transport.peers()["1"].is_calm)
+
+    @coroutine
     async def test_reaching_oneself_is_refused(self):
         link = await self.link("1")
         link.transport.set_peers({"0": (link.transport.location,)})
