@@ -135,6 +135,21 @@ def test_a_report_about_free_space_that_a_connection_has_lost_is_sent_again(clus
     cluster.run_until(lambda: "2" in leader.find_successors(), SOON_S)
 
 
+def test_a_node_that_learns_of_a_promotion_late_gets_the_reports_of_the_new_voter(new_cluster):
+    cluster = new_cluster(3, spare=1)
+    cluster.form()
+    add_learner(cluster, "3")
+    hand_over(cluster, "0")
+    cluster.replicas["3"].set_losses(LOSSES)
+    cluster.cut("0", "1")
+    change_voter(cluster, "0", "3", True)
+    cluster.do("0", PutMember(Member("3", cluster.hosts["3"].fingerprint, "voter", "")))
+    wait_showing(cluster, "changes of 3", "023")
+    cluster.heal()
+    wait_showing(cluster, "changes of 3", "0123")
+    assert not cluster.replicas["1"].faults.counts["unbound_frames"]
+
+
 def hear_wrong_digest(cluster, observer, node):
     digests = cluster.replicas[observer].reports.digests
     digests.hear(node, digests.newest[0], b"wrong")

@@ -213,8 +213,8 @@ class Incoming:
             self._faults.counts["unconfirmed_frames"] += 1  # This founder awaits its welcome.
             return
         role = self._role(node)
-        if (role, kind) == ("learner", "roster"):
-            return  # Learners send rosters too, but only those of voters count.
+        if role == "learner" and kind in ("roster", "memory"):
+            return  # Only those of voters count. The sender may have been promoted just now.
         what = f"{f'has the role {role}' if role else 'is not'} in this node's member table"
         self._faults.report("unbound_frames", f"node {node}", f"{what}; {kind} dropped")
         if role == "edge":
