@@ -159,8 +159,9 @@ class Reports:
         self, node: str, kind: str, state: object, compose: Callable[[], bytes]
     ) -> None:
         """Send *node* a frame of *kind*, unless the last one had the same *state*."""
-        if self._told[node].get(kind) != state and self._send(node, kind, compose()):
-            self._told[node][kind] = state
+        told = self._told.setdefault(node, {})
+        if told.get(kind) != state and self._send(node, kind, compose()):
+            told[kind] = state
 
     def _remind(self, node: str) -> None:
         """Send *node* the last entry that it has confirmed, if it lacks the state of this disk."""

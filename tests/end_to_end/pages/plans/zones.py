@@ -3,6 +3,7 @@
 from tests.end_to_end.pages.plan import (
     FOR_ANOTHER_PROGRAM,
     INTERNET,
+    SHOWN,
     TOKEN,
     Plan,
 )
