@@ -36,7 +36,7 @@ SHELLS = {
     "resolver/feeds": "*",
     "resolver/pipeline": "*",
     "transfers": "certificate client",
-    "store": "audit audit_process backup_file checksums cut_file "
+    "store": "audit audit_process backup_file cached_ttls checksums cut_file "
     "garbage generation geo_copy growing_map lmdb_snapshot "
     "outcomes private_files reader reseed rewind schema shared_store space tallies transaction "
     "write_behind write_buffer writer",

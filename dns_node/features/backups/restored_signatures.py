@@ -51,6 +51,7 @@ from dns_node.service.signing.zone_signing import (
     sign_nodes,
     unseal_keys,
 )
+from dns_node.store.cached_ttls import cached_ttl_s
 from dns_node.store.past_zone import search_deleted_zones
 from dns_node.store.reseed import KnownSerial, Seed, raised_serial
 from dns_node.store.transaction import WriteTransaction
@@ -179,9 +180,7 @@ class RestoredSignatures:
         later = self._versions.get(apex)
         if keys.delegation == ENDING and later and not is_signed(later[0]):
             # Signing was turned off since; in this state, the keys would turn it off again.
-            rows = transaction.walk(header.zone_id)
-            longest_ttl_s = max(each.ttl_s for _, node in rows for each in node.values())
-            keys = begin_early(keys, longest_ttl_s, self._now.ms)
+            keys = begin_early(keys, cached_ttl_s(transaction, apex, self._now), self._now.ms)
             others.append(put_keys(transaction, apex, keys, self._cluster_keys, self._rng))
         if not is_later(serial, header.serial):
             serial = serial_after(header.serial)  # The zone was unsigned, and has it already.

@@ -48,6 +48,7 @@ from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.requests.resources import Resource
 from dns_node.service.signing.zone_signing import find_keys, is_ours
+from dns_node.store.cached_ttls import cached_ttl_s
 from dns_node.store.reader import LmdbReader
 from dns_node.system.threads import run_in_pool
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
@@ -148,7 +149,7 @@ def _ends_at_once(api: NodeApi, apex: WireName, found: ParentDs) -> bool:
     zone_keys = find_keys(snapshot, apex, api.store.keys())
     if zone_keys is None or zone_keys.delegation == ENDING:
         return False
-    return not with_due_ds(snapshot, api, apex, found).records
+    return not found.ttl_s and not with_due_ds(snapshot, api, apex, found).records
 
 
 def warn_of_cached_ds(
@@ -256,11 +257,18 @@ async def _find_parent_set(
 
 
 async def find_parent_ds(api: NodeApi, apex: WireName) -> ParentDs:
-    """Return the DS records that the parent zone has for *apex*."""
-    found = await ask_about_ds(api, apex)
-    with api.store.snapshot() as snapshot:
+    """Return the DS records that the parent zone has for *apex*. If that zone is hosted here, the
+    TTL also covers its former DS records that may still be cached."""
+    found, now = await ask_about_ds(api, apex), api.store.signing_time()
+
+    def join(snapshot: LmdbReader) -> ParentDs:
         cut = find_managed_cut(snapshot, apex, api.settings, api.store.keys())
-    return found if cut is None else join_hosted(cut, found)
+        joined = found if cut is None else join_hosted(cut, found)
+        if (cut := find_cut(snapshot, apex)) is None:
+            return joined
+        return replace(joined, ttl_s=max(found.ttl_s, cached_ttl_s(snapshot, cut.above, now, apex)))
+
+    return await api.store.plan(name_text(apex), join)
 
 
 async def ask_about_ds(api: NodeApi, apex: WireName) -> ParentDs:

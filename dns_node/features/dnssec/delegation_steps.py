@@ -27,8 +27,8 @@ def plan_off(
     parent: ParentDs,
     rng: Random,
 ) -> Edits:
-    """Return the edits that unsign the zone at *apex* if its *parent* has no DS record, or
-    otherwise ask the parent to remove that record. Raises InputError if neither is possible."""
+    """Return the edits that unsign the zone at *apex* if neither its *parent* nor a cache has a DS
+    record, or else wait for that record to go. Raises InputError if neither is possible."""
     zone_keys, name = find_keys(snapshot, apex, keys), name_text(apex)
     if zone_keys is not None and zone_keys.delegation == ENDING:
         # Caches may still have a DS record that the parent has just removed.
@@ -37,7 +37,7 @@ def plan_off(
     if parent.problem and (zone_keys is not None or snapshot.zone(apex) is not None):
         hint = "add force if you are sure that the parent zone has no DS record for it"
         raise InputError([Problem("", f"{parent.problem}; {hint}")])
-    if not parent.records:
+    if not parent.records and not (zone_keys and parent.ttl_s):
         return plan_unsigning(snapshot, apex, keys)
     if snapshot.zone(apex) is None or not knows_delegations(snapshot):
         what = (

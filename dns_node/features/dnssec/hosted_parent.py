@@ -21,7 +21,7 @@ from dns_node.dns.zone.owner import belonging, is_foreign, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.service.keys.parent_ds import ParentDs
-from dns_node.service.keys.zone_keys import DELETE_CDS, KEY_TTL_S, ds_rdata, refers_only_to
+from dns_node.service.keys.zone_keys import DELETE_CDS, ds_rdata, refers_only_to
 from dns_node.service.known_views import find_visibility
 from dns_node.service.signing.zone_signing import is_ours
 from dns_node.store.rows import StoreSnapshot
@@ -200,5 +200,4 @@ def join_hosted(cut: Cut, found: ParentDs) -> ParentDs:
     The store decides, because a node often can't query the public addresses of its own cluster. But
     a record that a secondary server still has counts too.
     """
-    ttl_s = cut.node[DS].ttl_s if DS in cut.node else KEY_TTL_S
-    return ParentDs(cut.ds | found.records, cut.ds, max(ttl_s, found.ttl_s))
+    return ParentDs(cut.ds | found.records, cut.ds, found.ttl_s)

@@ -65,6 +65,7 @@ from dns_node.service.signing.zone_signing import (
     sign_nodes,
     unseal_keys,
 )
+from dns_node.store.cached_ttls import cached_ttl_s
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.dnssec_codes import ED448, P256, P384, RSASHA1, RSASHA1_NSEC3, RSASHA512
@@ -132,7 +133,7 @@ def plan_signing(
     _check_signable(snapshot, apex, header, keys, is_known=bool(wish.given) or is_forced)
     is_known = not {key.dnskey[2:] for key in wish.given}.isdisjoint(key[2:] for key in published)
     note: tuple[Operation, ...] = delete_signing_request(snapshot, apex)
-    ttl_s = _longest_ttl_s(snapshot, header)
+    ttl_s = cached_ttl_s(snapshot, apex, now)
     if published and wish.given and (is_known or not is_forced):
         zone_keys = take_over(apex, wish.given, published, ttl_s, now.ms, is_forced=is_forced)
         is_hashed = NSEC3PARAM in (snapshot.node(header.zone_id, apex) or {})
@@ -225,7 +226,7 @@ def plan_first_keys(
     header = find_zone(snapshot, apex)
     _check_signable(snapshot, apex, header, keys, is_known=False)
     if knows_delegations(snapshot):
-        zone_keys = begin_early(zone_keys, _longest_ttl_s(snapshot, header), now.ms)
+        zone_keys = begin_early(zone_keys, cached_ttl_s(snapshot, apex, now), now.ms)
     reason = f"{name_text(apex)} is signed from now on"
     return plan_keys(snapshot, apex, zone_keys, keys, now, reason, rng)
 
@@ -364,7 +365,7 @@ def plan_rollover(
     fresh = make_keys(algorithm, wish.roles(is_separate=zone_keys.is_separate), others, rng=rng)
     # The rollover replaces the start time, which is the only sign of a wait with a false date.
     zone_keys = restart_waits(zone_keys, now.ms, now.jumped_ms if now.jumped_ms <= now.ms else 0)
-    rolling = begin_rollover(zone_keys, fresh, _longest_ttl_s(snapshot, header), now.ms)
+    rolling = begin_rollover(zone_keys, fresh, cached_ttl_s(snapshot, apex, now), now.ms)
     return plan_keys(snapshot, apex, rolling, keys, now, f"a new key for {name}", rng)
 
 
@@ -497,12 +498,6 @@ def plan_ordered_step(
         what = f"the next step is not safe yet: {why}" if why else "no key is being replaced"
         raise InputError([Problem(name, f"{what}.")])
     return edits
-
-
-def _longest_ttl_s(snapshot: LmdbReader, header: ZoneHeader) -> int:
-    zone_ids = (header.zone_id, *(overlay.published_id for overlay in header.overlays))
-    nodes = (node for zone_id in zone_ids for _, node in snapshot.walk(zone_id))
-    return max(each.ttl_s for node in nodes for each in node.values())
 
 
 def _check_signable(

@@ -27,6 +27,7 @@ from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Replace
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.owner import Cluster, is_upload, owner_of
@@ -44,8 +45,9 @@ from dns_node.service.keys.zone_keys import time_text
 from dns_node.service.known_views import view_overlays
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Edits
+from dns_node.store.cached_ttls import find_old_ttls
 from dns_node.store.reader import LmdbReader
-from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
+from dns_node.store.rows import VALUE_OCTETS_MAX
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import RRset, WireName
@@ -81,9 +83,13 @@ class _Entry(NamedTuple):
         return f"{name_text(self.owner)} {type_text(self.rrset.rrtype)}"
 
 
-def read_lowering(snapshot: StoreSnapshot, apex: WireName) -> Lowering:
-    """Return how the TTLs of the zone at *apex* are lowered; the defaults if they are not."""
-    return parse_note(snapshot.value(ttls_key(apex)), Lowering)
+def read_lowering(snapshot: LmdbReader, apex: WireName, now: SigningTime) -> Lowering:
+    """Return how the TTLs of the zone at *apex* are lowered, by any change. Call it in a thread."""
+    noted = parse_note(snapshot.value(ttls_key(apex)), Lowering)
+    end_ms, _ = find_old_ttls(snapshot, apex, now)
+    if end_ms <= max(now.ms, noted.expire_at_ms):
+        return noted
+    return Lowering(noted.ttls_s, max(noted.longest_s, (end_ms - now.ms) // 1000), end_ms)
 
 
 class ZoneTtls:
@@ -93,16 +99,16 @@ class ZoneTtls:
         self, snapshot: LmdbReader, apex: WireName, header: ZoneHeader, default_ttl_s: int
     ):
         self._snapshot, self._apex, self._header = snapshot, apex, header
-        self._lowering = read_lowering(snapshot, apex)
         # A record that is removed and added again gets the default TTL.
-        self._temporary_ttls_s = {*self._lowering.ttls_s, default_ttl_s}
+        low_ttls_s = parse_note(snapshot.value(ttls_key(apex)), Lowering).ttls_s
+        self._temporary_ttls_s = {*low_ttls_s, default_ttl_s}
         self._notes = dict(search_ttls_notes(snapshot, apex))
         self._zone_ids = {"": header.zone_id} | {
             each.name: each.zone_id for each in view_overlays(header)
         }
         self._saved = {view_name: self._read_saved(view_name) for view_name in self._zone_ids}
 
-    def lower(self, ttl_s: int, now_ms: int) -> Edits:
+    def lower(self, ttl_s: int, now: SigningTime) -> Edits:
         """Return the edits that lower all longer TTLs to *ttl_s*. Raises ActionError."""
         operations, derived, longest_s = [], [], 0
         for entry in (each for each in self._entries() if each.rrset.ttl_s > ttl_s):
@@ -117,12 +123,12 @@ class ZoneTtls:
                 raise ActionError.of(Code.INVALID, what, "Export it, edit the TTLs, and load it.")
             operations.append(self._with_ttl(entry, ttl_s))
             longest_s = max(longest_s, old_s)
-        lowering, notes = self._lowering, self._notes
+        lowering, notes = read_lowering(self._snapshot, self._apex, now), self._notes
         if operations:
             lowering = Lowering(
                 tuple(sorted({*lowering.ttls_s, ttl_s})),
                 max(lowering.longest_s, longest_s),
-                max(lowering.expire_at_ms, now_ms + 1000 * longest_s),
+                max(lowering.expire_at_ms, now.ms + 1000 * longest_s),
             )
             notes = dict(self._compose_notes(lowering))
         messages = [*self._describe(lowering), *_warn("pools and automatic PTR records", derived)]

@@ -94,10 +94,8 @@ async def resume_zone(call: Call[ChangeOptions]) -> Answer:
 )
 async def lower_ttls(call: Call[ChangeOptions, LowTtl]) -> Answer:
     """Lower the TTLs of a zone and its views, including the negative TTL, and save the old ones."""
-    now_ms = call.api.store.now_ms
-    return await _change(
-        call, lambda snapshot: _ttls(call, snapshot).lower(call.body.ttl, now_ms())
-    )
+    now = call.api.store.signing_time
+    return await _change(call, lambda snapshot: _ttls(call, snapshot).lower(call.body.ttl, now()))
 
 
 @action("DELETE /v1/zones/{zone}/lowered-ttls", Changed, right=_to_change_ttls, query=ChangeOptions)

@@ -2,11 +2,13 @@
 
 import unicodedata
 from collections.abc import Iterator
+from functools import partial
 from typing import Annotated, Literal
 
 import msgspec
 from msgspec import UNSET, Meta
 
+from dns_node.cluster.operations.note_keys import ttls_key
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import File, Owner, Panel, compose_owner, is_upload, owner_of
 from dns_node.dns.zone.pool_choices import POOLS
@@ -186,7 +188,10 @@ class ZoneListing:
             zone = find_zone(call, snapshot)
             await self._zone_times.follow(snapshot)
             found = self.describe_zone(call, snapshot, *zone, _find_private(call, snapshot))
-            found.old_ttls_expire_at_ms = read_lowering(snapshot, zone[0]).expire_at_ms or UNSET
+            if snapshot.value(ttls_key(zone[0])) is not None:
+                read = partial(read_lowering, apex=zone[0], now=call.api.store.signing_time())
+                lowering = await call.api.store.plan(call.actor.name, read)
+                found.old_ttls_expire_at_ms = lowering.expire_at_ms or UNSET
             access = read_access(snapshot, zone[0])
             if access != NO_ACCESS and call.read_filter().may_read_all:
                 found.grants = _describe_grants(snapshot, access)

@@ -4,12 +4,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from dns_node.service.keys.zone_keys import (
-    CACHED_S_MAX,
-    MARGIN_S,
-    ZoneKeys,
-    after_caches_ms,
-)
+from dns_node.service.keys.zone_keys import MARGIN_S, ZoneKeys, after_caches_ms
+from dns_node.store.cached_ttls import CACHED_S_MAX
 
 _WAIT_MS_MAX: Final = after_caches_ms(0, CACHED_S_MAX)
 

@@ -32,6 +32,7 @@ from dns_node.dns.dnssec.keys import DIGESTS, ZoneKey, digest_of
 from dns_node.dns.dnssec.records import parse_ds
 from dns_node.dns.dnssec.signing import CSK, KSK, ZSK, SigningKey
 from dns_node.dns.zone.nsec3_chain import PARAMETERS_RRSET
+from dns_node.store.cached_ttls import CACHED_S_MAX
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import CDNSKEY, CDS, DNSKEY
@@ -39,9 +40,6 @@ from dns_node.wire.rrtypes import CDNSKEY, CDS, DNSKEY
 KEY_TTL_S: Final = 3600
 MARGIN_S: Final = 300
 """Safety margin added to every wait, for slow nodes and clock skew."""
-CACHED_S_MAX: Final = 7 * 86_400
-"""Longest time that resolvers cache a record, whatever its TTL (RFC 8767 section 4). This cap keeps
-a record with a huge TTL from delaying a rollover for years."""
 LIFETIME_S_MIN: Final = 86_400
 LIFETIME_S_MAX: Final = 100 * 365 * 86_400
 
@@ -285,7 +283,7 @@ def take_over(
     """Return the `ZoneKeys` for taking over a zone that was signed elsewhere.
 
     *given* are the imported private keys; any that are not among the zone's *published* DNSKEY
-    records are ignored. *ttl_s* is the longest TTL in the zone.
+    records are ignored. *ttl_s* is the longest TTL that may be cached.
 
     The remaining keys must be one key with flags 257, and optionally one with flags 256. The zone
     must use no other algorithm than theirs (RFC 6840 section 5.11). If the zone has further keys

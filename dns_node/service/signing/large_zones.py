@@ -26,7 +26,7 @@ from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
-from dns_node.service.keys.zone_keys import EARLY, ZoneKeys, own_rrsets
+from dns_node.service.keys.zone_keys import EARLY, ZoneKeys, after_caches_ms, own_rrsets
 from dns_node.service.requests.mass_removal import Loss
 from dns_node.service.requests.request import Edits, LargeZone
 from dns_node.service.signing.restored_zones import needs_our_keys, would_go_back
@@ -43,6 +43,7 @@ from dns_node.service.signing.zone_signing import (
     put_keys,
     sign_nodes,
 )
+from dns_node.store.cached_ttls import cached_ttl_s
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import parse_dead
 from dns_node.wire.names import name_text
@@ -344,7 +345,10 @@ def find_remainder(
     operations: tuple[Operation, ...] = (publish, nodes)
     name = secret_name(apex)
     if zone.keys is not None and zone.planned_at_ms is not None:
-        postponed = _postpone(zone.keys, max(0, now.ms - zone.planned_at_ms))
+        postponed = zone.keys
+        if postponed.since_ms == zone.planned_at_ms:  # A wait begins with these signatures.
+            until_ms = after_caches_ms(now.ms, cached_ttl_s(snapshot, apex, now))
+            postponed = _postpone(postponed, until_ms)
         operations = (put_keys(snapshot, apex, postponed, keys, rng), *operations)
     is_now = ZoneIs(apex, None) if header is None else ZoneIs(apex, header.zone_id, header.serial)
     conditions = is_now, _has_same_keys(snapshot, name, zone.secret, keys)
@@ -361,14 +365,12 @@ def _has_same_keys(
     return SecretIs(name, current if is_same else sealed)
 
 
-def _postpone(keys: ZoneKeys, by_ms: int) -> ZoneKeys:
-    """Return *keys* with their waiting periods extended by *by_ms*, because the old records were
-    still served while the zone was being signed."""
+def _postpone(keys: ZoneKeys, until_ms: int) -> ZoneKeys:
+    """Return *keys* with their waiting periods extended to *until_ms*, because the old records were
+    still served while the zone was being signed, perhaps with longer TTLs."""
     if keys.delegation == EARLY:
-        keys = msgspec.structs.replace(keys, delegation_ms=keys.delegation_ms + by_ms)
-    if not keys.until_ms:
-        return keys
-    return msgspec.structs.replace(keys, until_ms=keys.until_ms + by_ms)
+        keys = msgspec.structs.replace(keys, delegation_ms=max(keys.delegation_ms, until_ms))
+    return msgspec.structs.replace(keys, until_ms=keys.until_ms and max(keys.until_ms, until_ms))
 
 
 def find_changed(snapshot: LmdbSnapshot, apex: WireName, since: int) -> Iterator[WireName]:
