@@ -204,6 +204,14 @@ def test_what_is_dropped_while_it_is_signed_stays_away(large, monkeypatch):
     assert not stages(large)
 
 
+def test_a_rollover_waits_for_a_ttl_that_was_raised_while_the_zone_was_signed(large, monkeypatch):
+    raised = Edits((Add(name("long"), A, 86_400, (bytes(4),)),))
+    meanwhile(large, monkeypatch, partial(large.store.change, ME, raised))
+    order(large, "roll")
+    keys = zone_signing.open_keys(large.store.shared_snapshot(), APEX, large.store.keys())
+    assert keys.until_ms > large.store.now_ms() + 86_400_000
+
+
 def test_a_zone_that_is_replaced_while_it_is_signed_is_signed_anew(large, monkeypatch):
     order(large, "off")
     stage(large, [(APEX, (SOA_RRSET, NS_RRSET)), (name("other"), (address(9),))])

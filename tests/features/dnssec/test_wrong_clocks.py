@@ -168,3 +168,12 @@ def test_a_change_that_another_node_signed_with_a_wrong_time_is_repaired(node):
     node.wait(5)
     run_tasks(node, ValidityCheck)
     assert node.is_valid() and not node.alarms.texts()
+
+
+def test_a_jump_of_the_clock_does_not_make_a_lowered_ttl_run_out(node):
+    node.do(f"REPLACE: www.{ZONE} 60 A 192.0.2.1")
+    node.set_error(30 * DAY_S)
+    node.do(f"DNSSEC {ZONE} roll zsk")
+    before = node.keys()
+    node.wait(DAY_S - HOUR_S)
+    assert node.keys() == before
