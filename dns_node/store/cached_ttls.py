@@ -6,8 +6,6 @@ from typing import Final
 from weakref import WeakKeyDictionary
 
 from dns_node.dns.dnssec.validity import SigningTime
-from dns_node.dns.zone.pool import parse_pool
-from dns_node.dns.zone.pool_choices import POOL
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store.history import ZoneDiff, parse_history, parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
@@ -50,8 +48,9 @@ class _Index:
         elif is_expired:
             self.lost_ms[zone.apex] = at_ms
         for owner, rrset in _withdrawn(snapshot, zone):
+            until_ms = at_ms + min(rrset.ttl_s, CACHED_S_MAX) * 1000
             for key in (zone.apex, None), (zone.apex, owner if rrset.rrtype == DS else None):
-                self.until_ms[key] = max(self.until_ms.get(key, 0), at_ms + _ttl_s(rrset) * 1000)
+                self.until_ms[key] = max(self.until_ms.get(key, 0), until_ms)
 
 
 _indexes: Final = WeakKeyDictionary[Tables, _Index]()
@@ -66,7 +65,7 @@ def cached_ttl_s(
     header = snapshot.zone(apex)
     assert header is not None
     if child is None:
-        served = {_ttl_s(rrset) for _, rrset in _rrsets(snapshot, header.zone_id, header)}
+        served = {rrset.ttl_s for _, rrset in _rrsets(snapshot, header.zone_id, header)}
     else:
         node = snapshot.node(header.zone_id, child) or {}
         served = {node[DS].ttl_s} if DS in node else set()
@@ -94,9 +93,9 @@ def _withdrawn(snapshot: LmdbSnapshot, zone: ZoneDiff) -> Iterator[tuple[WireNam
     if zone.zone_id_before not in (0, zone.zone_id_after):
         dead = snapshot.dead_zone(zone.zone_id_before)  # None if the contents were restored later.
         yield from _rrsets(snapshot, zone.zone_id_before, dead.header if dead else None)
-    for diff in (zone.diff, *(each.edited + each.published for each in zone.overlays)):
+    for diff in (zone.diff, *(each.published for each in zone.overlays)):
         for each in diff:
-            if each.before and (not each.after or _ttl_s(each.after) < _ttl_s(each.before)):
+            if each.before and (not each.after or each.after.ttl_s < each.before.ttl_s):
                 yield each.owner, each.before
 
 
@@ -104,11 +103,6 @@ def _rrsets(
     snapshot: LmdbSnapshot, zone_id: int, header: ZoneHeader | None
 ) -> Iterator[tuple[WireName, RRset]]:
     overlays = header.overlays if header else ()
-    for rows_id in (zone_id, *(i for each in overlays for i in (each.zone_id, each.published_id))):
+    for rows_id in (zone_id, *(each.published_id for each in overlays)):
         for owner, node in snapshot.walk(rows_id):
             yield from ((owner, rrset) for rrset in node.values())
-
-
-def _ttl_s(rrset: RRset) -> int:
-    pool = parse_pool(rrset) if rrset.rrtype == POOL else None
-    return min(pool.ttl if pool else rrset.ttl_s, CACHED_S_MAX)
