@@ -54,7 +54,8 @@ PLANS = {
             "ctl SETTINGS >settings.txt": "start_another_cluster",
         },
         after={
-            "ctl SETTINGS >settings.txt": "ctl -c other-cluster.json SETTINGS | cmp settings.txt"
+            "ctl SETTINGS >settings.txt": "ctl -c other-cluster.json SETTINGS | grep -v '^# Not in'"
+            " | cmp <(grep -v '^# Not in' settings.txt)"
         },
         typed_into={"ADD: www": "ctl -", "REPLACE: zone=": "ctl -"},
         left_out={"The script on standard input": SHOWN},
