@@ -57,8 +57,9 @@ def backup_command(words: list[str], world: World) -> int:
             launch = prepare(member_arguments(with_running_node(options)))
             node, user = launch.node, launch.settings.user
             lines = backup.back_up(
-                node.data_dir, node.id, file, options.unverified, user, world=world
-            )
+                node.data_dir, node.id, file, options.unverified, user, world=world,
+                reserve_mib=launch.settings.limits.disk_reserve_mib,
+            )  # fmt: skip
     say_report("\n".join(lines))
     return 0
 

@@ -9,33 +9,42 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import closing
+from functools import partial
 from itertools import islice
 from pathlib import Path
-from typing import Final
+from typing import Any, BinaryIO, Final
 
 import lmdb
 import msgspec
 
 from dns_node.diagnostics.errors import DamageError, StoreError
+from dns_node.diagnostics.printable import say
 from dns_node.store.audit import Audit, Finding
 from dns_node.store.checksums import BAD_PAGE
 from dns_node.store.generation import current_generation, generation_path
-from dns_node.store.lmdb_snapshot import Tables
-from dns_node.store.private_files import new_file
+from dns_node.store.lmdb_snapshot import DamageReport, Tables
+from dns_node.store.private_files import open_private
 from dns_node.store.reader import LmdbReader
 from dns_node.store.schema import check_schema
-from dns_node.system.process import exit_reason, has_crashed, init_helper, run_helper
+from dns_node.store.space import PART_OCTETS, NoRoomError, measure_octets, write_part
+from dns_node.system.privileges import act_as, acted_user
+from dns_node.system.process import die_with, exit_reason, has_crashed, init_helper, run_helper
 from dns_node.system.world import Clock, World
 
 FINDINGS_MAX: Final = 10_000
+FINDINGS_SHOWN: Final = 5
 NICENESS: Final = 10
+STARTS_MAX: Final = 512
+"""LMDB refuses a reader whose process id is that of a reader in another PID namespace, such as a
+container. The child is then started again, with the next id. A store has this many readers."""
 
 
 class AuditProcess:
     """Starts an audit of the store at *path*: a generation's directory, or a file that nobody
     writes to, such as a backup. Raises StoreError.
 
-    With *copy_to*, a compacted copy is written to that file, and the copy is audited. If it
+    With *copy_to*, the process writes and audits a copy instead; see `copy_store`. If it
     *is_paced*, the audit has a low priority and rests for half of the time, until it finds damage.
     The process ends with the calling thread.
     """
@@ -45,14 +54,19 @@ class AuditProcess:
         path: Path,
         *,
         world: World,
-        copy_to: Path | None = None,
+        copy_to: BinaryIO | None = None,
+        reserve_octets: int = 0,
         is_paced: bool = False,
     ):
-        start = {"path": str(path), "copy_to": copy_to and str(copy_to), "is_paced": is_paced}
+        start = {"path": str(path), "copy_to": copy_to and str(copy_to.name), "is_paced": is_paced}
+        descriptors = [copy_to.fileno()] if copy_to else []
+        more = {"descriptors": descriptors, "reserve_octets": reserve_octets}
+        self._start_helper = partial(world.start_helper, __name__, start | more, descriptors)
+        self._start()
+
+    def _start(self) -> None:
         try:
-            self._process = world.start_helper(
-                __name__, start, stdout=subprocess.PIPE, stderr=subprocess.PIPE
-            )
+            self._process = self._start_helper(stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         except OSError as error:
             raise StoreError(f"no process can be started to read the store: {error}.") from error
 
@@ -60,6 +74,11 @@ class AuditProcess:
         """Block until the audit has ended, and return its findings. Raises StoreError if it failed
         for another reason than damage, such as a lack of memory."""
         output, errors = self._process.communicate()
+        for _ in range(STARTS_MAX):
+            if self._process.returncode != os.EX_TEMPFAIL:
+                break
+            self._start()
+            output, errors = self._process.communicate()
         findings = [msgspec.json.decode(line, type=Finding) for line in output.split(b"\n")[:-1]]
         status = self._process.returncode
         if has_crashed(status):
@@ -67,12 +86,28 @@ class AuditProcess:
             findings.append(Finding(f"a page of the file {what}"))
         if status and not findings:
             why = errors.decode(errors="replace").strip().rpartition("\n")[2]
-            raise StoreError(why or f"the audit of the store ended by {exit_reason(status)}.")
+            kind = NoRoomError if status == os.EX_CANTCREAT else StoreError
+            raise kind(why or f"the audit of the store ended by {exit_reason(status)}.")
         return findings
 
     def kill(self) -> None:
         """End the audit, so that `wait` returns."""
         self._process.kill()
+
+
+def copy_store(
+    world: World, path: Path, file: BinaryIO, reserve_octets: int, damage: DamageReport
+) -> None:
+    """Write a compacted, audited and durable copy of the store at *path* to the empty *file*.
+
+    Raises NoRoomError unless the disk takes the copy and keeps *reserve_octets* free. Damage to the
+    store is reported to *damage*, and raises DamageError. Other failures raise StoreError.
+    """
+    audit = partial(AuditProcess, path, world=world)
+    if findings := audit(copy_to=file, reserve_octets=reserve_octets).wait():
+        if own := audit().wait():
+            raise damage.report("; ".join(each.text for each in own[:FINDINGS_SHOWN]))
+        raise StoreError(f"the copy of the store is damaged: {findings[0].text}.")
 
 
 def audit_directory(data_directory: Path, world: World) -> list[Finding]:
@@ -97,9 +132,25 @@ def _open(path: Path) -> Tables:
     return tables
 
 
-def _copy(tables: Tables, descriptor: int) -> None:
+def _compact(tables: Tables, descriptor: int) -> None:
     with tables.map.read():
         tables.environment.copyfd(descriptor, compact=True)
+
+
+def _copy(world: World, tables: Tables, start: dict[str, Any]) -> None:
+    if acted_user():  # The store was opened as its owner, but the copy belongs to root.
+        act_as(0, 0, [])
+        die_with(start["parent"])  # A change of user cancels this.
+    size_octets, _ = measure_octets(tables)
+    parts = world.read_output(partial(_compact, tables), PART_OCTETS)
+    # During an upgrade, an older parent passes only the name of the file.
+    opener = (lambda *_: start["descriptors"][0]) if "descriptors" in start else open_private
+    try:
+        with closing(parts), open(start["copy_to"], "wb", opener=opener) as file:
+            for part in parts:
+                write_part(file, part, size_octets, start.get("reserve_octets", 0))
+    except OSError as error:
+        raise NoRoomError(f"the copy cannot be written: {str(error.strerror).lower()}.") from error
 
 
 def _audit(clock: Clock, tables: Tables, is_paced: bool) -> Iterator[Finding]:
@@ -123,17 +174,16 @@ def _audit(clock: Clock, tables: Tables, is_paced: bool) -> Iterator[Finding]:
             yield finding
 
 
-def _findings(clock: Clock, path: Path, copy_to: str | None, is_paced: bool) -> Iterator[Finding]:
+def _findings(world: World, start: dict[str, Any]) -> Iterator[Finding]:
     try:
-        tables = _open(path)
-        if copy_to:
-            with new_file(Path(copy_to)) as file:
-                _copy(tables, file.fileno())
+        tables = _open(Path(start["path"]))
+        if start["copy_to"]:
+            _copy(world, tables, start)
             tables.close()
-            tables = _open(Path(copy_to))
-        yield from _audit(clock, tables, is_paced)
+            tables = _open(Path(start["copy_to"]))
+        yield from _audit(world.clock, tables, start["is_paced"])
         with open(os.devnull, "wb") as nowhere:
-            _copy(tables, nowhere.fileno())  # This also reads the list of free pages.
+            _compact(tables, nowhere.fileno())  # This also reads the list of free pages.
         tables.close()
     except DamageError as error:
         yield Finding(error.what)
@@ -147,15 +197,18 @@ def main(world: World) -> int:
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     if start["is_paced"]:
         os.nice(NICENESS)
-    findings = _findings(world.clock, Path(start["path"]), start["copy_to"], start["is_paced"])
     try:
-        for finding in islice(findings, FINDINGS_MAX):
+        for finding in islice(_findings(world, start), FINDINGS_MAX):
             if start.get("is_silent"):
                 return 1
             sys.stdout.buffer.write(msgspec.json.encode(finding) + b"\n")
             sys.stdout.buffer.flush()
+    except NoRoomError as error:
+        say(error, sys.stderr)
+        return os.EX_CANTCREAT
     except (StoreError, lmdb.Error, OSError) as error:
-        sys.exit(f"the store can't be read or copied: {str(error).removesuffix('.')}.")
+        say(f"the store can't be read or copied: {str(error).removesuffix('.')}.", sys.stderr)
+        return os.EX_TEMPFAIL if isinstance(error.__cause__, lmdb.LockError) else 1
     return 0
 
 

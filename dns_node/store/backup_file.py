@@ -10,28 +10,28 @@ The checksums detect damage, but only the HMAC authenticates the file. LMDB does
 pages, so open an unauthenticated backup only in a process that can afford to crash.
 """
 
-import errno
 import hashlib
 import hmac
 import os
 import struct
 import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, BinaryIO
 
-import lmdb
 import msgspec
 
-from dns_node.diagnostics.errors import InputError, Problem, StoreError
-from dns_node.store.audit_process import AuditProcess
+from dns_node.diagnostics.errors import DamageError, InputError, Problem, StoreError
+from dns_node.store.audit_process import AuditProcess, copy_store
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.lmdb_snapshot import DamageReport, Tables
 from dns_node.store.private_files import sync_directory
 from dns_node.store.reader import LmdbReader
 from dns_node.store.schema import READABLE, check_schema, wrong_schema
+from dns_node.store.space import NoRoomError, space_at, write_part
+from dns_node.system.privileges import User, acting_as
 from dns_node.system.world import World
 
 FORMAT = 1
@@ -40,8 +40,6 @@ MANIFEST_OCTETS_MAX = 64 << 20
 MAGIC = b"dns-node backup\n"
 _FOOTER = struct.Struct("!16sII32s32s")
 _NUMBERS = struct.Struct("!II")
-_FINDINGS_SHOWN = 5
-_DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO)
 
 _Count = Annotated[int, msgspec.Meta(ge=0)]
 _Sha256 = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{64}\Z")]
@@ -102,126 +100,93 @@ def write_backup(
     release: str,
     now_ms: int,
     find_key: FindKey,
-    as_owner: AbstractContextManager[None] | None = None,
+    owner: User | None = None,
+    reserve_mib: int = 0,
 ) -> BackupManifest:
     """Write a consistent copy of the store of *data_directory* to *path* (mode 0600); return the
     manifest.
 
     *path* appears complete and durable, or not at all. A running node may write to the store
-    meanwhile; this process is just another reader, like a worker. The data directory is accessed
-    only within the context *as_owner*, and *path* only outside of it. Raises StoreError, and
-    InputError when *path* exists or the disk fails. Both the store and its copy are audited. Damage
-    to the store raises DamageError, and is reported to the node.
+    meanwhile. The data directory is accessed only as its *owner*, and *path* never. Raises
+    StoreError, and InputError when *path* exists or its disk fails or lacks room. The node's own
+    disk keeps its *reserve_mib*. Damage to the store raises DamageError, and is reported to the
+    node.
     """
     if os.path.lexists(path):
         raise _exists(path)
-    with as_owner or nullcontext():
-        generation = current_generation(data_directory)
-        if generation is None:
-            raise StoreError(f"there is no store in {data_directory} yet.")
-        store = generation_path(data_directory, generation)
-        if damage := _find_damage(world, store):  # Reading it could crash this process.
-            hint = "No backup was made. Back up another node, or see STATUS"
-            raise DamageReport(store).report(f"{damage}. {hint}")
-        # The node may have replaced the store with an audited copy meanwhile.
-        store = generation_path(data_directory, current_generation(data_directory) or generation)
-        tables = Tables(store, may_write=False)
     try:
-        check_schema(tables)
-        _check_ready(tables, find_key)
-        return _write(world, tables, path, node, release, now_ms, find_key)
+        with _new_backup(path) as file:
+            space = space_at(path.parent)
+            with acting_as(owner):
+                if (generation := current_generation(data_directory)) is None:
+                    raise StoreError(f"there is no store in {data_directory} yet.")
+                store = generation_path(data_directory, generation)
+                # Volumes that share a disk have the same size, but may differ in their device.
+                is_own_disk = space.total == space_at(data_directory).total
+                reserve_octets = space.reserve_octets(reserve_mib) if is_own_disk else 0
+                copy_store(world, store, file, reserve_octets, DamageReport(store))
+            return _append_tail(file, node, release, now_ms, find_key)
+    except DamageError as error:
+        hint = "No backup was made. Back up another node, or see STATUS"
+        raise DamageError(f"{error.what}. {hint}") from error
+    except NoRoomError as error:
+        raise _bad(path, f"was not made: {error}") from error
     except OSError as error:
         raise _refused(path, error) from error
-    finally:
-        tables.close()
-
-
-def _find_damage(world: World, path: Path) -> str:
-    findings = AuditProcess(path, world=world).wait()
-    return "; ".join(each.text for each in findings[:_FINDINGS_SHOWN])
 
 
 def is_sound(world: World, path: Path) -> bool:
     """Return whether the backup at *path* matches its checksums, and passes the audit."""
     try:
         copy_out(path, read_tail(path).manifest, None)
-        return not _find_damage(world, path)
+        return not AuditProcess(path, world=world).wait()
     except (InputError, StoreError):
         return False
 
 
-def _check_ready(tables: Tables, find_key: FindKey) -> None:
-    snapshot = LmdbReader.over(lambda: tables)
-    try:
-        if not snapshot.cluster_uuid():
-            what = "this node belongs to no cluster yet: there is nothing to back up."
-            raise InputError([Problem("", what)])
-        find_key(snapshot)
-    finally:
-        snapshot.close()
-
-
-def _write(
-    world: World,
-    tables: Tables,
-    path: Path,
-    node: str,
-    release: str,
-    now_ms: int,
-    find_key: FindKey,
-) -> BackupManifest:
+@contextmanager
+def _new_backup(path: Path) -> Iterator[BinaryIO]:
+    """Yield a temporary file, which becomes *path* if the block succeeds."""
     descriptor, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
-    fresh = Path(name)
     try:
-        with open(descriptor, "r+b") as file:
-            _copy(tables, descriptor)
-            size_octets, sha256, chunks = _measure(file)
-            os.fsync(descriptor)
-            if damage := _find_damage(world, fresh):
-                raise _bad(path, f"was not made, because the copy is damaged: {damage}.")
-            with opened(fresh) as snapshot:
-                meta = snapshot.meta()
-                headers = [header for _, header in snapshot.zones()]
-                # Ask again: the keys may have been renewed meanwhile.
-                key_id, key = find_key(snapshot)
-            manifest = BackupManifest(
-                release=release,
-                created_at_ms=now_ms,
-                node=node,
-                cluster_uuid=meta.cluster_uuid,
-                store_schema=meta.schema,
-                revision=meta.revision,
-                applied_index=meta.applied_index,
-                applied_term=meta.applied_term,
-                digest=meta.digest.hex(),
-                zones=len(headers),
-                records=sum(header.records for header in headers),
-                size_octets=size_octets,
-                sha256=sha256,
-                chunk_octets=CHUNK_OCTETS,
-                chunks=chunks,
-                key=key_id,
-            )
-            file.write(compose_tail(manifest, key))
+        with open(name, "r+b", opener=lambda *_: descriptor) as file:
+            yield file
             file.flush()
             os.fsync(descriptor)
-        _publish(fresh, path)
-        return manifest
+        _publish(Path(name), path)
     finally:
         with suppress(FileNotFoundError):
-            fresh.unlink()
+            os.unlink(name)
 
 
-def _copy(tables: Tables, descriptor: int) -> None:
-    """Write a compacted copy. Raises OSError if the disk refuses it, and StoreError."""
-    try:
-        with tables.map.read():
-            tables.environment.copyfd(descriptor, compact=True)
-    except lmdb.Error as error:
-        for number in _DISK_ERRORS:
-            if str(error).endswith(os.strerror(number)):  # The error has no other trace of it.
-                raise OSError(number, os.strerror(number)) from error
-        raise StoreError(f"cannot copy the store {tables.path}: {error}.") from error
+def _append_tail(
+    file: BinaryIO, node: str, release: str, now_ms: int, find_key: FindKey
+) -> BackupManifest:
+    with opened(Path(file.name)) as snapshot:
+        meta = snapshot.meta()
+        key_id, key = find_key(snapshot)
+        headers = [header for _, header in snapshot.zones()]
+    size_octets, sha256, chunks = _measure(file)
+    manifest = BackupManifest(
+        release=release,
+        created_at_ms=now_ms,
+        node=node,
+        cluster_uuid=meta.cluster_uuid,
+        store_schema=meta.schema,
+        revision=meta.revision,
+        applied_index=meta.applied_index,
+        applied_term=meta.applied_term,
+        digest=meta.digest.hex(),
+        zones=len(headers),
+        records=sum(header.records for header in headers),
+        size_octets=size_octets,
+        sha256=sha256,
+        chunk_octets=CHUNK_OCTETS,
+        chunks=chunks,
+        key=key_id,
+    )
+    file.write(compose_tail(manifest, key))
+    return manifest
 
 
 def _measure(file: BinaryIO) -> tuple[int, str, tuple[str, ...]]:
@@ -298,7 +263,7 @@ def copy_out(path: Path, manifest: BackupManifest, target: BinaryIO | None) -> N
     *target* is given, also write the environment to it durably.
 
     Raises InputError if the disk fails or the backup is damaged; the message gives the range of the
-    first damaged chunk.
+    first damaged chunk. Raises NoRoomError if *target* would not fit.
     """
     whole, left = hashlib.sha256(), manifest.size_octets
     try:
@@ -313,12 +278,9 @@ def copy_out(path: Path, manifest: BackupManifest, target: BinaryIO | None) -> N
                 whole.update(chunk)
                 left -= len(chunk)
                 if target is not None:
-                    target.write(chunk)
+                    write_part(target, chunk, manifest.size_octets)
             if left or whole.hexdigest() != manifest.sha256:
                 raise _bad(path, "is damaged: its checksums are inconsistent.")
-            if target is not None:
-                target.flush()
-                os.fsync(target.fileno())
     except OSError as error:
         where = path if target is None else Path(target.name)
         raise _refused(where, error, "copied") from error

@@ -1,8 +1,12 @@
-"""Measures the store's file, in which LMDB reuses freed pages but never returns them."""
+"""Disk space: the unused pages of the store's file, and the room for a copy of the store."""
 
+import math
+import os
 from collections import Counter
+from dataclasses import dataclass
 from itertools import islice
-from typing import Any
+from pathlib import Path
+from typing import Any, BinaryIO, Final
 
 import lmdb
 
@@ -13,6 +17,63 @@ from dns_node.store.rows import parse_dead, parse_u64
 
 META_PAGES = 2
 FREED_OCTETS_MIN = 4 << 20
+RESERVE_MIB: Final = 256
+"""The default of `limits.disk_reserve_mib`."""
+SHARE_MAX: Final = 10
+"""The reserve is capped at a tenth of the file system, so that small file systems stay usable."""
+PART_OCTETS: Final = 1 << 20
+"""A copy is flushed in parts of this size, so that no other write has to wait long for the disk."""
+
+
+class NoRoomError(StoreError):
+    """A copy of the store does not fit on the disk, or the disk refuses it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Space:
+    """File system space in octets: *free* for this user, out of *total*. *reusable* is the space
+    inside the store's file that can be written without growing it."""
+
+    free: int
+    total: int
+    reusable: int = 0
+
+    def reserve_octets(self, reserve_mib: int) -> int:
+        """Return the reserve of this file system, given `limits.disk_reserve_mib`."""
+        return min(reserve_mib << 20, self.total // SHARE_MAX)
+
+    def free_octets_min(self, reserve_octets: int) -> int:
+        """Return the free space that keeps the reserve. The store's free pages count for half of it
+        at most, because the log and snapshots can't use them."""
+        return max(reserve_octets - self.reusable, reserve_octets // 2)
+
+
+def space_at(path: Path | str) -> Space:
+    """Return the space of the file system that *path* lies on; raises OSError."""
+    found = os.statvfs(path)
+    return Space(found.f_bavail * found.f_frsize, found.f_blocks * found.f_frsize)
+
+
+def check_room(directory: Path, size_octets: int, reserve_octets: int = 0) -> None:
+    """Raise NoRoomError unless *size_octets* fit into *directory*, and leave *reserve_octets* free,
+    with a margin for the changes that arrive meanwhile. Raises OSError."""
+    missing_octets = size_octets + reserve_octets * 9 // 8 + PART_OCTETS - space_at(directory).free
+    if missing_octets > 0:
+        raise NoRoomError(
+            f"a copy of the store needs at least {math.ceil(missing_octets / 2**20)} MiB more free "
+            f"space at {directory}."
+        )
+
+
+def write_part(file: BinaryIO, octets: bytes, size_octets: int, reserve_octets: int = 0) -> None:
+    """Durably write the next *octets* of a copy of *size_octets*. Raises NoRoomError and OSError.
+
+    The rest of the copy must still fit, since another copy may be filling the same disk.
+    """
+    check_room(Path(file.name).parent, max(0, size_octets - file.tell()), reserve_octets)
+    file.write(octets)
+    file.flush()
+    os.fsync(file.fileno())
 
 
 def is_worth_compacting(used_octets: int, free_octets: int) -> bool:
@@ -20,17 +81,19 @@ def is_worth_compacting(used_octets: int, free_octets: int) -> bool:
     return free_octets >= max(FREED_OCTETS_MIN, used_octets // 2)
 
 
-def reusable_octets(tables: Tables) -> int:
-    """Return the total size of the free pages in the store's file. Raises StoreError."""
+def measure_octets(tables: Tables) -> tuple[int, int]:
+    """Return the total size of the used pages, which is that of a compacted copy, and of the free
+    pages in the store's file. Raises StoreError."""
     environment = tables.environment
     try:
         with tables.map.read() as transaction:
             stats = [transaction.stat(getattr(tables, table)) for table in (*TABLES, "checksums")]
             main = environment.stat()
-            pages = environment.info()["last_pgno"] + 1 - META_PAGES
+            pages = environment.info()["last_pgno"] + 1
     except lmdb.Error as error:
         raise StoreError(f"cannot read the store {tables.path}: {error}.") from error
-    return max(0, pages * main["psize"] - sum(map(used_octets, [main, *stats])))
+    used = sum(map(used_octets, [main, *stats])) + META_PAGES * main["psize"]
+    return min(used, pages * main["psize"]), max(0, pages * main["psize"] - used)
 
 
 def find_history_within(

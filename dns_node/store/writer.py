@@ -12,15 +12,15 @@ from msgspec.structs import replace
 
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.store import generation, layout, retention
-from dns_node.store.audit_process import AuditProcess
+from dns_node.store.audit_process import copy_store
 from dns_node.store.cut_file import FILE_NAME
 from dns_node.store.garbage import delete_garbage
 from dns_node.store.growing_map import active_readers
 from dns_node.store.lmdb_snapshot import Tables
-from dns_node.store.private_files import make_directory
+from dns_node.store.private_files import make_directory, new_file
 from dns_node.store.reader import LmdbReader
 from dns_node.store.schema import check_schema
-from dns_node.store.space import reusable_octets
+from dns_node.store.space import check_room, measure_octets
 from dns_node.store.transaction import WriteTransaction
 from dns_node.store.write_buffer import WriteBuffer, failure
 from dns_node.store.zone_totals import KEY as TOTALS
@@ -190,7 +190,7 @@ class StoreWriter:
 
     def reusable_octets(self) -> int:
         """Return the total size of the free pages in the store's file. Raises StoreError."""
-        return reusable_octets(self._tables)
+        return measure_octets(self._tables)[1]
 
     @property
     def has_garbage(self) -> bool:
@@ -215,16 +215,15 @@ class StoreWriter:
         finally:
             transaction.abort()
 
-    def copy(self, world: World, target: Path | str) -> None:
-        """Write a compacted and audited copy of the environment into the empty directory *target*,
-        without stopping other threads. Raises DamageError and StoreError."""
+    def copy(self, world: World, target: Path, reserve_octets: int = 0) -> None:
+        """Copy the environment into the empty directory *target*, without stopping other threads.
+        Raises OSError, and the errors of `copy_store`."""
         tables = self._tables
-        if not tables.damage.first:
-            audit = AuditProcess(tables.path, world=world, copy_to=Path(target) / FILE_NAME)
-            for finding in audit.wait():
-                tables.damage.report(finding.text)
         if tables.damage.first:
             raise DamageError(tables.damage.first)
+        check_room(self._data_directory, measure_octets(tables)[0], reserve_octets)
+        with new_file(target / FILE_NAME) as file:
+            copy_store(world, tables.path, file, reserve_octets, tables.damage)
 
     def install(self, copy: Path | str) -> None:
         """Make the environment in the directory *copy* the store, durably, as a new generation.
@@ -248,8 +247,8 @@ class StoreWriter:
         self._old.append(old)
 
     def remove_old_generations(self) -> None:
-        """Delete all generations but the current one.  Call it when no process is about to open
-        them. One that this process still reads is closed when its last reader is dropped."""
+        """Delete all generations but the current one.  Call it when no process is about to open or
+        install one. One that this process still reads is closed when its last reader is dropped."""
         for tables in self._old:
             if all(pid != os.getpid() for pid, _ in active_readers(tables.environment)):
                 tables.close()

@@ -6,13 +6,14 @@ module reaches these things directly. A simulation can therefore run a whole nod
 subclass.
 """
 
+import os
 import queue
 import random
 import select
 import socket
 import threading
 import time
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Callable, Coroutine, Generator, Iterable
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 if TYPE_CHECKING:
@@ -129,6 +130,19 @@ class World:
         for each in descriptors:
             poll.register(each, select.POLLIN)
         return [each for each, _ in poll.poll(None if timeout_s is None else timeout_s * 1000)]
+
+    def read_output(self, write: Callable[[int], object], size_octets: int) -> "Generator[bytes]":
+        """Yield what *write(descriptor)* writes, in parts of *size_octets*, or raise its error.
+        *write* must wait for nothing but the disk, because its thread is never simulated."""
+        from concurrent.futures import ThreadPoolExecutor
+
+        reading, writing = os.pipe()
+        with ThreadPoolExecutor(1) as pool, open(reading, "rb") as pipe:
+            done = pool.submit(write, writing)
+            done.add_done_callback(lambda _: os.close(writing))
+            while part := pipe.read(size_octets):
+                yield part
+        done.result()
 
     # Processes
 

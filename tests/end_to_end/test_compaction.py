@@ -4,9 +4,9 @@ from itertools import count
 
 import pytest
 
-from dns_node.features.monitoring.disk_reserve import Space
-from dns_node.features.storage.compaction import has_room
+from dns_node.features.storage.compaction import compaction_reserve_octets
 from dns_node.store.generation import current_generation, generation_path
+from dns_node.store.space import Space
 from tests.end_to_end.waiting import eventually
 
 pytestmark = pytest.mark.simulated
@@ -16,7 +16,8 @@ MIB = 1 << 20
 
 @pytest.mark.parametrize(("free_mib", "fits"), [(900, True), (300, False), (150, False)])
 def test_a_copy_neither_fills_the_disk_nor_stops_changes(free_mib, fits):
-    assert has_room(Space(free_mib * MIB, 9000 * MIB, 500 * MIB), 200 * MIB, 256) == fits
+    space = Space(free_mib * MIB, 9000 * MIB, 500 * MIB)
+    assert (space.free - 200 * MIB >= compaction_reserve_octets(space, 256)) == fits
 
 
 def test_the_store_shrinks_while_changes_go_on(cluster_of):

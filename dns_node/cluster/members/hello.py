@@ -40,6 +40,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
       *token_id* and the nonce *token_nonce* (`join_tokens`).
     - *calm* means that the node has no alarms for the other members to display.
     - *mute* means that none of its workers answers DNS queries.
+    - *compacting* means that it is compacting its store, or is about to.
     - *calls* means that its release supports calls to the leader (`replication.leader_calls`).
     - *pre_vote* and *zlib* mean that it answers pre-votes and reads compressed envelopes.
     - *settings* holds checksums of the configuration keys that must be equal on all members.
@@ -62,6 +63,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     claim: _Proof = b""
     calm: bool = False
     mute: bool = False
+    compacting: bool = False
     calls: bool = False
     pre_vote: bool = False
     zlib: bool = False
@@ -96,6 +98,7 @@ class Peer:
     claim: bytes = b""
     is_calm: bool = False
     is_mute: bool = False
+    is_compacting: bool = False
     supports_calls: bool = False
     supports_pre_vote: bool = False
     supports_compression: bool = False
@@ -220,6 +223,7 @@ def peer_of(
         claim=hello.claim,
         is_calm=hello.calm,
         is_mute=hello.mute,
+        is_compacting=hello.compacting,
         supports_calls=hello.calls,
         supports_pre_vote=hello.pre_vote,
         supports_compression=hello.zlib,

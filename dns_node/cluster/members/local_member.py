@@ -7,7 +7,7 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-from twisted.internet.defer import Deferred, ensureDeferred, succeed
+from twisted.internet.defer import Deferred, DeferredLock, ensureDeferred, succeed
 from twisted.logger import Logger
 from twisted.python.failure import Failure
 
@@ -48,6 +48,7 @@ from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.store.lmdb_snapshot import Tables
 from dns_node.store.reader import LmdbReader, describe_copy
 from dns_node.store.rows import Member
+from dns_node.store.space import RESERVE_MIB, space_at
 from dns_node.store.writer import StoreWriter
 from dns_node.system.threads import run_in_pool, run_in_thread
 from dns_node.system.world import World
@@ -60,6 +61,8 @@ FOLLOW_S = 2.0
 
 AVOID_S = 60.0
 """Time for which a node that has sent a damaged snapshot is not asked again."""
+REFUSED_S = 10.0
+"""The same after any other failure but that of the connection, such as a lack of room."""
 
 REJECTION_COUNTERS = (
     "bad_frames", "bad_octets", "handshakes_refused", "no_hello", "refused_",
@@ -114,11 +117,15 @@ class LocalMember:
         """The store writer. It outlives the state machine, so that reads continue while replication
         is stopped."""
         self.has_opened_store = False
-        self._avoided_s: dict[str, float] = {}
-        """When each voter of an older release has last sent a damaged snapshot."""
+        self.reserve_mib = RESERVE_MIB
+        """The disk space that snapshots leave free."""
+        self._avoided_until_s: dict[str, float] = {}
+        """When each voter whose snapshot has failed may be asked again."""
+        self._generations = DeferredLock()
+        """Held while a generation of the store is installed, or old ones are deleted."""
         self._forgetting: Any = None
         self._loss_listeners: list[Callable[[int, int], Awaitable[None]]] = []
-        self._is_calm, self._is_mute = True, False
+        self._is_calm, self._is_mute, self._is_compacting = True, False, False
         self._checksums: dict[str, int] = {}
         self.identity = open_identity(data_directory, node)
         self.key = open_key(data_directory, world.rng)
@@ -300,8 +307,13 @@ class LocalMember:
         return "" if progress is None else progress.describe()
 
     def snapshot_failure(self) -> str:
-        """Return why the last snapshot transfer to this node failed, or ''."""
+        """Return why the last snapshot transfers to this node failed, or ''."""
         return self._receiver.failure
+
+    def is_denied_snapshot(self) -> bool:
+        """Return whether this node reaches voters and asks for a snapshot, but gets none."""
+        until_s = max(self._avoided_until_s.values(), default=float("-inf"))
+        return self._reactor.seconds() < until_s + REFUSED_S
 
     def missing_voters(self) -> dict[str, str]:
         """Return the voters that are not connected, and their raft addresses."""
@@ -334,6 +346,11 @@ class LocalMember:
         if is_mute != self._is_mute:
             self._is_mute = is_mute
             self.links.send_hello()
+
+    def announce_compacting(self, *, is_compacting: bool) -> None:
+        """Announce to the peers whether this node is compacting its store."""
+        self._is_compacting = is_compacting
+        self.links.send_hello()
 
     def announce_settings(self, checksums: dict[str, int]) -> None:
         """Announce to the peers the *checksums* of the configuration keys that must be equal on all
@@ -434,6 +451,8 @@ class LocalMember:
             lambda: self.members.cluster_uuid,
             self._install,
             self._snapshot_failed,
+            f"node {self._node}",
+            lambda: self.reserve_mib,
         )
         return sender, receiver
 
@@ -445,6 +464,7 @@ class LocalMember:
             "term": self.replica.status().term if formed else 0,
             "calm": self._is_calm,
             "mute": self._is_mute,
+            "compacting": self._is_compacting,
             "calls": True,
             "pre_vote": True,
             "zlib": True,
@@ -539,23 +559,25 @@ class LocalMember:
     # Snapshots
 
     def _copy(self, directory: Path) -> tuple[int, int, str]:
-        self._store().writer.copy(self._world, directory)
+        reserve_octets = space_at(directory).reserve_octets(self.reserve_mib)
+        self._store().writer.copy(self._world, directory, reserve_octets)
         return describe_copy(directory)
 
     def _want_snapshot(self, node: str) -> None:
-        """Fetch a snapshot from *node*, or from another voter if that node's is damaged."""
-        since_s = self._reactor.seconds() - AVOID_S
+        """Fetch a snapshot from *node*, or from another voter if that node's has failed."""
+        now_s = self._reactor.seconds()
         others = filter(self.replica.permissions.is_voter, self.links.peers())
         for source in (node, *others):
-            if self._avoided_s.get(source, since_s) <= since_s:
+            if self._avoided_until_s.get(source, now_s) <= now_s:
                 self._receiver.want(source)
                 return
         self.replica.monitor.note_failed_snapshot(node)
 
     def _snapshot_failed(self, node: str, error: Exception) -> None:
         self.replica.monitor.note_failed_snapshot(self.replica.monitor.source or node)
-        if isinstance(error, DamagedSnapshotError):
-            self._avoided_s[node] = self._reactor.seconds()
+        if not isinstance(error, ChannelClosedError):
+            pause_s = AVOID_S if isinstance(error, DamagedSnapshotError) else REFUSED_S
+            self._avoided_until_s[node] = self._reactor.seconds() + pause_s
 
     def _voters_at(self, index: int) -> frozenset[str]:
         if self.replica.status().role == "stopped":
@@ -586,7 +608,9 @@ class LocalMember:
             self._show_generation()
             return found
 
-        await self.replica.install(swap_and_show, frozenset(manifest.voters))
+        async with self._generations:
+            await self.replica.install(swap_and_show, frozenset(manifest.voters))
+        self._avoided_until_s.clear()
         self.retire_old_stores()
 
     async def install_compacted(self, copy: Path, original: Tables) -> bool:
@@ -612,9 +636,12 @@ class LocalMember:
             finally:
                 self._reactor.callFromThread(ended.callback, result)
 
-        self.replica.applier.run(swap)
-        if not await ended:
-            return False
+        async with self._generations:
+            if machine is not self.machine or self.replica.failure:
+                return False
+            self.replica.applier.run(swap)
+            if not await ended:
+                return False
         self.retire_old_stores()
         return machine.writer.tables is not original
 
@@ -635,6 +662,7 @@ class LocalMember:
         if not self.replica.is_formed:
             self._forgetting = self._reactor.callLater(OLD_GENERATION_S, self._forget_old)
         else:
-            # Remove it in a thread, because that takes time, and not while another snapshot is
-            # being installed.
-            self.replica.applier.run(self._store().writer.remove_old_generations)
+            # That may take long, so the store's thread would count as hanging.
+            remove = self._store().writer.remove_old_generations
+            removing = self._generations.run(run_in_pool, self._reactor, remove)
+            removing.addErrback(lambda failure: log.failure("an old store was kept", failure))

@@ -7,11 +7,11 @@ disk.
 """
 
 import hashlib
-import os
 import shutil
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -38,7 +38,8 @@ from dns_node.cluster.members.snapshot_messages import (
 from dns_node.cluster.members.snapshot_progress import SnapshotProgress, describe_size
 from dns_node.diagnostics.errors import DamageError, StoreError, WireError
 from dns_node.store.audit_process import AuditProcess
-from dns_node.store.private_files import make_directory, sync_directory, write_file
+from dns_node.store.private_files import make_directory, write_file
+from dns_node.store.space import RESERVE_MIB, NoRoomError, check_room, space_at, write_part
 from dns_node.system.threads import run_in_pool
 from dns_node.system.world import World
 
@@ -53,6 +54,8 @@ FRESH_S = 30.0
 COPY_TIMEOUT_S = 900.0
 INSTALL_TIMEOUT_S = 300.0
 TRY_AGAIN_S = 1.0
+SIZE_KNOWN_S = 600.0
+"""Time for which a receiver without room for a snapshot asks for no other, which may be smaller."""
 
 log = Logger(namespace="dns_node.members.snapshot")
 
@@ -113,6 +116,7 @@ class SnapshotSender:
         rate_octets_s: Callable[[], int] = lambda: 0,
     ) -> None:
         self._reactor = reactor
+        self._in_thread: Callable[..., Deferred[Any]] = partial(run_in_pool, reactor)
         self._directory = directory
         self._copy = copy
         self._voters_at = voters_at
@@ -171,6 +175,8 @@ class SnapshotSender:
         self._is_stopped = True
         for copy in list(self._copies.values()):
             self._remove(copy)
+        for unfinished in self._directory.glob("*"):
+            shutil.rmtree(unfinished, ignore_errors=True)  # This ends the process that writes it.
 
     async def _send(self, channel: SideChannel, copy: _Copy, offset: int, may_pack: bool) -> int:
         """Send the manifest and the chunks from *offset* on; return the chunks' size as sent."""
@@ -199,34 +205,37 @@ class SnapshotSender:
         await self._making.acquire()
         try:
             self._check_right(channel)
-            self._make_room(fetch.index_min)
+            if len(self._copies) >= COPIES_MAX:
+                self._remove_unused(fetch.index_min)
             usable = {
                 key: each
                 for key, each in self._copies.items()
                 if each.manifest.index >= fetch.index_min
             }
             copy = usable.get(fetch.snapshot_id)
-            if copy is None and self._copies:
+            newest = next(reversed(self._copies.values()), None)
+            if copy is None and newest is not None:
                 # At the limit of copies, reuse an old one: the log entries after it are retained.
-                newest = max(self._copies.values(), key=lambda each: each.made_at_s)
                 is_fresh = bool(usable) and self._reactor.seconds() - newest.made_at_s < FRESH_S
                 copy = newest if is_fresh or len(self._copies) >= COPIES_MAX else None
-            if copy is None:
-                copy = await self._make(self._rng.randbytes(8).hex())
-                self._check_right(channel)
+            try:
+                copy = copy or await self._make(self._rng.randbytes(8).hex())
+            except NoRoomError:
+                self._remove_unused(fetch.index_min)  # The next attempt may then have room.
+                if newest is None or not usable.keys() & self._copies.keys():
+                    raise
+                copy = newest
+            self._check_right(channel)
         finally:
             self._making.release()
         return copy
 
-    def _make_room(self, index_min: int) -> None:
-        """At the limit of copies, delete one that is unused and ends before *index_min*."""
-        for copy in list(self._copies.values()):
-            if (
-                len(self._copies) >= COPIES_MAX
-                and not copy.users
-                and copy.manifest.index < index_min
-            ):
+    def _remove_unused(self, index_min: int) -> None:
+        """Delete the oldest copy that is unused and ends before *index_min*."""
+        for copy in self._copies.values():
+            if not copy.users and copy.manifest.index < index_min:
                 self._remove(copy)
+                return
 
     def _check_right(self, channel: SideChannel) -> None:
         if not self._may_have(channel):
@@ -285,9 +294,6 @@ class SnapshotSender:
                 # Deleting a large file takes a while.
                 self._in_thread(shutil.rmtree, copy.directory, True)
 
-    def _in_thread(self, function: Callable[..., Any], *arguments: Any) -> "Deferred[Any]":
-        return run_in_pool(self._reactor, function, *arguments)
-
 
 class SnapshotReceiver:
     """Fetches a snapshot from a peer and has it installed as a whole.
@@ -296,7 +302,8 @@ class SnapshotReceiver:
     *cluster_uuid* describe the store here; an older snapshot, or one from another cluster, is
     refused.  *install(directory, manifest)* gets the directory that contains ``data.mdb`` (which it
     may move away) and returns when the node continues from it. *on_failure(node, error)* is called
-    when a transfer has failed.
+    when a transfer has failed. *name* stands for this node in messages, and *reserve_mib()* returns
+    the reserve of its disk.
     """
 
     def __init__(
@@ -309,19 +316,26 @@ class SnapshotReceiver:
         cluster_uuid: Callable[[], str],
         install: Callable[[Path, SnapshotManifest], Awaitable[None]],
         on_failure: Callable[[str, Exception], None] = lambda node, error: None,
+        name: str = "this node",
+        reserve_mib: Callable[[], int] = lambda: RESERVE_MIB,
     ) -> None:
-        self._on_failure = on_failure
-        self.failure = ""
-        """Why the last transfer failed; '' after a success."""
+        self._on_failure, self._name, self._reserve_mib = on_failure, name, reserve_mib
+        self._failures: dict[str, str] = {}
         self._world, self._reactor = world, reactor
+        self._in_thread: Callable[..., Deferred[Any]] = partial(run_in_pool, reactor)
         self._directory = directory
         self._open_channel = open_channel
         self._applied_index = applied_index
         self._cluster_uuid = cluster_uuid
         self._install = install
-        self._tried_at_s = float("-inf")
+        self._tried_at_s = self._offered_at_s = float("-inf")
         self.progress: SnapshotProgress | None = None
         """The progress of the running transfer; None if there is none."""
+
+    @property
+    def failure(self) -> str:
+        """Why the last transfer from each node failed; '' after a success."""
+        return "; ".join(dict.fromkeys(self._failures.values()))
 
     def want(self, node: str) -> None:
         """Start fetching a snapshot from *node*, unless a transfer is running or has ended within
@@ -338,6 +352,10 @@ class SnapshotReceiver:
         assert self.progress is None, "one snapshot at a time"
         progress = self.progress = SnapshotProgress(self._reactor, node)
         try:
+            known, size_octets = await self._in_thread(_read_partial, self._directory)
+            if known and self._reactor.seconds() - self._offered_at_s < SIZE_KNOWN_S:
+                # Otherwise the sender would copy its store in vain.
+                await self._in_thread(self._check_room, known.size_octets - size_octets)
             channel = await self._open_channel(node)
             try:
                 manifest = await self._pull(channel, progress)
@@ -353,14 +371,16 @@ class SnapshotReceiver:
                 raise
         except (ChannelClosedError, WireError, StoreError, OSError) as error:
             log.warn("snapshot transfer from node {node} failed: {why}", node=node, why=error)
-            self.failure = f"node {node}: {error}"
+            is_remote = isinstance(error, ChannelClosedError | WireError | DamagedSnapshotError)
+            where = f"node {node}" if is_remote else self._name
+            self._failures[node] = f"{where}: {error}".removesuffix(".")
             self._on_failure(node, error)
             return False
         finally:
             progress.stop()
             self.progress = None
             self._tried_at_s = self._reactor.seconds()
-        self.failure = ""
+        self._failures.clear()
         log.info(
             "installed a snapshot of node {node}: entry {index}, {size} octets",
             node=node, index=manifest.index, size=manifest.size_octets,
@@ -378,10 +398,8 @@ class SnapshotReceiver:
         fetch = Fetch(snapshot_id, offset, (ZLIB,), self._applied_index() + 1)
         await channel.send(compose_snapshot_message(fetch))
         answer = parse_snapshot_message(await channel.receive(COPY_TIMEOUT_S))
-        free_octets = await self._in_thread(_free_octets, self._directory)
-        manifest = check_manifest(
-            answer, self._cluster_uuid(), self._applied_index(), free_octets + offset
-        )
+        manifest = check_manifest(answer, self._cluster_uuid(), self._applied_index())
+        self._offered_at_s = self._reactor.seconds()
         if manifest != known:
             offset = 0
             await self._in_thread(_begin_partial, self._directory, manifest)
@@ -393,19 +411,25 @@ class SnapshotReceiver:
         path = self._partial / FILE_NAME
         progress.size_octets = manifest.size_octets
         progress.done_octets = offset
+        reserve_octets = await self._in_thread(self._check_room, manifest.size_octets - offset)
         while offset < manifest.size_octets:
             frame = await channel.receive()
-            offset += await self._in_thread(_store_chunk, path, offset, frame, manifest)
+            offset += await self._in_thread(
+                _store_chunk, path, offset, frame, manifest, reserve_octets
+            )
             progress.done_octets = offset
             progress.wire_octets += len(frame)
-        if not await self._in_thread(_finish_partial, path, manifest):
+        if await self._in_thread(_file_sha256, path) != manifest.sha256:
             # Every chunk was right but the whole is not, so no part can be trusted.
             await self._in_thread(shutil.rmtree, self._directory, True)
             raise WireError("snapshot checksum mismatch")
         return manifest
 
-    def _in_thread(self, function: Callable[..., Any], *arguments: Any) -> "Deferred[Any]":
-        return run_in_pool(self._reactor, function, *arguments)
+    def _check_room(self, size_octets: int) -> int:
+        """Return the disk's reserve in octets. Raises NoRoomError unless *size_octets* fit too."""
+        reserve_octets = space_at(self._directory.parent).reserve_octets(self._reserve_mib())
+        check_room(self._directory.parent, size_octets, reserve_octets)
+        return reserve_octets
 
 
 def _read_chunk(path: Path, offset: int, may_pack: bool) -> bytes:
@@ -435,11 +459,6 @@ def _audit_partial(world: World, directory: Path) -> None:
         raise DamagedSnapshotError(f"its store is damaged ({findings[0].text})")
 
 
-def _free_octets(directory: Path) -> int:
-    make_directory(directory)
-    return shutil.disk_usage(directory).free
-
-
 def _begin_partial(directory: Path, manifest: SnapshotManifest) -> None:
     shutil.rmtree(directory, ignore_errors=True)
     make_directory(directory / "partial")
@@ -447,26 +466,12 @@ def _begin_partial(directory: Path, manifest: SnapshotManifest) -> None:
     write_file(directory / "manifest", compose_snapshot_message(manifest))
 
 
-def _store_chunk(path: Path, offset: int, frame: bytes, manifest: SnapshotManifest) -> int:
+def _store_chunk(
+    path: Path, offset: int, frame: bytes, manifest: SnapshotManifest, reserve_octets: int
+) -> int:
     """Unpack, check and write the chunk in *frame*; return its unpacked size. Raises WireError."""
     chunk = check_chunk(parse_snapshot_message(frame), offset, manifest)
-    _write_chunk(path, offset, chunk.octets)
-    return len(chunk.octets)
-
-
-def _write_chunk(path: Path, offset: int, octets: bytes) -> None:
     with open(path, "r+b") as file:
         file.seek(offset)
-        file.write(octets)
-
-
-def _finish_partial(path: Path, manifest: SnapshotManifest) -> bool:
-    """Flush the downloaded snapshot at *path* to disk, and return whether it matches the checksum
-    in *manifest*."""
-    with open(path, "r+b") as file:
-        file.truncate(manifest.size_octets)
-        os.fsync(file.fileno())
-    if _file_sha256(path) != manifest.sha256:
-        return False
-    sync_directory(path.parent)
-    return True
+        write_part(file, chunk.octets, manifest.size_octets, reserve_octets)
+    return len(chunk.octets)

@@ -142,7 +142,7 @@ def check_chunk(chunk: SnapshotMessage, offset: int, manifest: SnapshotManifest)
 
 
 def check_manifest(
-    manifest: SnapshotMessage, cluster_uuid: str, applied_index: int, free_octets: int
+    manifest: SnapshotMessage, cluster_uuid: str, applied_index: int
 ) -> SnapshotManifest:
     """Check that the snapshot described by *manifest* may replace the local store, and return
     *manifest*.
@@ -159,8 +159,4 @@ def check_manifest(
     # An older store would lose entries that this node has acknowledged.
     if manifest.index <= applied_index:
         raise WireError(f"snapshot index {manifest.index} is not after local index {applied_index}")
-    if manifest.size_octets > free_octets:
-        raise WireError(
-            f"the snapshot needs {manifest.size_octets} octets, but only {free_octets} are free"
-        )
     return manifest

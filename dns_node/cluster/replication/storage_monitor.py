@@ -26,7 +26,7 @@ LAST_RESORT_S: Final = 6.0
 """An unfit node stands for election after this long without a leader. Its log may be the only one
 that can win."""
 HAND_OVER_EVERY_S: Final = 3.0
-RETRY_S_FIRST, RETRY_S_MAX = 2.0, 600.0
+RETRY_S_FIRST, RETRY_S_MAX = 2.0, 60.0
 """Limits of the pause before a voter whose snapshot has failed is asked again."""
 
 

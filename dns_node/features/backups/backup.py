@@ -4,6 +4,7 @@ running or stopped."""
 import os
 import time
 from collections.abc import Mapping
+from contextlib import closing, suppress
 from pathlib import Path
 
 from dns_node import __version__
@@ -11,13 +12,15 @@ from dns_node.cluster.members.identity import FILE_NAME as IDENTITY
 from dns_node.cluster.members.identity import open_identity
 from dns_node.cluster.members.key_exchange import read_keys
 from dns_node.cluster.operations.sealing import authentication_key
-from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.printable import counted
 from dns_node.features.backups.awaited_key import NoKeyYetError, with_key
 from dns_node.features.backups.untrusted_rows import printable_start
 from dns_node.features.backups.untrusted_store import summary_of
+from dns_node.store.audit_process import audit_directory
 from dns_node.store.backup_file import BackupManifest, Tail, copy_out, read_tail, write_backup
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.reader import LmdbReader
 from dns_node.system.privileges import acting_as, service_user
 from dns_node.system.world import World
 
@@ -32,28 +35,39 @@ def back_up(
     user: str | None = None,
     *,
     world: World,
+    reserve_mib: int = 0,
+    is_node: bool = False,
 ) -> list[str]:
     """Write a backup of *node*'s store to *file*, and return a report. When run as root, the store
-    is accessed as the configured *user*.
+    is accessed as the configured *user*. On the node's own disk, *reserve_mib* stays free.
 
     No file is left behind after an InputError or StoreError. A node without the key that
-    authenticates backups refuses, unless *is_unverified*.
+    authenticates backups refuses, unless *is_unverified*. *is_node* means that this process is the
+    node's, which must not open the store again.
     """
-    return with_key(world.clock, lambda: _back_up(world, data_dir, node, file, is_unverified, user))
-
-
-def _back_up(
-    world: World, data_dir: str, node: str, file: str, is_unverified: bool, user: str | None
-) -> list[str]:
-    now_ms = world.clock.time_ns() // 1_000_000
-    path = Path(file).absolute()
-    owner = service_user(data_dir, user)
+    path, directory = Path(file).absolute(), Path(data_dir)
+    owner = None if is_node else service_user(data_dir, user)
     with acting_as(owner):
-        if os.path.exists(os.path.join(data_dir, IDENTITY)):
-            node = open_identity(Path(data_dir)).node or node
-        keys = read_keys(Path(data_dir))
+        if not is_node and os.path.exists(directory / IDENTITY):
+            node = open_identity(directory).node or node
+
+    def attempt() -> BackupManifest:
+        now_ms = world.clock.time_ns() // 1_000_000
+        with acting_as(owner), suppress(StoreError):  # The copy reports these errors.
+            if not is_node and not audit_directory(directory, world):  # Damage may cause a crash.
+                with closing(LmdbReader(directory)) as snapshot:
+                    find_key(snapshot)  # Without the key, the store would be copied in vain.
+        return write_backup(
+            world, directory, path, node=node, release=__version__, now_ms=now_ms,
+            find_key=find_key, owner=owner, reserve_mib=reserve_mib,
+        )  # fmt: skip
 
     def find_key(snapshot: LmdbSnapshot) -> tuple[str, bytes]:
+        if not snapshot.cluster_uuid():
+            what = "this node belongs to no cluster yet: there is nothing to back up."
+            raise InputError([Problem("", what)])
+        with acting_as(owner):
+            keys = read_keys(directory)
         keyring = snapshot.keyring()
         if keyring is not None and keyring.voters in keys:
             return keyring.voters, authentication_key(keys[keyring.voters])
@@ -61,10 +75,7 @@ def _back_up(
             return "", b""
         raise _without_key(snapshot, node)
 
-    manifest = write_backup(
-        world, Path(data_dir), path, node=node, release=__version__, now_ms=now_ms,
-        find_key=find_key, as_owner=acting_as(owner),
-    )  # fmt: skip
+    manifest = with_key(world.clock, attempt)
     lines = [f"{file}: {describe(manifest)}"]
     return lines if manifest.key else [*lines, f"NOT AUTHENTICATED. {WITHOUT_KEY}"]
 

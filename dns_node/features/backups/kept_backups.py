@@ -2,7 +2,6 @@
 
 import os
 import re
-import subprocess
 from collections.abc import AsyncGenerator, Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -14,21 +13,18 @@ from twisted.internet.defer import DeferredLock, ensureDeferred
 from twisted.internet.task import deferLater
 
 from dns_node.config.typed_values import for_node
-from dns_node.diagnostics.errors import DamageError, InputError, Problem, StoreError
+from dns_node.diagnostics.errors import InputError, Problem, StoreError
+from dns_node.features.backups.backup import back_up
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.node import NodeApi
 from dns_node.store.backup_file import is_sound, read_tail
 from dns_node.store.private_files import make_directory
-from dns_node.system.process import exit_reason
-from dns_node.system.threads import run_in_pool
+from dns_node.store.space import check_room, measure_octets, space_at
+from dns_node.system.threads import run_in_pool, run_in_thread
 
 POLL_S: Final = 0.2
 CHUNK_OCTETS: Final = 256 * 1024
-RESERVE_SHARE_MAX: Final = 10
-"""A backup must leave `limits.disk_reserve_mib` free, or the disk size divided by this number if
-that is less."""
-
-_MODULE: Final = "dns_node.features.backups.backup_process"
+NICENESS: Final = 10
 _TIME: Final = "%Y%m%dT%H%M%SZ"
 
 
@@ -140,9 +136,8 @@ class BackupDirectory:
 
     async def _make(self, note: ProgressCallback) -> KeptBackup:
         self._check_role()
-        writer = self._api.store.open_machine().writer
-        store, reusable_octets = writer.path / "data.mdb", writer.reusable_octets()
-        path, total = await self._in_thread(lambda: self._prepare(store, reusable_octets))
+        total, _ = measure_octets(self._api.store.open_machine().writer.tables)
+        path = await self._in_thread(lambda: self._prepare(total))
         await self._copy(path, lambda done: note(min(done, total), total))
         # In quiet mode, which follows a restore, the directory may hold backups of the old cluster,
         # whose nodes had the same names.
@@ -159,57 +154,38 @@ class BackupDirectory:
             hint = f"Ask a voter: {voters}."
             raise InputError([Problem(f"node {self._api.node_id}", what, hint)])
 
-    def _prepare(self, store: Path, reusable_octets: int) -> tuple[Path, int]:
-        """Check the free space, and return the path and estimated size of the new backup."""
+    def _prepare(self, size_octets: int) -> Path:
+        """Check the free space, and return the path of the new backup."""
         directory = self.directory
         make_directory(directory)
         for left in self._unfinished():
             left.unlink(missing_ok=True)  # Left over from an interrupted backup.
-        needed = max(0, store.stat().st_size - reusable_octets)
-        disk = os.statvfs(directory)
-        free, size = (blocks * disk.f_frsize for blocks in (disk.f_bavail, disk.f_blocks))
         reserve_mib = self._api.settings.limits.disk_reserve_mib
-        reserve = min(reserve_mib << 20, size // RESERVE_SHARE_MAX)
-        if free < needed + reserve:
-            what = (
-                f"there is no space for a backup: {free >> 20} MiB are free, and it needs "
-                f"{needed >> 20} MiB plus a reserve of {reserve >> 20} MiB."
-            )
-            raise StoreError(f"{directory}: {what} Free some space, or change backups.directory.")
+        check_room(directory, size_octets, space_at(directory).reserve_octets(reserve_mib))
         at_s = self._api.clock.time()
         while (path := directory / self._name_at(at_s)).exists():
             at_s += 1
-        return path, needed
+        return path
 
     async def _copy(
         self, path: Path, note: Callable[[int], None], *, is_unverified: bool = False
     ) -> None:
-        """Write a backup to *path* in a helper process. Raises StoreError if that process fails."""
-        launch = self._api.launch
-        start = {
-            "data_dir": launch.node.data_dir,
-            "node": launch.node.id,
-            "file": str(path),
-            "user": launch.settings.user,
-            "unverified": is_unverified,
-        }
+        """Write a backup to *path* in a thread. Raises StoreError."""
+        api, reserve_mib = self._api, self._api.settings.limits.disk_reserve_mib
+        arguments = api.launch.node.data_dir, api.node_id, str(path), is_unverified
+
+        def write() -> None:
+            os.nice(NICENESS)  # This affects only this thread, and the processes that it starts.
+            back_up(*arguments, world=api.world, reserve_mib=reserve_mib, is_node=True)
+
+        writing = run_in_thread(api.world, api.reactor, write)
+        while not writing.called:
+            await deferLater(api.reactor, POLL_S)
+            note(await self._in_thread(self._written_octets))
         try:
-            # Not started in a pool thread, because the child dies when its parent thread exits.
-            process = self._api.world.start_helper(
-                _MODULE, start, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE
-            )
-        except OSError as error:
-            raise StoreError(f"the backup can't be started: {error.strerror}.") from error
-        assert process.stderr is not None
-        with process.stderr:
-            while process.poll() is None:
-                await deferLater(self._api.reactor, POLL_S)
-                note(await self._in_thread(self._written_octets))
-            why = process.stderr.read().decode(errors="replace").strip()
-        if process.returncode == os.EX_DATAERR:
-            raise DamageError(why)
-        if process.returncode:
-            raise StoreError(why or f"the backup ended with {exit_reason(process.returncode)}.")
+            await writing
+        except InputError as error:
+            raise StoreError(str(error)) from error
 
     def _finish(self, path: Path, *, keeps_all: bool) -> KeptBackup:
         """Delete the oldest backups beyond `backups.keep`, unless *keeps_all* is true, and return a

@@ -8,7 +8,6 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.members import NEWEST_KEPT, Trim
 from dns_node.config.schema import History
 from dns_node.diagnostics.errors import StoreError
-from dns_node.features.monitoring.disk_reserve import space_at
 from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Refused
@@ -17,6 +16,7 @@ from dns_node.service.scheduler import task
 from dns_node.store.key_history import SHARE
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import StageHeader
+from dns_node.store.space import space_at
 
 DISK_SHARE_MAX: Final = 4
 """The history takes at most a quarter of the file system."""

@@ -2,9 +2,8 @@
 completely full, replication waits for free space."""
 
 import logging
-import os
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Final
 
 from dns_node.cluster.replication.replica import Replica
@@ -12,10 +11,8 @@ from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import StoreError
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
+from dns_node.store.space import Space, space_at
 from dns_node.store.write_buffer import FULL_OCTETS
-
-SHARE_MAX: Final = 10
-"""The reserve is capped at a tenth of the file system, so that small file systems stay usable."""
 
 CLEARED_AT: Final = 1.125
 """The alarm clears when free space reaches this multiple of the reserve, which prevents
@@ -25,29 +22,11 @@ flapping."""
 _log = logging.getLogger("dns_node.disk")
 
 
-@dataclass(frozen=True, slots=True)
-class Space:
-    """File system space in octets: *free* for this user, out of *total*. *reusable* is the space
-    inside the store's file that can be written without growing it."""
-
-    free: int
-    total: int
-    reusable: int = 0
-
-
-def space_at(path: str) -> Space:
-    """Return the space of the file system that *path* lies on; raises OSError."""
-    found = os.statvfs(path)
-    return Space(found.f_bavail * found.f_frsize, found.f_blocks * found.f_frsize)
-
-
 def find_alarm(space: Space, path: str, reserve_mib: int, is_alarmed: bool) -> str:
     """Return the alarm text if *space* is below the reserve, otherwise ''. A reserve of 0 disables
     the alarm."""
-    reserve = min(reserve_mib << 20, space.total // SHARE_MAX)
-    needed = reserve * CLEARED_AT if is_alarmed else reserve
-    # The log and snapshots can't use the store's deleted pages.
-    if space.free + space.reusable >= needed and space.free >= needed / 2:
+    reserve = space.reserve_octets(reserve_mib)
+    if space.free >= space.free_octets_min(int(reserve * CLEARED_AT) if is_alarmed else reserve):
         return ""
     return AlarmText.labelled(
         "DISK LOW",

@@ -31,6 +31,7 @@ UNFIT_PEER: Final = AlarmKind(
 LOST_LOG: Final = AlarmKind(
     "lost log", place=Place("history"), ended="the damaged log has been deleted"
 ).about()
+NO_SNAPSHOT: Final = AlarmKind("snapshot", place=Place("cluster"), urgency=Urgency.OUTAGE).about()
 
 LABEL: Final = "STORAGE UNFIT"
 SHOWN_MAX: Final = 3
@@ -70,7 +71,8 @@ class StorageAlarms:
 
     def has_work(self) -> bool:
         """Return whether the text of an alarm may change."""
-        return self._api.alarms.is_on(UNFIT)
+        alarms = self._api.alarms
+        return alarms.is_on(UNFIT) or alarms.is_on(NO_SNAPSHOT) or self._member.is_denied_snapshot()
 
     @task("watching the storage", interval_s=1.0, has_work=has_work, follows_log=True)
     def update(self) -> None:
@@ -78,6 +80,11 @@ class StorageAlarms:
         if not self._replica.is_open:
             return  # The state is unknown, and replication has an alarm of its own.
         self._api.alarms.note(UNFIT, self._describe_own())
+        text = ""
+        if self._member.is_denied_snapshot() and not self._replica.machine.damage():
+            why = self._member.snapshot_failure()
+            text = f"this node can't catch up, because it gets no copy of the store: {why}."
+        self._api.alarms.note(NO_SNAPSHOT, text)
         peers = {
             UNFIT_PEER.about(node): f"the storage of node {node} is unfit: {phrase}. That node's "
             "alarm says more."
@@ -131,7 +138,7 @@ class StorageAlarms:
             text = f"the store of this node is damaged ({what}). It fetches a verified copy from "
             text += "another voter; damaged zones get SERVFAIL meanwhile. "
             if failure := self._member.snapshot_failure():
-                text += f"The last attempt failed: {failure.removesuffix('.')}. "
+                text += f"The last attempt failed: {failure}. "
             return AlarmText.labelled(LABEL, text + CHECK_DISK)
         refused = "Changes" if replica.applier.has_met_damage else "Changes of the damaged data"
         effect = f"The node goes on answering, perhaps wrongly. {refused} are refused."

@@ -70,21 +70,18 @@ MANIFEST = SnapshotManifest("ab", 10, 2, "c", ("0", "1"), 2 * CHUNK_OCTETS + 5, 
 
 
 @pytest.mark.parametrize(
-    ("answer", "cluster_uuid", "applied_index", "free_octets"),
+    ("answer", "cluster_uuid", "applied_index"),
     [
-        (NoSnapshot("disk full"), "c", 0, 1 << 30),
-        (Installed(), "c", 0, 1 << 30),
-        (MANIFEST, "d", 0, 1 << 30),
-        (MANIFEST, "c", 10, 1 << 30),
-        (MANIFEST, "c", 0, 1000),
+        (NoSnapshot("disk full"), "c", 0),
+        (Installed(), "c", 0),
+        (MANIFEST, "d", 0),
+        (MANIFEST, "c", 10),
     ],
 )
-def test_a_snapshot_that_may_not_be_installed_is_refused(
-    answer, cluster_uuid, applied_index, free_octets
-):
+def test_a_snapshot_that_may_not_be_installed_is_refused(answer, cluster_uuid, applied_index):
     with pytest.raises(WireError):
-        check_manifest(answer, cluster_uuid, applied_index, free_octets)
-    assert check_manifest(MANIFEST, "", 9, 1 << 30) == MANIFEST
+        check_manifest(answer, cluster_uuid, applied_index)
+    assert check_manifest(MANIFEST, "", 9) == MANIFEST
 
 
 def test_chunks_have_to_be_whole_and_in_order():

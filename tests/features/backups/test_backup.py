@@ -192,3 +192,31 @@ def test_root_reads_the_store_as_its_owner_and_writes_the_backup_as_root(tmp_pat
         with pytest.raises(StoreError, match="Permission denied"):
             backup_of(node, tmp_path / "c")
         assert precious.read_text() == "precious"
+
+
+def hold_process_ids(lock_file, first, count):
+    """Lock process ids in LMDB's table of readers, as readers in another PID namespace would."""
+    code = (
+        "import fcntl, sys; file = open(sys.argv[1], 'r+b');"
+        f"fcntl.lockf(file, fcntl.LOCK_EX, {count}, {first}); print(flush=True); input()"
+    )
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    holder = subprocess.Popen([sys.executable, "-c", code, lock_file], **pipes)
+    holder.stdout.readline()
+    return holder
+
+
+@pytest.mark.long
+@pytest.mark.needs("root", "mounts", "unshare")
+def test_a_backup_works_in_a_container_whose_process_ids_the_node_has_too(node, tmp_path):
+    command = sys.executable, "-m", "dns_node", "backup", tmp_path / "b", "--data-dir", node
+    with hold_process_ids(node / "store/1/lock.mdb", 1, 6) as holder:
+        done = subprocess.run(
+            ["unshare", "--pid", "--fork", "--mount-proc", *command],
+            cwd=ROOT,
+            capture_output=True,
+            timeout=120,
+        )
+        holder.communicate(b"\n")
+    assert done.returncode == 0, done
+    assert verify(str(tmp_path / "b"))[-1] == "good"
