@@ -25,7 +25,7 @@ HEAD = "$ORIGIN big.example.\n$TTL 9\n@ SOA ns.test. h 1 9 9 9 9\n@ NS ns.test.\
 
 
 class Disks(Cluster):
-    """A cluster with a zone of about 5 MiB, and a disk for each node."""
+    """A cluster with a store of about 10 MiB, and a disk for each node."""
 
     def __init__(self, nodes):
         settings = {
@@ -141,10 +141,10 @@ def test_a_joining_node_names_the_disks_that_lack_room_and_goes_on_by_itself(ful
     cluster.start(2, "--join", f"127.0.0.1:{cluster.raft_ports[0]}", zones=[])
     eventually(lambda: all(cluster.needed_mib(2, n) for n in full), 60, "the alarm", 1)
     world().clock.sleep(60)
-    assert cluster.logged(2, "ALARM") == 1
+    assert all(cluster.needed_mib(2, n) for n in full)
+    assert sum(cluster.logged(n, "no snapshot for") for n in (0, 1)) < 20
     assert not any(cluster.logged(n, "DISK LOW") for n in range(3))
-    is_leading = cluster.status(0)["role"] == "leader"
-    cluster.leave_free(full[-1] if is_leading else full[0], None)
+    cluster.leave_free(full[-1], None)
     cluster.wait_answer(2, "www.big.example", "A", ["203.0.113.77"], 30)
     eventually(lambda: cluster.say(2, "STATUS").status == HEALTHY, 30, "no alarm", 1)
 
@@ -156,8 +156,8 @@ def test_a_backup_onto_the_disk_of_the_node_leaves_the_reserve():
     file = cluster.data_dir(0) / "mine.backup"
     assert "MiB" in cluster.run(0, "backup", file).err
     assert not list(file.parent.glob("*mine*"))
-    mount_disk(FOLDER / "stick", 7 * MIB)  # Another disk needs no reserve.
-    assert cluster.run(0, "backup", FOLDER / "stick" / "b").status == 0
+    mount_disk(FOLDER / "stick", 12 * MIB)  # Another disk needs no reserve.
+    assert (done := cluster.run(0, "backup", FOLDER / "stick" / "b")).status == 0, done
     cluster.done(0, 'SETTINGS backups.every "1h"')
     eventually(lambda: cluster.needed_mib(0, 0), 30, "the alarm", 1)
     assert not cluster.logged(0, "DISK LOW")

@@ -175,8 +175,8 @@ class SnapshotSender:
         self._is_stopped = True
         for copy in list(self._copies.values()):
             self._remove(copy)
-        for unfinished in self._directory.glob("*"):
-            shutil.rmtree(unfinished, ignore_errors=True)  # This ends the process that writes it.
+        for each in self._directory.glob("*"):
+            shutil.rmtree(each, ignore_errors=True)  # This also ends a copy that is being made.
 
     async def _send(self, channel: SideChannel, copy: _Copy, offset: int, may_pack: bool) -> int:
         """Send the manifest and the chunks from *offset* on; return the chunks' size as sent."""
@@ -249,6 +249,8 @@ class SnapshotSender:
             facts = await self._in_thread(self._copy_and_measure, directory)
             index, term, cluster_uuid, size_octets, sha256 = facts
             voters = tuple(sorted(self._voters_at(index)))
+            if self._is_stopped:
+                raise StoreError("this node is stopping")
         except BaseException:
             unpin()
             await self._in_thread(shutil.rmtree, directory, True)
@@ -258,9 +260,6 @@ class SnapshotSender:
         )
         copy = _Copy(directory, manifest, self._reactor.seconds(), unpin)
         self._copies[snapshot_id] = copy
-        if self._is_stopped:
-            self._remove(copy)
-            raise StoreError("this node is stopping")
         self._expire_later(copy)
         return copy
 
@@ -288,10 +287,7 @@ class SnapshotSender:
             if copy.expiry is not None and copy.expiry.active():
                 copy.expiry.cancel()
             copy.unpin()
-            if self._is_stopped:
-                shutil.rmtree(copy.directory, ignore_errors=True)
-            else:
-                # Deleting a large file takes a while.
+            if not self._is_stopped:  # Deleting a large file takes a while.
                 self._in_thread(shutil.rmtree, copy.directory, True)
 
 
@@ -323,7 +319,7 @@ class SnapshotReceiver:
         self._failures: dict[str, str] = {}
         self._world, self._reactor = world, reactor
         self._in_thread: Callable[..., Deferred[Any]] = partial(run_in_pool, reactor)
-        self._directory = directory
+        self._directory, self._partial = directory, directory / "partial"
         self._open_channel = open_channel
         self._applied_index = applied_index
         self._cluster_uuid = cluster_uuid
@@ -387,10 +383,6 @@ class SnapshotReceiver:
         )  # fmt: skip
         return True
 
-    @property
-    def _partial(self) -> Path:
-        return self._directory / "partial"
-
     async def _pull(self, channel: SideChannel, progress: SnapshotProgress) -> SnapshotManifest:
         known, size_octets = await self._in_thread(_read_partial, self._directory)
         offset = size_octets - size_octets % CHUNK_OCTETS if known is not None else 0
@@ -409,8 +401,7 @@ class SnapshotReceiver:
                 offset=offset, size=manifest.size_octets,
             )  # fmt: skip
         path = self._partial / FILE_NAME
-        progress.size_octets = manifest.size_octets
-        progress.done_octets = offset
+        progress.size_octets, progress.done_octets = manifest.size_octets, offset
         reserve_octets = await self._in_thread(self._check_room, manifest.size_octets - offset)
         while offset < manifest.size_octets:
             frame = await channel.receive()

@@ -42,13 +42,12 @@ def compaction_reserve_octets(disk: space.Space, reserve_mib: int) -> int:
 
 
 class Compaction:
-    """Compacts the files in *data_dir* when much of them is free."""
+    """Compacts the store and the journal when much of them is free."""
 
-    def __init__(
-        self, seconds: Callable[[], float], api: NodeApi, member: LocalMember, data_dir: str
-    ):
-        self._seconds, self._api, self._member, self._data_dir = seconds, api, member, data_dir
-        self._copy = store_directory(Path(data_dir)) / "compacted"
+    def __init__(self, seconds: Callable[[], float], api: NodeApi, member: LocalMember):
+        self._seconds, self._api, self._member = seconds, api, member
+        self._data_dir = Path(api.launch.node.data_dir)
+        self._copy = store_directory(self._data_dir) / "compacted"
         self._journal_due_s = self._store_due_s = float("-inf")
         self._used_octets = self._copied_octets = 0
         """The size of the store's contents at the last check, and at the last compaction."""
@@ -86,10 +85,9 @@ class Compaction:
         disk = replace(space.space_at(self._data_dir), reusable=free_octets)
         reserve_octets = compaction_reserve_octets(disk, self._member.reserve_mib)
         try:
-            space.check_room(Path(self._data_dir), used_octets, reserve_octets)
+            space.check_room(self._data_dir, used_octets, reserve_octets)
         except space.NoRoomError as error:
-            text = f"node {self._api.node_id} can't compact its store: {error}"
-            self._api.alarms.note(NO_ROOM, text)
+            self._api.alarms.note(NO_ROOM, f"node {self._api.node_id} can't compact: {error}")
             return
         self._api.alarms.note(NO_ROOM, "")
         if self._compacting_peers():

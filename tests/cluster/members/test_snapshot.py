@@ -36,6 +36,7 @@ from dns_node.cluster.members.snapshot_messages import (
 )
 from dns_node.diagnostics.errors import StoreError, WireError
 from dns_node.store.reader import LmdbReader
+from dns_node.store.space import NoRoomError
 from dns_node.store.writer import StoreWriter
 from tests.cluster.members.links import LinkCase, coroutine, introduce, until
 from tests.worlds import WORLD
@@ -332,6 +333,34 @@ class TestTransfer(LinkCase):
         assert not await self.receiver.take("0")
         assert self.pins == []
         assert not any((self.place / "out").iterdir())
+
+    @coroutine
+    async def test_without_room_for_a_second_copy_the_first_is_sent_or_makes_way(self):
+        indexes = iter((7, 9))
+
+        def copy(directory):
+            if any(directory.parent.glob("*/data.mdb")):
+                raise NoRoomError("full")
+            (directory / "data.mdb").write_bytes(b"x")
+            return next(indexes), 3, "c"
+
+        async def fetch(index_min):
+            channel = await self.open_channel("0")
+            await channel.send(compose_snapshot_message(Fetch("", 0, (), index_min)))
+            answer = parse_snapshot_message(await channel.receive())
+            if isinstance(answer, SnapshotManifest):
+                await channel.receive()
+                await channel.send(compose_snapshot_message(Installed()))
+            with pytest.raises(ChannelClosedError):
+                await channel.receive()
+            return answer
+
+        await self.pair(b"", copy=copy)
+        self.patch(snapshot, "FRESH_S", 0.0)
+        assert await fetch(1) == await fetch(7)
+        assert isinstance(await fetch(8), NoSnapshot)
+        await until(lambda: not any((self.place / "out").iterdir()))
+        assert (await fetch(8)).index == 9
 
     @coroutine
     async def test_nobody_to_ask_is_a_failed_attempt(self):
