@@ -567,7 +567,8 @@ class LocalMember:
         """Fetch a snapshot from *node*, or from another voter if that node's has failed."""
         now_s = self._reactor.seconds()
         others = filter(self.replica.permissions.is_voter, self.links.peers())
-        for source in (node, *others):
+        # A forked store accepts a snapshot at any index, so only the leader's will do.
+        for source in (node,) if self.replica.is_forked else (node, *others):
             if self._avoided_until_s.get(source, now_s) <= now_s:
                 self._receiver.want(source)
                 return
