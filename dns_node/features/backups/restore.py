@@ -56,6 +56,7 @@ from dns_node.store.private_files import DIRECTORY_MODE, save_file, sync_directo
 from dns_node.store.reader import LmdbReader
 from dns_node.store.reseed import GAP_MAX, Seed, gap_after, known_serials, reseed
 from dns_node.store.rows import Keyring, Member
+from dns_node.store.space import check_room
 from dns_node.store.writer import StoreWriter
 from dns_node.system import data_directory
 from dns_node.system.privileges import acting_as, service_user
@@ -220,6 +221,7 @@ def recover(place: FirstNode, is_agreed: bool, *, world: World) -> tuple[list[st
                     warning = _warning(snapshot, place, journal)
                     warning += _damage_warning(snapshot, store, journal)
                 _check_replay(store, journal)
+                check_room(directory, write_ahead.FILE_OCTETS)  # For the new journal.
                 if not is_agreed:
                     return [*warning, NOT_CONFIRMED], False
                 return [*warning, *_recover(world, directory, place, store, journal)], True

@@ -19,6 +19,7 @@ from dns_node.store.audit_process import passes_audit
 from dns_node.store.cut_file import FILE_NAME
 from dns_node.store.private_files import sync_directory
 from dns_node.store.reader import LmdbReader
+from dns_node.store.space import check_room
 
 SCRATCH: Final = "salvage"
 BACKUPS_MAX: Final = 3
@@ -36,7 +37,8 @@ class SoundStore:
 @contextmanager
 def sound_store(directory: Path, backups: Sequence[Path], rng: Random) -> Iterator[SoundStore]:
     """Yield a store with all that is sound in the data *directory*, whose own store is not changed.
-    *backups* are the kept ones, newest first. Raises DamageError if nothing can be saved."""
+    *backups* are the kept ones, newest first. Raises DamageError if nothing can be saved, and
+    NoRoomError."""
     retention.repair_pointer(directory)
     number = generation.current_generation(directory) or 1
     file = generation.generation_path(directory, number) / FILE_NAME
@@ -52,6 +54,7 @@ def sound_store(directory: Path, backups: Sequence[Path], rng: Random) -> Iterat
 
     scratch, settings = directory / SCRATCH, read_cached_settings(str(directory))
     shutil.rmtree(scratch, ignore_errors=True)
+    check_room(directory, file.stat().st_size)
     try:
         target = generation.generation_path(scratch, 1)
         salvaged = salvage(file, target, settings, backups[:BACKUPS_MAX], count_entries)

@@ -9,10 +9,12 @@ from dns_node.store.audit_process import audit_directory
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.reader import LmdbReader
 from tests import released
+from tests.driver.site import DISK_OCTETS
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.damage.mishaps import FAILED, KINDS, Mishaps, run_trials
+from tests.end_to_end.damage.remedies import Operator
 from tests.end_to_end.waiting import eventually
-from tests.simulator.namespace import FOLDER, run_isolated
+from tests.simulator.namespace import FOLDER, mount_disk, run_isolated
 from tests.simulator.running import simulating, simulation, world
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
@@ -59,6 +61,24 @@ def start_from_an_older_store():
 def test_a_node_whose_store_is_older_than_its_log_announces_no_repair():
     is_same_process, said = run_isolated(start_from_an_older_store)
     assert is_same_process and "recover --force-new-cluster" in said
+
+
+def recover_on_a_full_disk():
+    """Return whether `recover` has succeeded, and what a node needs afterwards."""
+    with simulating(seed=1):
+        site = Operator(1)
+        site.kill(0)
+        folder = site.cluster.data_dir(0)
+        mount_disk(folder, shutil.disk_usage(folder).used + (1 << 16))
+        is_done, _ = site.recover(0)
+        mount_disk(folder, DISK_OCTETS)
+        site.start(0)
+        site.mend()
+        return is_done, site.remedies
+
+
+def test_recover_changes_nothing_on_a_full_disk():
+    assert run_isolated(recover_on_a_full_disk) == [False, []]
 
 
 def crash_during_migration(release, stride):
