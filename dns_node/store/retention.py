@@ -89,7 +89,6 @@ def keep_damaged(data_directory: Path) -> None:
     store = generation.generation_path(data_directory, _named_generation(data_directory) or 0)
     try:
         if (store / FILE_NAME).exists():
-            prune(data_directory, REPLACED, VERSIONS_MAX - 1)
             damaged_files.set_aside(data_directory, store / FILE_NAME, REPLACED)
     except OSError as error:
         raise StoreError(f"cannot set the damaged store aside: {error.strerror}.") from error
@@ -112,6 +111,7 @@ def retire_others(data_directory: Path, audited: LmdbReader) -> None:
             else:
                 kept = damaged_files.move_aside(data_directory, path, UNUSED)
                 _log.warning("the store %s is not in use, and was moved to %s", path, kept)
+        prune(data_directory, REPLACED)
     except OSError as error:
         raise StoreError(f"cannot set an old store aside: {error.strerror}.") from error
 
@@ -120,10 +120,10 @@ def _supersedes(new: _Position, old: _Position) -> bool:
     return old.cluster in (b"", new.cluster) and (0, 0) <= old.applied <= new.applied
 
 
-def prune(data_directory: Path, name: str, count: int = VERSIONS_MAX) -> None:
-    """Delete all but the newest *count* versions of *name*, under which repairs keep what they have
+def prune(data_directory: Path, name: str) -> None:
+    """Delete all but the newest versions of *name*, under which repairs keep what they have
     replaced with a verified copy. Raises OSError."""
-    for path in damaged_files.kept_versions(data_directory, name)[:-count]:
+    for path in damaged_files.kept_versions(data_directory, name)[:-VERSIONS_MAX]:
         if path.is_dir():
             shutil.rmtree(path)
         else:

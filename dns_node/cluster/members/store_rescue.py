@@ -3,7 +3,7 @@
 The voters and their keys come from ``node.json``. The journal stays, and with it term and vote.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any
@@ -37,6 +37,7 @@ class StoreRescue:
         key: LinkCredentials,
         raft_loc: str,
         configured: Mapping[str, str],
+        reserve_mib: Callable[[], int],
     ):
         self._directory, self._rng = directory, world.rng
         self.voters = {
@@ -71,6 +72,8 @@ class StoreRescue:
             self._first_index,
             lambda: identity.cluster_uuid,
             self._install,
+            name=f"node {identity.node}",
+            reserve_mib=reserve_mib,
         )
 
     async def attempt(self) -> bool:

@@ -46,6 +46,7 @@ class Rescue:
             member.key,
             str(node.raft_loc),
             configured,
+            lambda: api.settings.limits.disk_reserve_mib,
         )
         self.is_alone = not self._store.voters
 
