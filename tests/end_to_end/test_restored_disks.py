@@ -25,6 +25,8 @@ def start(cluster_of: ClusterOf) -> Cluster:
     """Return a running cluster with the zone example.org, of which node 2 has a copy beside it."""
     cluster = cluster_of().start_all(zones=False)
     cluster.done(0, "ADD: www.example.org A 192.0.2.1 wait=all")
+    # A cluster that went back to before its first secrets would make others, which is a change.
+    eventually(cluster._has_cookie_secret, 60, "the cluster's first secrets")
     cluster.down(2)
     copy(cluster.data_dir(2), cluster.folder / "snapshot")
     cluster.restart(2)
