@@ -228,8 +228,7 @@ class NodeProcess:
         return self._exit_status
 
     async def _start(self) -> None:
-        is_suspect = has_crashed(self._last_returncode) or self._last_returncode == EXIT_DAMAGED
-        damage = await self._open_store(is_suspect)
+        damage = await self._audit_after_failure() or self._open_store()
         self._reactor.addReader(self._supervisor)
         self._workers.start(self._reactor)
         if damage:
@@ -254,14 +253,16 @@ class NodeProcess:
         if self._launch.join is not None:
             await self._member.join(self._launch.join.member, self._launch.join.token)
 
-    async def _open_store(self, is_suspect: bool = True) -> str:
-        """Open journal and store; one that *is_suspect* is audited first. If the store is unusable,
-        return its damage."""
-        if is_suspect:
+    async def _audit_after_failure(self) -> str:
+        """Return the damage to the store, if that may have ended the last process."""
+        if has_crashed(self._last_returncode) or self._last_returncode == EXIT_DAMAGED:
             with contextlib.suppress(StoreError):
                 data_dir = Path(self._launch.node.data_dir)
-                if damage := await find_damage(data_dir, self._world, self._reactor):
-                    return damage
+                return await find_damage(data_dir, self._world, self._reactor)
+        return ""
+
+    def _open_store(self) -> str:
+        """Open journal and store. If the store is unusable, return its damage."""
         try:
             self._member.open(has_crashed=has_crashed(self._last_returncode))
         except DamageError as error:

@@ -3,7 +3,8 @@
 The workers go on answering as well as they can. Once the store is sound, the process starts again.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -13,6 +14,7 @@ from twisted.internet.task import deferLater
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.members.store_rescue import StoreRescue
 from dns_node.diagnostics import sd_notify
+from dns_node.diagnostics.errors import StoreError
 from dns_node.features.storage.alarms import UNFIT, describe_unrepaired, summarize
 from dns_node.features.storage.audits import AGAIN_S_FIRST, AGAIN_S_MAX
 from dns_node.service.node import NodeApi
@@ -57,9 +59,9 @@ class Rescue:
             effect += f" The last attempt to repair it failed: {failure.removesuffix('.')}."
         return describe_unrepaired(self._damage, effect, self._api.launch, is_alone=self.is_alone)
 
-    async def run(self, open_store: Callable[[], Awaitable[str]]) -> None:
-        """Return when *open_store()* finds no damage any more. It is called when the store has been
-        replaced, and from time to time, because a read error may pass."""
+    async def run(self, open_store: Callable[[], str]) -> None:
+        """Return when neither an audit nor *open_store()* finds damage any more. Both are tried
+        when the store has been replaced, and from time to time, because a read error may pass."""
         pause_s, audited_s = RETRY_S_FIRST, self._reactor.seconds()
         audit_pause_s = AGAIN_S_FIRST
         sd_notify.notify(f"READY=1\nSTATUS={self.alarm().splitlines()[0]}")
@@ -68,9 +70,12 @@ class Rescue:
             if await self._store.attempt() or self._reactor.seconds() - audited_s >= audit_pause_s:
                 audit_pause_s = min(2 * audit_pause_s, AGAIN_S_MAX)
                 audited_s = self._reactor.seconds()
-                if not (damage := await open_store()):
+                with suppress(StoreError):
+                    world, reactor = self._api.world, self._reactor
+                    self._damage = await find_damage(self._directory, world, reactor)
+                self._damage = self._damage or open_store()
+                if not self._damage:
                     break
-                self._damage = damage
             await deferLater(self._reactor, pause_s)
             pause_s = min(2 * pause_s, RETRY_S_MAX)
         self._api.alarms.note(UNFIT, "")
