@@ -206,10 +206,13 @@ class Mishaps(Operator):
             self.restore()
 
         def resume(step):
-            is_done, said = self.restore() if step % 2 else (True, "")
+            if step % 2 and any(self.cluster.data_dir(0).glob("*/*")):
+                self.start(0)  # Starting the node too early does no harm.
+                world().clock.sleep(10)
+                assert self.is_up(0) or "restore again" in self.read(0)
+                self.kill(0)
+            is_done, said = self.restore()
             assert is_done or (self.cluster.data_dir(0) / "journal").exists(), said
-            if not any(self.cluster.data_dir(0).glob("*/*")):
-                assert self.restore()[0]  # It had not begun.
             self.found_again(0)
 
         return self._each_step(begin, resume)
