@@ -12,8 +12,9 @@ from dns_node.store.private_files import save_file
 
 LOST_IDENTITY_HINT = (
     "Put back a good copy of this node's file. Otherwise, if the other voters have a leader, move "
-    "the data directory away and join again with a token from MEMBER add. If not, run dns-node "
-    "recover --force-new-cluster on the voter with the highest revision; that keeps the data."
+    "the data directory away and join again with a token from MEMBER add. If not, or if there are "
+    "none, run dns-node recover --force-new-cluster with the options of the voter that has the "
+    "highest revision; that keeps the data."
 )
 """The remedy if ``node.key`` or ``node.json`` is beyond repair."""
 

@@ -89,7 +89,8 @@ def keep_damaged(data_directory: Path) -> None:
     store = generation.generation_path(data_directory, _named_generation(data_directory) or 0)
     try:
         if (store / FILE_NAME).exists():
-            damaged_files.set_aside(data_directory, store / FILE_NAME, REPLACED)
+            kept = damaged_files.set_aside(data_directory, store / FILE_NAME, REPLACED)
+            _log.warning("the damaged store is kept as %s; delete it when all is well", kept)
     except OSError as error:
         raise StoreError(f"cannot set the damaged store aside: {error.strerror}.") from error
 

@@ -98,6 +98,16 @@ def repair_identity(data_directory: Path, identity: NodeIdentity) -> None:
             _rewrite(path, octets, identity)
 
 
+def follow_store(data_directory: Path, identity: NodeIdentity, cluster_uuid: str) -> NodeIdentity:
+    """Return *identity* as part of the store's cluster *cluster_uuid*, if there is one. Rewrite a
+    file that names another cluster, as one from before a recovery does. Raises InputError."""
+    if cluster_uuid and identity.cluster_uuid not in ("", cluster_uuid):
+        identity = replace(identity, cluster_uuid=cluster_uuid, members=())
+        with _writing:
+            replace_damaged(data_directory / FILE_NAME, _compose(identity))
+    return identity
+
+
 def has_joined(data_directory: Path) -> bool:
     """Return whether *data_directory* is part of a cluster.  Creates nothing; raises InputError as
     `open_identity` does."""

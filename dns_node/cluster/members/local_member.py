@@ -18,7 +18,7 @@ from dns_node.cluster.members.founding_secret import (
     open_founding_secret,
 )
 from dns_node.cluster.members.hello import KINDS, Peer, PeerRefusal
-from dns_node.cluster.members.identity import open_identity, record_cluster
+from dns_node.cluster.members.identity import follow_store, open_identity, record_cluster
 from dns_node.cluster.members.join import join
 from dns_node.cluster.members.key_exchange import KeyExchange
 from dns_node.cluster.members.leader_exchange import LeaderExchange
@@ -212,6 +212,10 @@ class LocalMember:
                     self.replica.journal_damage = find_fatal_damage(journal, machine.applied())
             self.replica.start()
             self._read_membership()
+            with self._store().writer.reader() as snapshot:
+                self.identity = follow_store(
+                    self._directory, self.identity, snapshot.cluster_uuid()
+                )
         except BaseException:
             self.replica.stop()
             self._close_store()

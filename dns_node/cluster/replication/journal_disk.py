@@ -49,7 +49,8 @@ END = b"end"
 
 AWAY = (
     "If the other voters have a leader, move the data directory away and let the node join again. "
-    "Otherwise run dns-node recover --force-new-cluster on the voter with the highest revision."
+    "If not, or if there are none, run dns-node recover --force-new-cluster with the options of "
+    "the voter that has the highest revision."
 )
 
 _DAMAGE = (*BAD_PAGE, lmdb.NotFoundError, lmdb.PanicError, msgspec.DecodeError, struct.error)

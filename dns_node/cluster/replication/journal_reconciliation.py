@@ -26,8 +26,8 @@ def reconcile_journal(journal: Journal, machine: StateMachine) -> None:
         journal.reset(index, term, voters)
         return
     if 1 < journal.first_index >= index:
-        why = f"the store has applied entry {index}, and its journal begins after it"
-        raise DamageError(f"{why}: entries that this node acknowledged are lost")
+        why = f"it has applied entry {index}, and its journal begins after it"
+        raise DamageError(f"it is out of date: {why}")
     if journal.term_at(index) != term and not voters:
         why = f"the store has applied entry {index} of term {term}, which the journal does not hold"
         raise JournalDamageError(f"{why}: entries that this node acknowledged are lost")

@@ -208,7 +208,8 @@ def recover(place: FirstNode, is_agreed: bool, *, world: World) -> tuple[list[st
     backups = Path(place.backups or Path(place.data_dir, "backups"))
     kept = sorted(backups.glob(f"{place.node}-*.backup"), reverse=True)
     if not os.path.isdir(store_directory(Path(place.data_dir))):
-        raise InputError([Problem(place.data_dir, "holds no store.", _restore_hint(place, kept))])
+        hint = f"Check the options -n and -c. If the store is lost: {_restore_hint(place, kept)}"
+        raise InputError([Problem(place.data_dir, "holds no store.", hint)])
     with _locked_directory(place, world.clock) as directory, _as_store_error(directory):
         if _has_identity(directory) or data_directory.is_restore_unfinished(place.data_dir):
             open_identity(directory, place.node)

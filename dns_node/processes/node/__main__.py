@@ -274,6 +274,7 @@ class NodeProcess:
         if rescue.is_alone and not self._member.has_opened_store and not self._last_returncode:
             raise StoreError(rescue.alarm())  # The workers can't open it either.
         self._member.replica.failure = "the store is damaged; the log of the node has the remedy."
+        self._member.replica.proposer.stop(f"REPLICATION STOPPED: {self._member.replica.failure}")
         if (interval_s := sd_notify.watchdog_interval_s()) is not None:
             watchdog = LoopingCall(sd_notify.notify, "WATCHDOG=1")
             watchdog.clock = self._reactor

@@ -5,6 +5,7 @@ import shutil
 
 import pytest
 
+from dns_node.cluster.members.identity import FILE_NAME, open_identity
 from dns_node.store.audit_process import audit_directory
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.reader import LmdbReader
@@ -79,6 +80,25 @@ def recover_on_a_full_disk():
 
 def test_recover_changes_nothing_on_a_full_disk():
     assert run_isolated(recover_on_a_full_disk) == [False, []]
+
+
+def start_with_an_earlier_identity():
+    """Return the cluster that `recover` has made, and the one in node.json after a start."""
+    with simulating(seed=1):
+        site = Operator(1)
+        site.kill(0)
+        earlier = (file := site.cluster.data_dir(0) / FILE_NAME).read_bytes()
+        site.recover(0)
+        recovered = open_identity(file.parent).cluster_uuid
+        file.write_bytes(earlier)
+        site.start(0)
+        site.mend()
+        return recovered, open_identity(file.parent).cluster_uuid
+
+
+def test_an_identity_from_before_a_recovery_is_corrected():
+    recovered, found = run_isolated(start_with_an_earlier_identity)
+    assert found == recovered
 
 
 def crash_during_migration(release, stride):
