@@ -2,6 +2,7 @@
 
 from dns.rdatatype import CDS, DNSKEY, DS, SOA
 
+from dns_node.features.dnssec.rollovers import FIRST_PAUSE_S
 from dns_node.service.keys.zone_keys import ENDING, waits_for_parent
 from dns_node.service.signing.zone_signing import find_keys
 from dns_node.wire.names import name_text, parse_name
@@ -118,7 +119,7 @@ class SigningInvariants:
     def replace_lost_keys(self, apexes):
         """Check that each zone at *apexes* has an alarm, and give up its DS record."""
         if apexes:
-            self._site.settle()
+            self._site.settle(2 * FIRST_PAUSE_S)  # A new leader asks the parents late.
         registry, zones = self._site.registry, self._site.zones_for(PUBLIC)
         for apex in set(apexes) & registry.ds.keys():
             if signatures.is_trusted_by(registry.ds[apex], apex, zones[apex]):

@@ -52,4 +52,4 @@ def test_the_store_shrinks_while_changes_go_on(cluster_of):
     cluster.restart_hard(0)
     for number in range(next(numbers)):
         assert cluster.values(0, f"host{number}.example.org") == ["192.0.2.1"]
-    assert not generation_path(data, 1).exists()
+    eventually(lambda: not generation_path(data, 1).exists(), 60, "the old store to go", 1)

@@ -7,6 +7,7 @@ import dns.update
 import pytest
 
 from dns_node.features.transfers.processes.messages import SOCKET
+from dns_node.service.changes.update_retries import UPDATE_PERIOD_MS, UPDATE_PERIODS
 from scripts.benchmarks import machine
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.test_updates import ZONE, ask, send
@@ -41,6 +42,7 @@ def test_the_idle_process_ends_and_the_next_update_starts_another(cluster: Clust
     def is_running() -> bool:
         return any(machine.title(each.pid) == "dns-exchange" for each in simulation().processes())
 
+    simulation().skip(UPDATE_PERIODS * UPDATE_PERIOD_MS / 1000)  # It remembers its replies so long.
     eventually(lambda: not is_running(), 30, "the process for updates to end")
     assert send(cluster, 0, "b", "A") == "NOERROR"
     assert is_running() and cluster.values(0, "b.u.example") == []

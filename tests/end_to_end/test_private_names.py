@@ -179,6 +179,7 @@ def test_root_copy_leaves_names_below_it_to_the_native_core():
     node = Node()
     node.done(0, f"ROUTE add corp.internal {OFFICE}")
     node.copy_root()
+    world().clock.sleep(3)  # The resolver drops its delegations when it learns of a new zone.
     assert [node.get("www.beta"), node.get("a.corp.internal")] == [PUBLIC, PRIVATE]
     before = node.fallbacks()
     assert [node.get("app.k8s.shop.beta"), node.get("b.corp.internal")] == [PUBLIC, PRIVATE]

@@ -8,7 +8,8 @@ import signal
 import pytest
 
 from dns_node.store.damaged_files import kept_versions
-from dns_node.store.generation import REPLACED, current_generation, generation_path
+from dns_node.store.generation import current_generation, generation_path
+from dns_node.store.retention import REPLACED
 from tests.end_to_end.cluster import HEALTHY, Cluster
 from tests.end_to_end.damage.harms import PAGE_OCTETS, overwrite, replace_octets
 from tests.end_to_end.waiting import always, eventually

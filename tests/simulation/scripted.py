@@ -234,14 +234,15 @@ def a_generation_is_there_before_it_is_current(new: New):
 
 
 def a_generation_that_a_start_finds_current_stays_so(new: New):
-    """A kill comes right after the switch, a power loss when the log has begun anew."""
-    cluster, away = _install_until_the_switch(new)
-    cluster.boot(away)
-    cluster.run_until(cluster.is_equal)
-    cluster.hosts[away].disk.loses = everything
-    cluster.crash(away, is_power_lost=True)
-    cluster.boot(away)
-    cluster.run_until(cluster.is_equal)
+    """A kill comes right after a new store has become current, a power loss after the restart."""
+    cluster = new(1, spare=1)
+    _die_at(cluster, "1", "after the replacement of CURRENT")
+    _must(cluster.boot("1", cluster.voters) is None, "the script is out of step")
+    cluster.boot("1", cluster.voters)
+    disk = cluster.hosts["1"].disk
+    disk.loses = everything
+    cluster.crash("1", is_power_lost=True)
+    _must((disk.directory / "store/1").exists(), "a store that was in use is lost")
 
 
 def an_entry_that_a_start_finds_is_durable_before_its_ack(new: New):
@@ -416,7 +417,6 @@ SCRIPTED = {
     "founders": an_empty_disk_does_not_vote_before_all_have_applied_who_the_members_are,
     "entries of strangers": a_laggard_follows_a_leader_that_came_back_with_an_empty_disk,
     "confirmed leaders": a_removed_member_leads_nobody_who_was_away,
-    "directory of CURRENT": a_new_generation_survives_a_power_loss,
     "voters of a snapshot": the_voters_of_a_snapshot_survive_a_kill,
     "generation": a_generation_is_there_before_it_is_current,
     "current at start": a_generation_that_a_start_finds_current_stays_so,

@@ -10,6 +10,7 @@ from dns_node.cluster.replication.storage_health import Cause
 from tests.simulation import scripted_disks
 from tests.simulation.cluster import THREADS
 from tests.simulation.damage import Damage
+from tests.simulation.scripted import a_new_generation_survives_a_power_loss
 from tests.simulation.scripted_disks import last_record, recover, start
 from tests.simulation.through_leader import submit
 from tests.simulation.writing import lead, write
@@ -226,3 +227,7 @@ def test_the_only_sound_copy_of_an_entry_is_awaited(new_cluster, harm):
 
 def test_a_voter_that_lost_its_term_follows_no_deposed_leader(new_cluster):
     scripted_disks.a_voter_that_lost_its_term_follows_no_deposed_leader(new_cluster)
+
+
+def test_an_installed_snapshot_survives_a_power_loss(new_cluster):
+    a_new_generation_survives_a_power_loss(new_cluster)

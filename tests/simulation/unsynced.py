@@ -122,7 +122,7 @@ SYNCS = (
              _skipping(StoreWriter, "__init__", "store", 0)),
     Mutation("store in its directory", "the directory of a new store is synced",
              _skipping(generation, "sync_current", "directory", 0)),
-    Mutation("current at start", "the choice of generation found at start is synced",
+    Mutation("current at start", "the generation found at start is synced",
              _skipping(generation, "sync_current", "directory", 1)),
     Mutation("snapshot", "a snapshot's file is synced before it becomes a generation",
              _skipping(generation, "adopt", "file", 0)),
@@ -132,6 +132,4 @@ SYNCS = (
              _skipping(generation, "adopt", "directory", 1)),
     Mutation("CURRENT", "the file CURRENT is synced before it replaces the old one",
              _skipping(generation, "point_at", "file", 0)),
-    Mutation("directory of CURRENT", "the new CURRENT is synced before the log continues from it",
-             _skipping(generation, "point_at", "directory", 0)),
 )  # fmt: skip

@@ -44,8 +44,8 @@ POINTS = {
     "store-open": ("dns_node.store.writer", "StoreWriter.__init__"),
     "vote": ("dns_node.cluster.replication.journal", "Journal.setCurrentTerm"),
     # while a snapshot arrives
-    "snapshot-chunk": ("dns_node.cluster.members.snapshot", "_write_chunk"),
-    "snapshot-finish": ("dns_node.cluster.members.snapshot", "_finish_partial"),
+    "snapshot-chunk": ("dns_node.cluster.members.snapshot", "_store_chunk"),
+    "snapshot-finish": ("dns_node.cluster.members.local_member", "LocalMember._install"),
     "generation-adopt": ("dns_node.store.generation", "adopt"),
     "generation-point": ("dns_node.store.generation", "point_at"),
     "journal-adopt": ("dns_node.cluster.replication.journal", "Journal.adopt"),

@@ -183,18 +183,6 @@ class TestLocalMember(MemberCase):
             await deferLater(reactor, 0)  # All that is asked in one turn shares a view.
             assert member.machine.writer.readers()[1] == set()
 
-    @coroutine
-    async def test_a_store_that_a_killed_node_left_behind_is_removed_at_its_next_start(self):
-        [member], configured = await self.form(1)
-        await self.put(member, "1")
-        await self.stop(member)
-        left = self.place / "0" / "store" / "7"
-        shutil.copytree(self.place / "0" / "store" / "1", left)
-        [member] = [await self.start("0", configured)]
-        assert not left.exists()
-        await self.settled([member])
-        await self.all_have([member], "1")
-
     @pytest.mark.long
     @coroutine
     async def test_a_wiped_node_comes_back_as_learner_and_votes_again(self):

@@ -87,7 +87,7 @@ def test_a_zone_stays_valid_while_the_only_clock_says_1970(node, is_restarted):
 
 
 def test_a_clock_that_stays_behind_raises_an_alarm_and_breaks_no_signature(node):
-    node.replica.progress.members = {"0": "voter"}
+    node.replica.progress.members, node.replica.is_open = {"0": "voter"}, False
     clocks = MemberClocks(node, node.replica, node.features.get(ValidityCheck))
     node.set_error(-70 * DAY_S)
     for is_lasting in (False, True):
