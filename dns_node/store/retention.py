@@ -1,7 +1,7 @@
 """Decides which stores and journals are kept. No other module deletes one that has been in use.
 
-A store is deleted only if the store in use has been audited, and has all its entries. Whatever else
-is replaced goes into the folder of `damaged_files`.
+A store is deleted only if the store in use has been audited, and has all its entries. Any other
+store or journal that is replaced is set aside (`damaged_files`).
 """
 
 import logging
