@@ -1,6 +1,5 @@
 """Own zones, copies and routes on a whole node, in a small signed Internet."""
 
-import functools
 import json
 
 import dns.flags
@@ -18,8 +17,8 @@ from tests.resolver.scenario import authority, signed
 from tests.resolver.scenario.own_zones import rrsets_of
 from tests.resolver.scenario.script import parse
 from tests.resolver.scenario.zones import delegate, zone_of
-from tests.simulator.namespace import FOLDER, run_isolated
-from tests.simulator.running import simulating, simulation, world
+from tests.simulator.namespace import FOLDER, isolated
+from tests.simulator.running import simulation, world
 
 pytestmark = [pytest.mark.needs("namespaces"), pytest.mark.long]
 
@@ -136,21 +135,6 @@ class Node(Cluster):
 
     def alarms(self):
         return [each["subject"] for each in self.call("GET /v1/alarms")["alarms"]]
-
-
-def isolated(test):
-    """Run *test* in simulated time, on a machine of its own."""
-
-    @functools.wraps(test)
-    def run(**arguments):
-        run_isolated(run_here, test.__name__, arguments)
-
-    return run
-
-
-def run_here(name, arguments):
-    with simulating(seed=1):
-        globals()[name].__wrapped__(**arguments)
 
 
 @pytest.mark.parametrize("path", ["", "python"])

@@ -1,6 +1,5 @@
 """A copy of the store never takes the reserve of a disk, and members compact one at a time."""
 
-import functools
 import re
 import shutil
 import signal
@@ -13,8 +12,8 @@ from dns_node.store.retention import REPLACED
 from tests.end_to_end.cluster import HEALTHY, Cluster
 from tests.end_to_end.damage.harms import PAGE_OCTETS, overwrite, replace_octets
 from tests.end_to_end.waiting import always, eventually
-from tests.simulator.namespace import FOLDER, mount_disk, run_isolated
-from tests.simulator.running import simulating, world
+from tests.simulator.namespace import FOLDER, isolated, mount_disk
+from tests.simulator.running import world
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
 
@@ -81,21 +80,6 @@ class Disks(Cluster):
     def wait_repaired(self, n):
         eventually(lambda: kept_versions(self.data_dir(n), REPLACED), 90, "the repair", 1)
         eventually(lambda: self.say(n, "STATUS").status == HEALTHY, 60, "no alarm", 1)
-
-
-def isolated(test):
-    """Run *test* in simulated time, on a machine of its own."""
-
-    @functools.wraps(test)
-    def run(**arguments):
-        run_isolated(run_here, test.__name__, arguments)
-
-    return run
-
-
-def run_here(name, arguments):
-    with simulating(seed=1):
-        globals()[name].__wrapped__(**arguments)
 
 
 @pytest.mark.parametrize("how", ["row", "header"])

@@ -6,6 +6,7 @@ is an empty disk in memory. So a simulation can play the whole Internet, and rep
 
 import ctypes
 import fcntl
+import functools
 import json
 import os
 import socket
@@ -18,6 +19,7 @@ from pathlib import Path
 from tempfile import TemporaryFile
 
 from tests import fork_server
+from tests.simulator.running import simulating
 
 NETWORKS = "192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24", "10.0.0.0/8"
 FOLDER = Path("/dev/shm")
@@ -45,6 +47,21 @@ def run_isolated(function, *arguments):
         file.seek(0)
         assert status == 0, file.read()
         return json.load(file)
+
+
+def isolated(test):
+    """Run *test* in simulated time, on a machine of its own."""
+
+    @functools.wraps(test)
+    def run(**arguments):
+        run_isolated(_run_test, test.__module__, test.__name__, arguments)
+
+    return run
+
+
+def _run_test(module, name, arguments):
+    with simulating(seed=1):
+        getattr(import_module(module), name).__wrapped__(**arguments)
 
 
 def mount_disk(folder: Path, size_octets: int) -> None:
