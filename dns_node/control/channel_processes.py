@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from dns_node.control.control_channel import Channel
-from dns_node.system.pipe import make_pair, receive
+from dns_node.system.pipe import make_pair
 from dns_node.system.process import exit_reason
 from dns_node.system.restart_backoff import RestartBackoff
 from dns_node.system.world import World
@@ -57,10 +57,6 @@ class _ChannelProcess:
     def poll(self) -> int | None:
         """Return the exit status, or None while the process runs."""
         return self._process.poll()
-
-    def take_unread(self) -> list[dict[str, Any]]:
-        """Take back the messages that the process has not read."""
-        return list(iter(partial(receive, self._pair.far), None))
 
     def end(self) -> None:
         """Kill the process. The process that replaces it repeats any unfinished work."""
@@ -120,14 +116,6 @@ class ChannelProcesses:
         except OSError as error:
             _log.error("the process that %s %s can't be started: %s", self._purpose, name, error)
             self._next_s[name] = self._reactor.seconds() + plan.on_death(self._reactor.seconds())
-
-    def retire(self, name: str) -> list[dict[str, Any]]:
-        """End the process *name*, which has stopped working; return the messages it left unread."""
-        unread = self._running[name].take_unread()
-        self._end(name)
-        self._next_s.pop(name, None)
-        del self._plans[name]
-        return unread
 
     def _end(self, name: str) -> None:
         self._running.pop(name).end()

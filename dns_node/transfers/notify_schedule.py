@@ -3,13 +3,14 @@
 No I/O: the caller passes the time of a monotonic clock, and sends the returned tasks.
 """
 
-import heapq
-from collections import OrderedDict
 from collections.abc import Iterable
+from functools import lru_cache
+from math import inf
 from typing import Final, Literal
 
 import msgspec
 
+from dns_node.system.due_times import DueTimes
 from dns_node.wire.rrset import WireName
 from dns_node.wire.soa import is_later
 
@@ -23,11 +24,17 @@ notified again."""
 REFUSED_ATTEMPTS: Final = 7
 """The backoff step to jump to when a server refuses a NOTIFY, which delays the retry by a
 minute."""
-ZONES_MAX: Final = 50_000
-"""Number of tracked zones above which zones that are up to date on all servers are forgotten."""
+ASKED_AT_ONCE: Final = 64
+"""Maximum number of unanswered messages to one server."""
+ASKED_IF_SILENT: Final = 4
+"""The same, after as many messages in a row have failed."""
+SETTLED_MAX: Final = 200
+"""Number of zones that need no more messages whose state is kept for each server."""
+
+Cause = Literal["change", "comparison", "request"]
 
 
-class Secondary(msgspec.Struct, frozen=True):
+class Secondary(msgspec.Struct, frozen=True, order=True):
     """A secondary server that transfers zones from us, and sees the view *view_name*.
 
     *key* is the name of its TSIG key, or b'' for none.  *is_listed* is true if the server is in the
@@ -59,21 +66,18 @@ class TaskResult(msgspec.Struct, frozen=True):
     is_refused: bool = False
 
 
-class NotifyState(msgspec.Struct):
+class NotifyState(msgspec.Struct, gc=False):
     """The state of one zone on one secondary server.
 
     *wanted* is the serial that the server should have, and *serial* the one it last reported (None
     if unknown).  *is_told* means that it has acknowledged a NOTIFY since the last change.
-    *behind_since_s* is None if the server is up to date or its state can't be determined.
     """
 
     wanted: int
-    due_s: float = -1.0
     serial: int | None = None
     is_told: bool = False
     attempts: int = 0
     told_s: float = 0.0
-    behind_since_s: float | None = None
     error: str = ""
 
     @property
@@ -83,98 +87,95 @@ class NotifyState(msgspec.Struct):
         return self.serial is not None and not is_later(self.wanted, self.serial)
 
 
-class NotifyScheduler:
-    """The NOTIFY scheduler.  `zones` holds the state of each zone on each secondary, by apex and
-    server."""
+class ServerQueue:
+    """The zones of one secondary server. Each server has its own queue and limit, so a dead one
+    delays no other."""
 
     def __init__(self) -> None:
-        self.zones: OrderedDict[WireName, dict[Secondary, NotifyState]] = OrderedDict()
-        self._queue: list[tuple[float, int, WireName, Secondary]] = []
-        self._number = 0
-
-    def want(self, server: Secondary, apex: WireName, serial: int, now_s: float) -> None:
-        """Schedule a NOTIFY to *server*, as soon as allowed, for the new *serial* of the zone at
-        *apex*."""
-        states = self.zones.setdefault(apex, {})
-        state = states.get(server)
-        if state is None:
-            state = states[server] = NotifyState(serial)
-        elif state.wanted == serial and state.is_told:
-            return
-        state.wanted, state.is_told, state.attempts = serial, False, 0
-        if not state.is_current:
-            state.behind_since_s = state.behind_since_s or now_s
-            self._schedule(apex, server, state, max(now_s, state.told_s + COALESCED_S))
-
-    def forget_serials(self, apex: WireName) -> None:
-        """Forget what the servers have of the zone at *apex*, so that `want` notifies them all."""
-        for state in self.zones.get(apex, {}).values():
-            state.serial, state.is_told = None, False
-
-    def check(self, server: Secondary, apex: WireName, serial: int, due_s: float) -> None:
-        """Schedule an SOA query to *server* at *due_s*, followed by a NOTIFY only if the server
-        does not have *serial*.  Does nothing if the zone is already tracked for that server."""
-        states = self.zones.setdefault(apex, {})
-        if server not in states:
-            states[server] = NotifyState(serial, is_told=True)
-            self._schedule(apex, server, states[server], due_s)
-
-    def restore(self, server: Secondary, apex: WireName, state: NotifyState) -> None:
-        """Continue with the *state* that another scheduler had for *server* and *apex*."""
-        self.zones.setdefault(apex, {})[server] = state
-        if state.due_s >= 0:
-            self._schedule(apex, server, state, state.due_s)
+        self.zones = 0
+        """The number of zones that the server should have."""
+        self.states: dict[WireName, NotifyState] = {}
+        """The zones that need further messages."""
+        self.settled: dict[WireName, NotifyState] = {}
+        """The last of the other zones."""
+        self.behind: dict[WireName, float] = {}
+        """Since when the server lacks a version of each zone, the longest time first."""
+        self._news: DueTimes[WireName] = DueTimes()
+        """The first messages after changes, which go before checks and retries."""
+        self._checks: DueTimes[WireName] = DueTimes()
+        self._asked = self._failures = 0
 
     @property
-    def next_due_s(self) -> float | None:
-        """The earliest time at which a task may be due, or None if none is scheduled."""
-        return self._queue[0][0] if self._queue else None
+    def _free_slots(self) -> int:
+        is_silent = self._failures >= ASKED_AT_ONCE
+        return max(0, (ASKED_IF_SILENT if is_silent else ASKED_AT_ONCE) - self._asked)
 
-    def keep_only(self, apex: WireName, servers: Iterable[Secondary]) -> None:
-        """Stop tracking the zone at *apex* on all secondaries except *servers*."""
-        states = self.zones.get(apex, {})
-        for server in set(states).difference(servers):
-            del states[server]
-        if not states:
-            self.zones.pop(apex, None)
+    @property
+    def next_s(self) -> float:
+        """When the next message can be sent; infinity if that takes a change or a reply."""
+        return min(self._news.next_s, self._checks.next_s) if self._free_slots else inf
 
-    def take_due(self, now_s: float, tasks_max: int) -> list[Task]:
-        """Return up to *tasks_max* tasks that are due.  The caller must report each result to
-        `on_reply`."""
-        found: list[Task] = []
-        while self._queue and self._queue[0][0] <= now_s and len(found) < tasks_max:
-            due_s, _, apex, server = heapq.heappop(self._queue)
-            state = self.zones.get(apex, {}).get(server)
-            if state is None or state.due_s != due_s:
-                continue  # It has been rescheduled.
-            state.due_s = -1.0
-            if not state.is_told:
-                state.told_s = now_s
+    def want(self, apex: WireName, serial: int, now_s: float, *, is_forced: bool) -> None:
+        """Schedule a NOTIFY for the new *serial*, as soon as allowed. Unless it *is_forced*, a
+        server that is known to have that serial gets none."""
+        state = self.states.get(apex) or self.settled.pop(apex, None) or NotifyState(serial)
+        self.states[apex] = state
+        state.wanted, state.is_told, state.attempts = serial, False, 0
+        state.serial = None if is_forced else state.serial
+        if state.serial == serial:
+            self._settle(apex)
+            return
+        self.behind.setdefault(apex, now_s)
+        self._checks.discard(apex)
+        due_s = max(now_s, state.told_s + COALESCED_S)
+        self._news.schedule(apex, min(due_s, self._news.due_s(apex)))
+
+    def check(self, apex: WireName, serial: int, now_s: float) -> None:
+        """Schedule an SOA query, followed by a NOTIFY only if the server does not have *serial*."""
+        self.states[apex] = NotifyState(serial, is_told=True)
+        self._checks.schedule(apex, now_s)
+
+    def drop(self, apex: WireName) -> None:
+        """Forget the state of the zone at *apex*."""
+        for each in (self.states, self.settled, self.behind):
+            each.pop(apex, None)
+        self._news.discard(apex)
+        self._checks.discard(apex)
+
+    def take_due(self, server: Secondary, now_s: float, tasks_max: int) -> list[Task]:
+        """Return up to *tasks_max* tasks that are due for this *server*."""
+        tasks_max = min(tasks_max, self._free_slots)
+        apexes = self._news.take(now_s, tasks_max)
+        apexes += self._checks.take(now_s, tasks_max - len(apexes))
+        self._asked += len(apexes)
+        found = []
+        for apex in apexes:
+            state = self.states[apex]
+            state.told_s = state.told_s if state.is_told else now_s
             found.append(Task("soa" if state.is_told else "notify", server, apex, state.wanted))
         return found
 
     def on_reply(self, task: Task, reply: TaskResult, now_s: float) -> None:
         """Record the result of *task*, and schedule a retry or follow-up if needed."""
-        state = self.zones.get(task.apex, {}).get(task.server)
-        if state is None:
+        self._asked = max(0, self._asked - 1)
+        self._failures = self._failures + 1 if reply.error and not reply.is_refused else 0
+        if (state := self.states.get(apex := task.apex)) is None:
             return
         was_silent, state.error = bool(state.error), reply.error
         state.serial = state.serial if reply.serial is None else reply.serial
-        if state.is_current:
-            state.behind_since_s, state.due_s, state.is_told = None, -1.0, True
-            self._evict(task.apex)
-            return
-        if state.wanted != task.serial:
+        if state.wanted != task.serial or apex in self._news:
             return  # The zone changed again meanwhile, and a task for that is already scheduled.
-        state.behind_since_s = state.behind_since_s or now_s
+        if reply.serial is not None and state.is_current:
+            self._settle(apex)
+            return
+        self.behind.setdefault(apex, now_s)
         if task.kind == "soa" and not state.told_s:
             # A new leader's first check found the server behind, or got no serial.
             state.is_told, state.attempts = False, 0
-            self._schedule(task.apex, task.server, state, now_s)
+            self._checks.schedule(apex, now_s)
             return
         if reply.is_refused and (task.kind == "soa" or not task.server.is_listed):
-            # The server does not reveal its serial, or is not one of our secondaries.
-            state.behind_since_s = None
+            self._settle(apex)  # It does not reveal its serial, or is not one of our secondaries.
             return
         if reply.is_refused:
             state.attempts = max(state.attempts, REFUSED_ATTEMPTS)
@@ -185,21 +186,73 @@ class NotifyScheduler:
         state.attempts = min(state.attempts + 1, 8 * RENOTIFY_AFTER_CHECKS)
         if task.kind == "soa" and state.attempts % RENOTIFY_AFTER_CHECKS == 0:
             state.is_told = False
-        self._schedule(task.apex, task.server, state, now_s + delay_s)
+        self._checks.schedule(apex, now_s + delay_s)
 
-    def _schedule(
-        self, apex: WireName, server: Secondary, state: NotifyState, due_s: float
+    def _settle(self, apex: WireName) -> None:
+        state = self.states[apex]
+        self.drop(apex)
+        self.settled[apex] = state
+        if len(self.settled) > SETTLED_MAX:
+            del self.settled[next(iter(self.settled))]
+
+
+@lru_cache(maxsize=1024)
+def _shared(servers: frozenset[Secondary]) -> frozenset[Secondary]:
+    """Return an equal set, because most zones have the same servers."""
+    return servers
+
+
+class NotifyScheduler:
+    """The queues of all secondary `servers`, and the serial and the servers of all `zones`."""
+
+    def __init__(self) -> None:
+        self.servers: dict[Secondary, ServerQueue] = {}
+        self.zones: dict[WireName, tuple[int, frozenset[Secondary]]] = {}
+        self._due: DueTimes[Secondary] = DueTimes()
+
+    def follow(
+        self,
+        apex: WireName,
+        serial: int,
+        servers: Iterable[Secondary],
+        now_s: float,
+        cause: Cause = "change",
     ) -> None:
-        state.due_s = due_s
-        self._number += 1
-        heapq.heappush(self._queue, (due_s, self._number, apex, server))
+        """Note that exactly the *servers* should have *serial* of the zone at *apex*.
 
-    def _evict(self, apex: WireName) -> None:
-        """Mark *apex* as recently updated, and evict the oldest up-to-date zones beyond
-        `ZONES_MAX`."""
-        self.zones.move_to_end(apex)
-        while len(self.zones) > ZONES_MAX:
-            oldest = next(iter(self.zones))
-            if not all(state.is_current for state in self.zones[oldest].values()):
-                break
-            del self.zones[oldest]
+        They are notified if the serial is new, or on request. A server that is found by a
+        comparison is first asked for its serial.
+        """
+        serial_before, before = self.zones.pop(apex, (serial, frozenset()))
+        if after := _shared(frozenset(servers)):
+            self.zones[apex] = serial, after
+        for server in sorted(before | after):
+            if server not in self.servers:
+                self.servers[server] = ServerQueue()
+            queue = self.servers[server]
+            queue.zones += (server in after) - (server in before)
+            if server not in after:
+                queue.drop(apex)
+            elif server not in before and cause == "comparison":
+                queue.check(apex, serial, now_s)
+            elif server not in before or serial != serial_before or cause == "request":
+                queue.want(apex, serial, now_s, is_forced=cause == "request")
+            self._due.schedule(server, queue.next_s)
+            if not queue.zones:
+                del self.servers[server]
+
+    def take_due(self, now_s: float, tasks_max: int) -> list[Task]:
+        """Return up to *tasks_max* tasks that are due.  The caller must report each result to
+        `on_reply`."""
+        found: list[Task] = []
+        while len(found) < tasks_max and (servers := self._due.take(now_s, 1)):
+            queue = self.servers[server := servers[0]]
+            found += queue.take_due(server, now_s, tasks_max - len(found))
+            self._due.schedule(server, max(now_s, queue.next_s))
+        return found
+
+    def on_reply(self, task: Task, reply: TaskResult, now_s: float) -> None:
+        """Record the result of *task*."""
+        if queue := self.servers.get(task.server):
+            queue.on_reply(task, reply, now_s)
+            self._due.schedule(task.server, max(now_s, queue.next_s))

@@ -6,9 +6,8 @@ from typing import Annotated, Final
 
 from msgspec import Meta, Struct
 
-from dns_node.transfers.notify_schedule import NotifyScheduler, NotifyState, Secondary
+from dns_node.transfers.notify_schedule import NotifyScheduler, Secondary, ServerQueue
 from dns_node.wire.names import name_text
-from dns_node.wire.rrset import WireName
 
 BEHIND_S_MAX: Final = 900
 """Time after which a secondary server with outdated zones raises an alarm."""
@@ -59,45 +58,38 @@ def describe_states(
     """Return the replication status of up to `SERVERS_SHOWN` secondary servers in *notices*,
     starting with those that are behind.  Adding *unix_offset_s* to a time of the scheduler gives
     Unix time."""
-    found: dict[Secondary, dict[WireName, NotifyState]] = {}
-    for apex, copies in notices.zones.items():
-        for server, copy in copies.items():
-            found.setdefault(server, {})[apex] = copy
+    found = notices.servers
     views = Counter(shown for shown, _ in {(show_server(one), one.view_name) for one in found})
+    first = sorted(found, key=lambda one: (not found[one].behind, not one.is_listed, one))
     states = []
-    for server, zones in found.items():
+    for server in first[:SERVERS_SHOWN]:
         name = show_server(server)
         if server.view_name and views[name] > 1:  # One server has several views, with a key each.
             name += f" view {server.view_name}"
-        states.append(_describe(name, server, zones, node, unix_offset_s))
-    states.sort(key=lambda state: (not state.behind, not state.is_listed, state.server))
-    return states[:SERVERS_SHOWN]
+        states.append(_describe(name, server, found[server], node, unix_offset_s))
+    return sorted(states, key=lambda state: (not state.behind, not state.is_listed, state.server))
 
 
 def _describe(
-    name: str,
-    server: Secondary,
-    copies: dict[WireName, NotifyState],
-    node: str,
-    unix_offset_s: float,
+    name: str, server: Secondary, queue: ServerQueue, node: str, unix_offset_s: float
 ) -> SecondaryState:
-    behind = {apex: copy for apex, copy in copies.items() if copy.behind_since_s is not None}
-    since_s = min((copy.behind_since_s or 0.0 for copy in behind.values()), default=None)
-    errors = [
-        f"{name_text(apex)} {copy.error}" for apex, copy in (behind or copies).items() if copy.error
-    ]
-    shown = behind | dict(islice(reversed(copies.items()), ZONES_SHOWN))
+    behind = {apex: queue.states[apex] for apex in islice(queue.behind, ZONES_SHOWN)}
+    shown = dict(behind)
+    for states in (queue.states, queue.settled):
+        shown |= islice(reversed(states.items()), ZONES_SHOWN)
+    since_s = next(iter(queue.behind.values()), None)
+    errors = (f"{name_text(at)} {one.error}" for at, one in (behind or shown).items() if one.error)
     return SecondaryState(
         name,
         node,
         server.is_listed,
-        len(copies),
-        len(behind),
+        queue.zones,
+        len(queue.behind),
         None if since_s is None else max(0, int((since_s + unix_offset_s) * 1000)),
-        errors[-1][:_CHARACTERS_MAX] if errors else "",
+        next(errors, "")[:_CHARACTERS_MAX],
         [
             SecondaryZone(name_text(apex)[:_CHARACTERS_MAX], copy.serial, copy.wanted)
-            for apex, copy in list(shown.items())[:ZONES_SHOWN]
+            for apex, copy in islice(shown.items(), ZONES_SHOWN)
         ],
     )
 

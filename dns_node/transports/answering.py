@@ -53,7 +53,7 @@ from dns_node.transports.native import (
 from dns_node.transports.refused_clients import RefusedClients
 from dns_node.transports.relaying import SIZE_OCTETS, Relaying, RelayLink
 from dns_node.transports.reply_counts import count_block, count_reply
-from dns_node.wire.codes import FORMERR, NOTAUTH, REFUSED, SERVFAIL, UPDATE
+from dns_node.wire.codes import FORMERR, NOTAUTH, NOTIFY, REFUSED, SERVFAIL, UPDATE
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import TCP, UDP, Transport
 from dns_node.wire.tsig import find_tsig
@@ -414,7 +414,9 @@ class Answering:
 
     def servfail(self, octets: bytes, client: Client) -> Reply | None:
         """Return the SERVFAIL reply to a request that was relayed to another process and got no
-        answer."""
+        answer. A NOTIFY gets none, because any reply ends its repetition (RFC 1996 section 3.6)."""
+        if octets[2] >> 3 & 15 == NOTIFY:
+            return None
         reply = respond_servfail(octets, client, self.clock.time(), self.settings)
         return reply if isinstance(reply, Reply) else None
 

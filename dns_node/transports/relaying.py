@@ -14,7 +14,7 @@ from dns_node.transports.framing import take_message
 from dns_node.wire.netblock import netblock
 
 WAITING_MAX: Final = 600
-"""Maximum number of pending relayed requests per worker; further ones get SERVFAIL."""
+"""Maximum number of pending relayed requests per worker; further ones fail."""
 FORGEABLE_MAX: Final = 200
 """Maximum number of pending requests whose source address may be spoofed. A UDP flood thus leaves
 room for TCP clients, even those in the network that it claims to come from."""

@@ -7,7 +7,6 @@ import dns.update
 import pytest
 
 from dns_node.features.transfers.processes.messages import SOCKET
-from dns_node.service.changes.update_retries import UPDATE_PERIOD_MS, UPDATE_PERIODS
 from scripts.benchmarks import machine
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.test_updates import ZONE, ask, send
@@ -38,14 +37,17 @@ def test_the_first_key_of_a_cluster_works_once_it_is_told(cluster: Cluster) -> N
     assert send(cluster, 0, "www", "A") == "NOERROR"
 
 
-def test_the_idle_process_ends_and_the_next_update_starts_another(cluster: Cluster) -> None:
-    def is_running() -> bool:
-        return any(machine.title(each.pid) == "dns-exchange" for each in simulation().processes())
+def exchange_processes() -> list[int]:
+    pids = (each.pid for each in simulation().processes())
+    return [pid for pid in pids if machine.title(pid) == "dns-exchange"]
 
-    simulation().skip(UPDATE_PERIODS * UPDATE_PERIOD_MS / 1000)  # It remembers its replies so long.
-    eventually(lambda: not is_running(), 30, "the process for updates to end")
+
+def test_an_update_after_a_pause_waits_for_no_process(cluster: Cluster) -> None:
+    before = exchange_processes()
+    simulation().skip(3600)
     assert send(cluster, 0, "b", "A") == "NOERROR"
-    assert is_running() and cluster.values(0, "b.u.example") == []
+    assert len(before) == 1 and exchange_processes() == before
+    assert cluster.values(0, "b.u.example") == []
 
 
 def test_an_update_that_comes_while_a_node_starts_is_made(cluster: Cluster) -> None:
@@ -60,6 +62,7 @@ def test_updates_are_refused_at_once_when_the_last_key_is_gone(cluster: Cluster)
     cluster.done(0, "ACCOUNT", "ddns", "delete")
     socket = Path(cluster.data_dir(0), SOCKET)
     eventually(lambda: not socket.exists(), 10, "the process for updates to end")
+    assert not exchange_processes()
     update = dns.update.UpdateMessage("u.example")
     update.delete("www", "A")
     eventually(lambda: ask(cluster, 0, update) == "REFUSED", 5, "a refusal")

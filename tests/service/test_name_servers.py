@@ -14,9 +14,10 @@ from twisted.trial.unittest import TestCase
 from dns_node.cluster.operations.members import PutMember
 from dns_node.config.nodes import ZoneFile
 from dns_node.config.shared_settings import in_force
-from dns_node.features.records.name_server_reminder import SCAN_ZONES_PER_STEP, NameServerWatch
+from dns_node.features.records.name_server_reminder import NameServerWatch
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.http.router import HttpRequest
+from dns_node.service.changed_zones import ZONES_AT_ONCE
 from dns_node.service.requests.host import Host, find_full_name
 from dns_node.service.requests.zone_templates import file_template
 from dns_node.store.rows import Member
@@ -282,8 +283,8 @@ def test_a_file_that_is_read_again_leaves_the_name_servers_of_its_zone_alone(mak
 
 def reminder(node, watch=None):
     watch = watch or NameServerWatch(node)
-    for _ in range(2):
-        watch.look()
+    while watch.look():
+        pass
     return watch.reminder
 
 
@@ -299,7 +300,7 @@ def test_a_zone_for_a_single_name_is_named_once_it_has_a_second_name(make_node):
 def test_zones_with_localhost_are_named_until_the_printed_cure_is_made(make_node):
     node = make_node()
     watch = NameServerWatch(node)
-    many = [f"ADD: a{n}.com NS ns.example.net" for n in range(SCAN_ZONES_PER_STEP)]
+    many = [f"ADD: a{n}.com NS ns.example.net" for n in range(ZONES_AT_ONCE)]
     say(node, "BEGIN", *many, "COMMIT")
     on_loopback(node, "ADD: www.example.com A 192.0.2.1")
     text = reminder(node, watch)

@@ -3,7 +3,8 @@
 A private zone is listed only in the catalog records of the views that can see it.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterator, Sequence
+from itertools import islice
 from typing import Final
 
 from dns_node.cluster.operations.command import Operation
@@ -12,13 +13,14 @@ from dns_node.cluster.operations.finalize import GONE
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zone_files import Import
-from dns_node.config.cluster_settings import VIEWS
 from dns_node.diagnostics.errors import StoreError
+from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
 from dns_node.dns.zone.owner import OwnCatalog, compose_owner
 from dns_node.dns.zone.pool_choices import POOLS
-from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.dns.zone.snapshot import SourceKey, ZoneHeader
 from dns_node.features.transfers.processes.current_views import views_in_force
 from dns_node.service.alarms import refusal_text
+from dns_node.service.changed_zones import ChangedZones
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done
 from dns_node.service.requests.compose import zone_template
@@ -26,7 +28,6 @@ from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.name_servers import choose_name_servers
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
-from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.store.suspension import suspensions_in
 from dns_node.transfers.catalog import VERSION, VERSION_2, ZONES, member_owner
@@ -35,28 +36,8 @@ from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import NS, PTR, SOA, TXT
 from dns_node.wire.soa import without_serial
 
-CHANGES_MAX: Final = 2000
-REVISIONS_MAX: Final = 200
-"""After more revisions than this, all zones are rescanned instead of reading the history."""
+ZONES_AT_ONCE: Final = 250
 _NOBODY: Final = parse_name("invalid.")
-
-
-def find_edits(
-    catalog: WireName, members: Iterable[WireName], listed: Iterable[tuple[WireName, WireName]]
-) -> tuple[Add | Remove, ...]:
-    """Return the edits that make *catalog* list exactly *members*. *listed* holds the (owner, zone)
-    of its current records."""
-    wanted = {member_owner(catalog, member): member for member in members}
-    present = dict(listed)
-    removes = [
-        Remove(owner, PTR) for owner, member in present.items() if wanted.get(owner) != member
-    ]
-    adds = [
-        Add(owner, PTR, 0, (member,))
-        for owner, member in wanted.items()
-        if present.get(owner) != member
-    ]
-    return *removes, *adds
 
 
 class CatalogUpdater:
@@ -65,72 +46,108 @@ class CatalogUpdater:
 
     def __init__(self, api: NodeApi):
         self._api = api
-        self._seen: tuple[object, int] | None = None
-        """The settings and the revision for which the catalog was last found complete."""
+        self._views = ZoneVisibility()
+        self._secondaries: object = None
+        self._hidden: frozenset[WireName] = frozenset()
+        """The secondary zones that are lists themselves."""
+        self._start_over()
 
-    def _forget(self) -> None:
-        self._seen = None
+    def _start_over(self) -> None:
+        self._changes = ChangedZones()
+        self._written: tuple[WireName, ZoneHeader | None] | None = None
+        """The catalog as this task has left it."""
+        self._sweep: dict[str, WireName | None] = {}
+        """By view: the last entry that was searched for zones which no longer exist."""
 
     @task(
         "keeping the catalog zone",
         interval_s=1.0,
         has_work=lambda self: self._api.settings.transfers.catalog,
         is_leader_only=True,
-        on_step_down=_forget,
+        on_step_down=_start_over,
     )
     async def look(self) -> bool:
-        """Update the catalog if zones were created or deleted, or the relevant settings changed.
-        Return whether edits remain."""
-        settings = self._api.settings.transfers
-        seen, self._seen = self._seen, None
-        if settings.catalog is None:
+        """Update the entries of the next zones that have changed. Return whether more remain."""
+        if (name := self._api.settings.transfers.catalog) is None:
+            self._start_over()
             return False
-        hidden = frozenset(parse_name(one.zone) for one in settings.secondaries if one.is_list)
+        catalog = parse_name(name)
+        if self._api.store.shared_snapshot().zone(catalog) is None:
+            await self._change(catalog, [self._begin(catalog)])
         with self._api.store.snapshot() as snapshot:
-            revision = snapshot.revision()
-            wanted = settings.catalog, hidden, self._api.settings.views, snapshot.setting(VIEWS)
-            is_same = seen and seen[0] == wanted and has_same_zones(snapshot, seen[1], revision)
-        if not is_same and await self._update(parse_name(settings.catalog), hidden):
-            return True
-        self._seen = wanted, revision
-        return False
-
-    async def _update(self, catalog: WireName, hidden: frozenset[WireName]) -> bool:
-        """Update *catalog* to list all zones except the *hidden* ones, creating it if necessary.
-        Return True if the edits did not fit into one change, so that another call is needed."""
-        members, slices = [], Slices(self._api.reactor)
-        listed: dict[str, list[tuple[WireName, WireName]]] = {}
-        with self._api.store.snapshot() as snapshot:
-            views = views_in_force(snapshot, self._api.settings)
-            for apex, zone in snapshot.zones():
-                await slices.rest()
-                if apex != catalog and apex not in hidden and not zone.is_suspended:
-                    members.append(apex)
-            header = snapshot.zone(catalog)
-            if header is not None:
-                overlays = {
-                    each.name: each.zone_id for each in header.overlays if each.name != POOLS
-                }
-                for name, zone_id in {"": header.zone_id, **overlays}.items():
-                    listed[name] = await _read_listed(snapshot, catalog, zone_id, slices)
-        if header is None:
-            await self._change(catalog, (self._begin(catalog),))
-        public = (apex for apex in members if views.is_visible(apex))
-        edits: list[Operation] = [*find_edits(catalog, public, listed.pop("", ()))]
-        added: list[Operation] = []
-        present = frozenset(members)
-        for name in sorted({*listed, *(each.name for each in views.sections)}):
-            own = views.private_zones_of(name) & present
-            for edit in find_edits(catalog, own, listed.get(name, ())):
-                (added if isinstance(edit, Add) else edits).append(InView(name, edit))
+            edits, swept = self._plan(snapshot, catalog)
         # Add zones to views before removing any entry: a consumer deletes a zone that is missing
         # from the catalog even briefly.
+        added = [InView(view, edit) for view, edit in edits if view and isinstance(edit, Add)]
+        others = [
+            InView(view, edit) if view else edit
+            for view, edit in edits
+            if not view or isinstance(edit, Remove)
+        ]
         try:
-            for at in range(0, len(added), CHANGES_MAX):
-                await self._change(catalog, tuple(added[at : at + CHANGES_MAX]))
+            await self._change(catalog, added)
         finally:
-            has_changed = bool(edits) and await self._change(catalog, tuple(edits[:CHANGES_MAX]))
-        return has_changed and len(edits) > CHANGES_MAX
+            await self._change(catalog, others)
+        self._changes.finish()
+        self._sweep = swept
+        return self._changes.has_more or bool(swept)
+
+    def _plan(
+        self, snapshot: LmdbReader, catalog: WireName
+    ) -> tuple[list[tuple[str, Add | Remove]], dict[str, WireName | None]]:
+        """Return the next edits with their views, and the state of the sweep after them."""
+        header = snapshot.zone(catalog)
+        if header is None:
+            raise StoreError("the catalog zone has just been deleted.")
+        places = {each.name: each.zone_id for each in header.overlays if each.name != POOLS}
+        places[PUBLIC] = header.zone_id
+        if (catalog, header) != self._written:
+            self._start_over()
+            self._written, self._sweep = (catalog, header), dict.fromkeys(places)
+        self._follow_settings(snapshot)
+        edits = [
+            edit
+            for apex in self._changes.next_zones(snapshot, ZONES_AT_ONCE)
+            for edit in self._edits_of(snapshot, catalog, places, apex)
+        ]
+        swept = dict(self._sweep)
+        if swept and not edits and not self._changes.is_comparing:
+            view, after = swept.popitem()
+            walk = snapshot.walk(places[view], after) if view in places else ()
+            rows = list(islice(walk, ZONES_AT_ONCE))
+            swept |= {view: rows[-1][0]} if rows else {}
+            edits = [
+                (view, Remove(owner, PTR))
+                for owner, node in rows
+                if PTR in node and _is_stray(snapshot, catalog, owner, node[PTR].rdatas[0])
+            ]
+        return edits, swept
+
+    def _follow_settings(self, snapshot: LmdbReader) -> None:
+        """Look again at the zones that new settings may list differently."""
+        settings = self._api.settings
+        if (views := views_in_force(snapshot, settings)) is not self._views:
+            self._changes.add(sorted(views.private | self._views.private))
+            self._views = views
+        if (secondaries := settings.transfers.secondaries) is not self._secondaries:
+            hidden = frozenset(parse_name(each.zone) for each in secondaries if each.is_list)
+            self._changes.add(sorted(hidden ^ self._hidden))
+            self._secondaries, self._hidden = secondaries, hidden
+
+    def _edits_of(
+        self, snapshot: LmdbReader, catalog: WireName, places: dict[str, int], apex: WireName
+    ) -> Iterator[tuple[str, Add | Remove]]:
+        """Yield the edits that list the zone at *apex* for exactly the views that can see it."""
+        header, owner = snapshot.zone(apex), member_owner(catalog, apex)
+        wanted: Sequence[str] = ()
+        if header and not (header.is_suspended or apex == catalog or apex in self._hidden):
+            wanted = [PUBLIC] if self._views.is_visible(apex) else self._views.views_listing(apex)
+        for view in sorted({*places, *wanted}):
+            node = (view in places and snapshot.node(places[view], owner)) or {}
+            listed = node[PTR].rdatas if PTR in node else ()
+            if listed != ((apex,) if view in wanted else ()):
+                yield from [(view, Remove(owner, PTR))] if listed else ()
+                yield from [(view, Add(owner, PTR, 0, (apex,)))] if view in wanted else ()
 
     def _begin(self, catalog: WireName) -> Import:
         """Return the change that creates an empty catalog (RFC 9432 sections 4.1 and 4.2)."""
@@ -145,26 +162,23 @@ class CatalogUpdater:
         )
         return Import(SourceKey("", compose_owner(OwnCatalog()), catalog), "new", rows, (), b"")
 
-    async def _change(self, catalog: WireName, operations: tuple[Operation, ...]) -> bool:
-        conditions = (ZoneIsFrom.of(catalog, OwnCatalog()),)
-        edits = Edits(operations, conditions, "zones came or went", NO_LOSS)
-        answer = await self._api.store.change(Actor.of_node("catalog", self._api.node_id), edits)
+    async def _change(self, catalog: WireName, operations: Sequence[Operation]) -> None:
+        if not operations:
+            return
+        store, conditions = self._api.store, (ZoneIsFrom.of(catalog, OwnCatalog()),)
+        edits = Edits(tuple(operations), conditions, "zones came or went", NO_LOSS)
+        answer = await store.change(Actor.of_node("catalog", self._api.node_id), edits)
         if not isinstance(answer, Done):
             raise StoreError(refusal_text(answer))
-        return answer.has_changed
+        if not isinstance(operations[0], Import):
+            self._written = catalog, store.shared_snapshot().zone(catalog)
 
 
-async def _read_listed(
-    snapshot: LmdbReader, catalog: WireName, zone_id: int, slices: Slices
-) -> list[tuple[WireName, WireName]]:
-    """Return (owner name, member zone) for each member PTR record of *catalog*. *zone_id* selects
-    the rows to read: those of the base zone or of one view."""
-    listed = []
-    for owner, node in snapshot.walk(zone_id):
-        await slices.rest()
-        if PTR in node and is_subdomain(owner, ZONES + catalog):
-            listed += [(owner, rdata) for rdata in node[PTR].rdatas]
-    return listed
+def _is_stray(snapshot: LmdbReader, catalog: WireName, owner: WireName, member: WireName) -> bool:
+    """Return whether a PTR record at *owner* lists *member* although that is no zone, or under
+    another name than its own."""
+    is_right = snapshot.zone(member) is not None and owner == member_owner(catalog, member)
+    return not is_right and is_subdomain(owner, ZONES + catalog)
 
 
 def has_same_zones(snapshot: LmdbReader, before: int, now: int) -> bool:
@@ -172,7 +186,7 @@ def has_same_zones(snapshot: LmdbReader, before: int, now: int) -> bool:
     False if that takes reading more than `REVISIONS_MAX` revisions."""
     if snapshot.last_change() <= before:
         return True
-    if now - before > REVISIONS_MAX:
+    if now - before > 200:
         return False
     return not any(
         any(suspensions_in(row))

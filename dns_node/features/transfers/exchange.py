@@ -21,7 +21,6 @@ from dns_node.features.transfers.catch_ups import LimitedCatchUps
 from dns_node.features.transfers.exchange_socket import ExchangeSocket
 from dns_node.features.transfers.forwarded_updates import UPDATING, ForwardedUpdates
 from dns_node.features.transfers.notify import NotifiedServers, allows_transfers
-from dns_node.features.transfers.processes.changed_zones import find_changed
 from dns_node.features.transfers.processes.clients import RULES
 from dns_node.features.transfers.processes.copy_list import plain_keys
 from dns_node.features.transfers.processes.current_views import FixedViews
@@ -43,7 +42,6 @@ from dns_node.features.transfers.processes.exchange_control import (
     SecondaryReport,
     SendNotify,
     SerialsFound,
-    Suspended,
     UpdateBatch,
     UpdateResult,
 )
@@ -57,7 +55,6 @@ from dns_node.service.own_lookups import find_addresses
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
 from dns_node.service.workers import Workers
-from dns_node.system.idle_timeout import IdleTimeout
 from dns_node.system.typed_messages import parse_message
 from dns_node.wire.codes import NOERROR, SERVFAIL
 from dns_node.wire.names import name_text, parse_name
@@ -68,8 +65,6 @@ SUBJECT: Final = "transfers"
 EXITING: Final = AlarmKind(
     SUBJECT, place=Place("setting", "transfers"), urgency=Urgency.OUTAGE
 ).about()
-STEADY_S: Final = 600.0
-"""The process keeps running if it is needed more often than this."""
 LINGER_S: Final = 2.0
 """Time for which the process outlasts the last key or rule, to refuse the updates in progress."""
 
@@ -81,7 +76,8 @@ class TransferServer:
 
     The process's socket exists in the data directory whenever a key or a setting allows such
     requests. While it exists, *workers* wait for the process; otherwise they refuse them. The
-    process runs only while it has work.
+    process takes a second to start, so it runs in advance, except for a copy of the root zone,
+    whose primaries rarely send NOTIFY.
     """
 
     def __init__(
@@ -114,13 +110,9 @@ class TransferServer:
         self._counts: dict[str, int] = {}
         self._reactor = reactor
         self._socket = ExchangeSocket(reactor, Path(api.launch.node.data_dir, SOCKET), self._wake)
-        self._idle_timeout = IdleTimeout(STEADY_S)
         self._is_awake = False
         self._requests: list[ExchangeRequest] = []
         """The requests that wait for a process."""
-        self._suspended: Suspended | None = None
-        self._retry_s = inf
-        self._seen_views = api.settings.views
         self._serials = serials
         serials.is_in_use = True  # Until `look` finds otherwise.
         serials.asking.add_listener(self._request)
@@ -148,8 +140,8 @@ class TransferServer:
             return  # Just after startup, the key to decrypt the secrets is about to arrive.
         keys = [key for key in self._keys.values() if key is not None]
         section, keytab = settings.transfers, self._kerberos.keytab
-        has_clients = keys or keytab or section.rules or section.notify or section.secondaries
-        is_offered = bool(has_clients or self._has_access_lists)
+        has_clients = keys or keytab or section.rules or section.notify or self._has_access_lists
+        is_offered = bool(has_clients or section.secondaries)
         if is_offered:
             self._offered_until_s = self._reactor.seconds() + LINGER_S
         elif self._is_awake:
@@ -164,9 +156,8 @@ class TransferServer:
             self._workers.tell(FollowExchange())
         by_rule, has_lists = self._may_transfer_by_rule(), self._has_access_lists
         orders = self._notices.orders(may_transfer=by_rule, has_access_lists=has_lists)
-        if self._suspended and self._suspended.orders != orders:
-            self._forget_secondaries()
-        self._is_awake = self._is_awake or bool(keytab) or self._has_to_notify(orders)
+        has_primaries = any(each.zone != "." for each in section.secondaries)
+        self._is_awake = bool(self._is_awake or has_clients or has_primaries)
         if self._is_awake:
             self._run(keys, orders)
         else:
@@ -174,22 +165,6 @@ class TransferServer:
 
     def _awaits_keys(self) -> bool:
         return None in self._keys.values() and self._api.awaits_keys()
-
-    def _has_to_notify(self, orders: NotifyOrders) -> bool:
-        return orders.is_active and (
-            self._suspended is None
-            or self._have_zones_changed(self._suspended)
-            or self._seen_views != self._api.settings.views
-            or self._reactor.seconds() >= self._retry_s
-        )
-
-    def _have_zones_changed(self, suspended: Suspended) -> bool:
-        with self._api.store.snapshot() as snapshot:
-            revision = snapshot.revision()
-            if find_changed(snapshot, suspended.revision, revision) != set():
-                return True
-        self._suspended = msgspec.structs.replace(suspended, revision=revision)
-        return False
 
     def _run(self, keys: list[TsigKey], orders: NotifyOrders) -> None:
         """Keep the process running, and send it what it does not have yet."""
@@ -205,19 +180,15 @@ class TransferServer:
         before = self._processes.pids
         self._processes.look({SUBJECT: ProcessStart(description, {}, (self._socket.fileno(),))})
         if not self._processes.pids:
-            self._forget_secondaries()
+            self._notices.forget()
             self._drop_requests()
             return
         if self._processes.pids != before:
-            saved = self._suspended.notifier if self._suspended else b""
-            idle_s = self._idle_timeout.on_start(self._reactor.seconds())
-            self._send(Resume(idle_s, self._counts, saved))
-            self._suspended = self._sent_state = self._notice_orders = None
-            self._seen_views = settings.views
+            self._send(Resume(self._counts))
+            self._sent_state = self._notice_orders = None
         self._send_access(keys)
         if orders != self._notice_orders:
-            self._notice_orders = orders
-            self._send(ConfigureNotify(orders))
+            self._notice_orders = orders if self._send(ConfigureNotify(orders)) else None
         while self._requests and self._send(self._requests[0]):
             del self._requests[0]
 
@@ -245,14 +216,10 @@ class TransferServer:
         self._is_awake = False
         self._processes.look({})
         self._api.alarms.note_failure(UPDATING, None)
-        self._forget_secondaries()
+        self._notices.forget()
         self._drop_requests()
         if self._socket.remove():
             self._workers.tell(FollowExchange())
-
-    def _forget_secondaries(self) -> None:
-        self._suspended = None
-        self._notices.forget()
 
     def _drop_requests(self) -> None:
         requests, self._requests = self._requests, []
@@ -265,14 +232,6 @@ class TransferServer:
         if self._socket.is_open():
             with suppress(DnsNodeError, OSError):  # The background task retries and reports.
                 self.look()
-
-    def _on_suspended(self, state: Suspended) -> None:
-        self._suspended, self._is_awake = state, bool(self._requests)
-        self._retry_s = inf if state.wait_s is None else self._reactor.seconds() + state.wait_s
-        self._socket.watch()
-        for message in self._processes.retire(SUBJECT):
-            if isinstance(command := parse_message(message, ExchangeCommand), ExchangeRequest):
-                self._request(command)
 
     def _request(self, request: ExchangeRequest) -> None:
         self._requests.append(request)
@@ -341,8 +300,6 @@ class TransferServer:
                 self._notices.take(report)
             case SerialsFound() as found:
                 self._serials.take(found)
-            case Suspended() as suspended:
-                self._on_suspended(suspended)
 
     async def _find_addresses(self, server: str) -> None:
         if addresses := await find_addresses(self._api, parse_name(server)):

@@ -49,13 +49,6 @@ class Ledger:
         self._failed.pop(name, None)
         self._settle(name)
 
-    def want_only(self, versions: Mapping[str, str]) -> None:
-        """Replace the wanted versions of all zones with *versions*."""
-        for name in [name for name in self.wanted if name not in versions]:
-            self.want(name, None)
-        for name, version in versions.items():
-            self.want(name, version)
-
     def acknowledge(self, name: str, version: str | None) -> None:
         """Record the *version* of a zone that the backend now has (None: it does not have the
         zone)."""

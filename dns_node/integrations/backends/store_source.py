@@ -1,7 +1,6 @@
 """The zones of this cluster for one backend, read from the node's store."""
 
 from collections.abc import Sequence
-from itertools import islice
 from pathlib import Path
 from typing import Final
 
@@ -11,16 +10,10 @@ from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.integrations.backends.ledger import Ledger
 from dns_node.integrations.backends.zone_copy import ZoneCopy, copy_zone, version_of
-from dns_node.store.history import parse_outline
+from dns_node.service.changed_zones import ChangedZones
 from dns_node.store.reader import LmdbReader
-from dns_node.store.rows import compose_u64
-from dns_node.store.suspension import parse_suspensions
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
-
-REVISIONS_MAX: Final = 1000
-"""Maximum number of missed revisions to read from the history; beyond that, all zones are
-compared."""
 
 RECORDS_AT_ONCE: Final = 50_000
 
@@ -41,6 +34,8 @@ class StoreSource:
         self._reader = LmdbReader(data_directory)
         self._patterns, self._views = patterns, CurrentViews(data_directory)
         self._visibility = ZoneVisibility()
+        self._changes = ChangedZones()
+        self._ledger: Ledger | None = None
         self.revision = -1
         self.cluster = self._reader.cluster_uuid()
         self._reader.reset()
@@ -48,49 +43,26 @@ class StoreSource:
     def follow(self, ledger: Ledger) -> None:
         """Update *ledger* with the zones that have changed since the last call. Raises
         StoreError."""
-        is_replaced = self._reader.reopen()
+        if self._reader.reopen() or ledger is not self._ledger:
+            self._ledger = ledger
+            self._changes = ChangedZones(lambda: map(parse_name, ledger.wanted))
         try:
-            revision, visibility = self._reader.revision(), self._views.read(self._reader)
-            is_all_new = is_replaced or visibility.private != self._visibility.private
-            if revision == self.revision and not is_all_new:
-                return
-            changed = None if is_all_new else self._find_changed(revision)
-            if changed is None:
-                ledger.want_only({
-                    name: version_of(header)
-                    for apex, header in visibility.zones_for(self._reader, PUBLIC).zones()
-                    if is_selected(name := name_text(apex), self._patterns)
-                    and not header.is_suspended
-                })  # fmt: skip
-                self._visibility = visibility
-            else:
-                for apex in changed:
+            visibility = self._views.read(self._reader)
+            self._changes.add(sorted(visibility.private ^ self._visibility.private))
+            self._visibility = visibility
+            # The ledger must be complete, because the backend loses the zones that it lacks.
+            while (zones := self._changes.next_zones(self._reader)) or self._changes.has_more:
+                for apex in zones:
                     self._want(ledger, apex)
-            self.revision, self.cluster = revision, self._reader.cluster_uuid()
+                self._changes.finish()
+            self.revision, self.cluster = self._changes.revision, self._reader.cluster_uuid()
         finally:
             self._reader.reset()
 
     def _want(self, ledger: Ledger, apex: WireName) -> None:
-        name = name_text(apex)
-        if is_selected(name, self._patterns) and self._visibility.is_visible(apex):
-            header = served_zone(self._reader, apex)
+        if is_selected(name := name_text(apex), self._patterns):
+            header = served_zone(self._reader, apex) if self._visibility.is_visible(apex) else None
             ledger.want(name, None if header is None else version_of(header))
-
-    def _find_changed(self, revision: int) -> set[WireName] | None:
-        """Return the apexes of the zones that changed after the last revision read, up to
-        *revision*. Return None if the history can't tell, or if more than `REVISIONS_MAX` revisions
-        were missed."""
-        missed = revision - self.revision
-        if self.revision < 0 or not 0 < missed <= REVISIONS_MAX:
-            return None
-        if self._reader.history(self.revision + 1) is None:
-            return None
-        rows = self._reader.rows_of("history", compose_u64(self.revision + 1))
-        changed: set[WireName] = set()
-        for _, value in islice(rows, missed):
-            changed.update(zone.apex for zone in parse_outline(value).zones)
-            changed.update(parse_suspensions(value))
-        return changed
 
     def read(self, names: Sequence[str]) -> list[ZoneCopy]:
         """Return the contents of the zones in *names* that still exist. Stops early after

@@ -93,13 +93,17 @@ def _is_reachable(settings: Settings, node: str) -> bool:
     return not all(place.is_loopback for place in places)
 
 
+def policy_zone_names(settings: Settings) -> set[str]:
+    """Return the names of the policy zones and block lists, without the final dot."""
+    lists = all_block_lists(settings.recursion, settings.groups)
+    names = (*(zone.name for zone in settings.recursion.policy.zones), *lists)
+    return {name.lower().removesuffix(".") for name in names}
+
+
 def is_local(apex: WireName, settings: Settings) -> bool:
     """Return whether the zone at *apex* is for local use only, so that its NS records don't
     matter."""
-    policy = settings.recursion.policy
-    lists = all_block_lists(settings.recursion, settings.groups)
-    names = (*(zone.name for zone in policy.zones), *lists)
-    is_policy = name_text(apex)[:-1] in (name.lower().removesuffix(".") for name in names)
+    is_policy = name_text(apex)[:-1] in policy_zone_names(settings)
     return is_policy or not _LOCAL.isdisjoint(ancestors(apex))
 
 

@@ -1,34 +1,62 @@
-"""The catalog zone of the cluster lists its zones."""
+"""The catalog zone of the cluster lists its zones, at a cost that follows the changes."""
 
-from hypothesis import given
-from hypothesis import strategies as st
+from contextlib import closing
 
-from dns_node.cluster.operations.records import Add, Remove
-from dns_node.features.transfers.catalog_zone import find_edits
-from dns_node.transfers.catalog import VERSION, VERSION_2, read_members
-from dns_node.wire.names import parse_name
-from dns_node.wire.rrset import RRset
-from dns_node.wire.rrtypes import PTR, TXT
+import pytest
 
-CATALOG = parse_name("catalog.")
-zones = st.frozensets(st.integers(0, 20).map(lambda n: parse_name(f"z{n}.example.")))
+from dns_node.features.transfers.catalog_zone import ZONES_AT_ONCE, CatalogUpdater
+from dns_node.transfers.catalog import read_members
+from dns_node.wire.names import name_text, parse_name
+from tests.service.background import run_tasks
+from tests.service.signed_node import SignedNode
+from tests.work import count_calls
 
-
-def execute(listed, edits):
-    for edit in edits:
-        match edit:
-            case Add(owner, rdatas=(member,)):
-                listed[owner] = member
-            case Remove(owner):
-                del listed[owner]
-    return listed
+CATALOG = parse_name("catalog.example")
 
 
-@given(zones, zones)
-def test_the_edits_make_a_catalog_that_lists_exactly_the_zones(before, after):
-    listed = execute({}, find_edits(CATALOG, before, ()))
-    listed = execute(listed, find_edits(CATALOG, after, listed.items()))
-    nodes = [(owner, {PTR: RRset(PTR, 0, (member,))}) for owner, member in listed.items()]
-    nodes.append((VERSION + CATALOG, {TXT: RRset(TXT, 0, (VERSION_2,))}))
-    assert read_members(CATALOG, nodes).keys() == after
-    assert not find_edits(CATALOG, after, listed.items())
+@pytest.fixture
+def node(tmp_path, monkeypatch):
+    transfers = {"catalog": "catalog.example"}
+    with closing(SignedNode(tmp_path, monkeypatch, transfers=transfers)) as made:
+        yield made
+
+
+def add_zones(node, numbers):
+    node.do("BEGIN", *(f"ADD: z{n}.example NS ns.example.net." for n in numbers), "COMMIT")
+
+
+def listed(node):
+    with node.store.snapshot() as snapshot:
+        members = read_members(CATALOG, snapshot.walk(snapshot.zone(CATALOG).zone_id))
+    return {int(name_text(apex).split(".")[0][1:]) for apex in members}
+
+
+@pytest.mark.parametrize("is_new_leader", [False, True])
+def test_the_catalog_lists_exactly_the_served_zones(node, is_new_leader):
+    task, numbers = CatalogUpdater(node), set(range(ZONES_AT_ONCE + 9))
+    add_zones(node, numbers)
+    run_tasks(node, task)
+    assert listed(node) == numbers
+    node.do("ZONE remove z1.example", "ZONE suspend z2.example")
+    add_zones(node, [9999])
+    run_tasks(node, CatalogUpdater(node) if is_new_leader else task)
+    assert listed(node) == numbers - {1, 2} | {9999}
+
+
+def test_a_deleted_catalog_is_made_again(node):
+    add_zones(node, range(3))
+    run_tasks(node, task := CatalogUpdater(node))
+    node.do("ZONE remove catalog.example force")
+    run_tasks(node, task)
+    assert listed(node) == {0, 1, 2}
+
+
+def test_a_new_zone_costs_the_same_in_a_large_catalog(node):
+    task, costs = CatalogUpdater(node), []
+    for first, end in ((0, 50), (100, 600)):
+        add_zones(node, range(first, end))
+        run_tasks(node, task)
+        add_zones(node, [end])
+        costs.append(count_calls(lambda: run_tasks(node, task)))
+        assert end in listed(node)
+    assert costs[1] < 1.5 * costs[0]

@@ -25,7 +25,7 @@ SERVER = Secondary("2001:db8::53", 53)
 
 def test_the_list_says_which_serials_a_server_has(client: Client, node: FakeNode) -> None:
     notices = NotifyScheduler()
-    notices.want(SERVER, APEX, 7, 1000.0)
+    notices.follow(APEX, 7, [SERVER], 1000.0)
     (task,) = notices.take_due(1000.0, 9)
     notices.on_reply(task, TaskResult(6), 1001.0)
     states = tuple(describe_states(notices, "1"))

@@ -128,7 +128,6 @@ def feed(
     source: StoreSource, target: Target, clock: Clock, known: Path = NOWHERE, **more: bool
 ) -> Feeder:
     """Return a new feeder; it looks at everything, as after a restart of the node."""
-    source.revision = -1
     about = BackendState("it", "a type", "0")
     last_known = LastKnown(known, "it")
     return Feeder(about, source, target, CHECK_S, clock, last_known, **more)

@@ -46,16 +46,6 @@ def test_whatever_happened_the_work_that_is_due_in_the_end_makes_both_equal(even
     assert not ledger.find_due(10_000.0, 100) and not ledger.pending and not ledger.failures
 
 
-@given(EVENTS, st.dictionaries(NAMES, st.sampled_from(["1", "2"])))
-def test_to_name_all_zones_at_once_is_to_name_each(events, versions):
-    ledger, other = after(events), after(events)
-    ledger.want_only(versions)
-    for name in ("a.", "b.", "c.", "d."):
-        other.want(name, versions.get(name))
-    assert ledger.wanted == other.wanted == versions
-    assert ledger.find_due(0.0, 9) == other.find_due(0.0, 9) or ledger.pending == other.pending
-
-
 def test_a_refused_zone_waits_and_new_contents_do_not():
     ledger = Ledger()
     ledger.want("a.", "1")

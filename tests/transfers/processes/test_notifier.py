@@ -14,8 +14,11 @@ import pytest
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import NotifyOrders, ServerSerial
 from dns_node.features.transfers.processes.notifier import Notifier
+from dns_node.service.changed_zones import REVISIONS_AT_ONCE
+from dns_node.service.requests.request import Edits
 from dns_node.transfers.secondary_state import BEHIND_S_MAX
 from tests.cluster.operations.commands import add
+from tests.interfaces.fake_node import ME
 from tests.service.overlay_node import APEX, ZONE, OverlayNode
 from tests.system_clock import YEAR_S, set_clock_error
 from tests.worlds import WORLD
@@ -87,52 +90,38 @@ def test_the_leader_asks_the_secondaries_of_each_zone_for_its_serial(tmp_path, m
     assert found == [[], [ServerSerial(server, 77)]]
 
 
-def test_a_resumed_notifier_knows_the_serials_and_announces_what_it_missed(tmp_path, monkeypatch):
-    def make_notifier(states):
-        return Notifier(
-            node.store, "0", CurrentViews(tmp_path), dict, states.put_nowait, world=WORLD
-        )
+def test_each_zone_is_notified_after_more_changes_than_one_step_reads(tmp_path, monkeypatch):
+    async def answer_until(kind, wanted):
+        loop = asyncio.get_running_loop()
+        while wanted:
+            octets, sender = await loop.sock_recvfrom(secondary, 512)
+            reply = dns.message.make_response(dns.message.from_wire(octets))
+            name = reply.question[0].name
+            with node.store.snapshot() as snapshot:
+                soa = f". . {snapshot.zone(name.to_wire()).serial} 1 1 1 1"
+            reply.flags |= dns.flags.AA
+            reply.answer.append(dns.rrset.from_text(name, 60, "IN", "SOA", soa))
+            secondary.sendto(reply.to_wire(), sender)
+            if reply.opcode() == kind:
+                wanted.discard(name.to_text())
 
-    async def suspend():
-        loop, states = asyncio.get_running_loop(), asyncio.Queue()
-        first = make_notifier(states)
-        first.obey(orders)
-        running = asyncio.ensure_future(first.run())
-        octets, sender = await loop.sock_recvfrom(secondary, 512)
-        assert first.suspend() is None, "a query is under way"
-        with node.store.snapshot() as snapshot:
-            serial = snapshot.zone(APEX).serial
-        reply = dns.message.make_response(dns.message.from_wire(octets))
-        reply.flags |= dns.flags.AA
-        reply.answer.append(
-            dns.rrset.from_text(f"{ZONE}.", 60, "IN", "SOA", f". . {serial} 1 1 1 1")
-        )
-        secondary.sendto(reply.to_wire(), sender)
-        while (suspended := first.suspend()) is None:
-            await states.get()
+    async def fall_behind():
+        notifier = Notifier(node.store, "0", CurrentViews(tmp_path), dict, bool, world=WORLD)
+        notifier.obey(NotifyOrders(True, (f"127.0.0.1:{secondary.getsockname()[1]}",)))
+        running = asyncio.ensure_future(notifier.run())
+        await answer_until(dns.opcode.QUERY, set(zones))
+        for number, zone in enumerate([zones[0], *[zones[1]] * REVISIONS_AT_ONCE, zones[2]]):
+            await node.store.change(ME, Edits((add(f"n{number}.{zone} A 192.0.2.2"),)))
+        await answer_until(dns.opcode.NOTIFY, set(zones))
         running.cancel()
-        return suspended, serial
 
-    async def resume(suspended, serial):
-        loop, states = asyncio.get_running_loop(), asyncio.Queue()
-        second = make_notifier(states)
-        second.resume(suspended.notifier)
-        second.obey(orders)
-        running = asyncio.ensure_future(second.run())
-        octets, _ = await loop.sock_recvfrom(secondary, 512)
-        (state,) = await states.get()
-        running.cancel()
-        assert dns.message.from_wire(octets).opcode() == dns.opcode.NOTIFY
-        assert (state.behind, state.serials[0].serial) == (1, serial)
-
+    zones = ["a.example.", "b.example.", "c.example."]
     with (
         closing(OverlayNode(tmp_path, monkeypatch)) as node,
         socket.socket(type=socket.SOCK_DGRAM) as secondary,
     ):
-        node.make(add(f"www.{ZONE} A 192.0.2.1"))
+        for zone in zones:
+            node.make(add(f"www.{zone} A 192.0.2.1"))
         secondary.bind(("127.0.0.1", 0))
         secondary.setblocking(False)
-        orders = NotifyOrders(True, (f"127.0.0.1:{secondary.getsockname()[1]}",))
-        saved = asyncio.run(asyncio.wait_for(suspend(), 30))
-        node.make(add(f"new.{ZONE} A 192.0.2.2"))
-        asyncio.run(asyncio.wait_for(resume(*saved), 30))
+        asyncio.run(asyncio.wait_for(fall_behind(), 60))

@@ -94,12 +94,9 @@ class AskSerials(msgspec.Struct, frozen=True):
 
 
 class Resume(msgspec.Struct, frozen=True):
-    """Gives a new process the *counts* and the *notifier* state of its predecessor (see
-    `Suspended`). It suspends itself after *idle_s* without work."""
+    """Gives a new process the *counts* of its predecessor."""
 
-    idle_s: float
     counts: dict[str, int]
-    notifier: bytes
 
 
 ExchangeRequest = AskSerials | AddressesFound | SendNotify
@@ -108,16 +105,6 @@ ExchangeRequest = AskSerials | AddressesFound | SendNotify
 ExchangeCommand = (
     UpdateResults | ExchangeRequest | UpdateResult | AccessPart | ConfigureNotify | Resume
 )
-
-
-class Suspended(msgspec.Struct, frozen=True):
-    """The last message of an idle process, with the encoded state of its *notifier*. That has
-    followed *orders* up to *revision*, and has its next retry in *wait_s*, if any."""
-
-    notifier: bytes
-    orders: NotifyOrders
-    revision: int
-    wait_s: float | None
 
 
 class ForwardedUpdate(msgspec.Struct, frozen=True):
@@ -213,5 +200,4 @@ ExchangeReport = (
     | Notified
     | RequestCounts
     | SecondaryReport
-    | Suspended
 )

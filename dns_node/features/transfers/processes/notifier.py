@@ -8,30 +8,29 @@ import asyncio
 import logging
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from itertools import islice
 from typing import Final
-
-import msgspec
 
 from dns_node.config.secondary_servers import parse_secondary
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.views import NO_VIEWS
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
-from dns_node.features.transfers.processes.changed_zones import REVISIONS_MAX, find_changed
 from dns_node.features.transfers.processes.current_views import CurrentViews
-from dns_node.features.transfers.processes.exchange_control import (
-    NotifyOrders,
-    ServerSerial,
-    Suspended,
-)
+from dns_node.features.transfers.processes.exchange_control import NotifyOrders, ServerSerial
 from dns_node.features.transfers.processes.name_servers import NameServerAddresses
 from dns_node.features.transfers.processes.notify_client import REPLY_S, NotifyClient
 from dns_node.service.access.zone_access import existing_keys, read_access
+from dns_node.service.changed_zones import REVISIONS_AT_ONCE, ChangedZones
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.local_addresses import is_local_address
 from dns_node.system.world import World
-from dns_node.transfers.notify_schedule import NotifyScheduler, NotifyState, Secondary, Task
+from dns_node.transfers.notify_schedule import (
+    ASKED_AT_ONCE,
+    Cause,
+    NotifyScheduler,
+    Secondary,
+    Task,
+)
 from dns_node.transfers.secondary_state import SecondaryState, describe_states, show_server
 from dns_node.transports.source_addresses import Sources
 from dns_node.wire.names import end_of_name, name_text, parse_name
@@ -40,35 +39,19 @@ from dns_node.wire.rrtypes import NS, SOA
 from dns_node.wire.tsig import TsigKey
 
 TICK_S: Final = 0.2
+"""Each tick takes one batch of zones, so a new leader checks 1,000 zones a second."""
 REPORT_S: Final = 1.0
 FAULT_S: Final = 10.0
-ASKED_AT_ONCE: Final = 200
-CHECKS_PER_S: Final = 200.0
-"""Number of zones per second for which a new leader queries the secondaries' serials."""
-ZONES_AT_ONCE: Final = 500
+TASKS_MAX: Final = 2000
+RECENT_ZONES_MAX: Final = 2000
 PORT: Final = 53
-SOON_S: Final = 30.0
-"""The notifier is not suspended if a retry is due within this time."""
-SUSPENDED_ZONES_MAX: Final = 5000
-"""With more zones, handing over their state would delay the node and the next NOTIFY."""
 
 _log = logging.getLogger("dns_node.exchange")
 
 
-class _SavedState(msgspec.Struct, frozen=True):
-    """The state of a suspended `Notifier`. All processes have the same monotonic clock."""
-
-    orders: NotifyOrders
-    views: str
-    revision: int
-    states: list[tuple[Secondary, WireName, NotifyState]]
-    addresses: dict[WireName, tuple[float, tuple[str, ...]]]
-    waiting: dict[WireName, set[WireName]]
-
-
 class Notifier:
     """Sends NOTIFY messages while `run` is running.  *keys* returns the TSIG keys; *report* is
-    called periodically with the state of each secondary."""
+    called with the state of each secondary when that changes, and again if it returns False."""
 
     def __init__(
         self,
@@ -76,7 +59,7 @@ class Notifier:
         node: str,
         views: CurrentViews,
         keys: Callable[[], Mapping[WireName, TsigKey]],
-        report: Callable[[list[SecondaryState]], None],
+        report: Callable[[list[SecondaryState]], bool | None],
         *,
         world: World,
     ):
@@ -84,59 +67,27 @@ class Notifier:
         self._current_views, self._views = views, NO_VIEWS
         self._clock = world.clock
         self._orders = NotifyOrders()
-        self._notices = NotifyScheduler()
-        self._revision = -1
+        self._start_over()
+        self._has_orders = asyncio.Event()
         self.name_servers = NameServerAddresses(self._on_address, world)
         self._waiting: defaultdict[WireName, set[WireName]] = defaultdict(set)
         """Zones waiting for a name server's addresses, keyed by that server's name."""
-        self._again: set[WireName] = set()
         self._requested: set[WireName] = set()
         self._asker = NotifyClient(world=world)
         self._tasks: set[asyncio.Task[None]] = set()
-        self.worked_s = 0.0
-        """When the notifier last followed a change or sent a message."""
 
-    def suspend(self) -> Suspended | None:
-        """Return the state for a later process, or None if there is work now or soon."""
-        due_s, zones = self._notices.next_due_s, self._notices.zones
-        wait_s = None if due_s is None else due_s - self._clock.monotonic()
-        has_zones_to_check = self._orders.is_active and (self._requested or self._again)
-        if self._tasks or self.name_servers.is_busy or has_zones_to_check:
-            return None
-        if len(zones) > SUSPENDED_ZONES_MAX or (wait_s is not None and wait_s < SOON_S):
-            return None
-        self._report_states()
-        saved = _SavedState(
-            self._orders,
-            repr(self._views.sections),
-            self._revision,
-            [(server, apex, state) for apex in zones for server, state in zones[apex].items()],
-            self.name_servers.known,
-            self._waiting,
-        )
-        return Suspended(msgspec.msgpack.encode(saved), self._orders, self._revision, wait_s)
-
-    def resume(self, octets: bytes) -> None:
-        """Continue from the state in *octets*, if it is valid for the current views."""
-        try:
-            saved = msgspec.msgpack.decode(octets, type=_SavedState)
-            with self._store.snapshot() as snapshot:
-                self._follow_views(snapshot)
-        except (msgspec.DecodeError, StoreError):
-            return  # Start over, like a new leader.
-        if saved.views == repr(self._views.sections):
-            self.obey(saved.orders)
-            self._revision = saved.revision
-            self.name_servers.known.update(saved.addresses)
-            self._waiting.update(saved.waiting)
-            for server, apex, state in saved.states:
-                self._notices.restore(server, apex, state)
+    def _start_over(self) -> None:
+        self._notices = NotifyScheduler()
+        self._changes = ChangedZones(self._notices.zones.keys)
+        self._has_news = True
+        """Whether the states may have changed since their last report."""
 
     def obey(self, orders: NotifyOrders) -> None:
         """Apply the configuration *orders*; if it has changed, start over."""
         if orders != self._orders:
-            self._orders, self._notices, self._revision = orders, NotifyScheduler(), -1
-            self._asker.sources = Sources(*orders.sources)
+            self._orders, self._asker.sources = orders, Sources(*orders.sources)
+            self._start_over()
+            self._has_orders.set()
 
     def request(self, apex: WireName) -> None:
         """Notify all secondaries of the zone at *apex*, whichever serial they have."""
@@ -149,85 +100,50 @@ class Notifier:
         while True:
             try:
                 if self._orders.is_active:
-                    await self._follow()
-                    self._schedule_requested()
+                    self._follow()
                     self._send()
-                if self._clock.monotonic() - reported_s > REPORT_S:
-                    self._report_states()
+                if self._has_news and self._clock.monotonic() - reported_s > REPORT_S:
                     reported_s = self._clock.monotonic()
+                    states = describe_states(
+                        self._notices, self._node, self._clock.time() - reported_s
+                    )
+                    self._has_news = self._report(states) is False
             except StoreError as error:
                 _log.debug("NOTIFY is postponed: %s", error)
             except Exception:
                 _log.exception("internal error")
                 await asyncio.sleep(FAULT_S)
+            if not (self._orders.is_active or self._has_news):
+                self._has_orders.clear()
+                await self._has_orders.wait()
             await asyncio.sleep(TICK_S)
-
-    def _report_states(self) -> None:
-        unix_offset_s = self._clock.time() - self._clock.monotonic()
-        self._report(describe_states(self._notices, self._node, unix_offset_s))
 
     # ---- what has changed
 
-    async def _follow(self) -> None:
+    def _follow(self) -> None:
         with self._store.snapshot() as snapshot:
-            revision = snapshot.revision()
             self._follow_views(snapshot)
-            notices = self._notices
-            if revision == self._revision and not self._again:
-                return
-            changed = find_changed(snapshot, self._revision, revision)
-            if changed is not None:
-                for apex in changed | self._again:
-                    self.worked_s = self._clock.monotonic()
-                    self._want(snapshot, apex)
-        self._again = set()
-        if changed is None:
-            await self._compare_all()
-        if notices is self._notices:  # Otherwise new orders or views have made it start over.
-            self._revision = revision
+            if self._changes.revision < 0:
+                meta = snapshot.meta()
+                since = max(meta.revision - REVISIONS_AT_ONCE, meta.history_horizon - 1, 0)
+                for apex in ChangedZones(revision=since).next_zones(snapshot, RECENT_ZONES_MAX):
+                    self._look_at(snapshot, apex, "comparison")
+            for apex, is_changed in self._changes.next_zones(snapshot).items():
+                self._look_at(snapshot, apex, "change" if is_changed else "comparison")
+            self._changes.finish()
+            while self._requested:
+                self._look_at(snapshot, self._requested.pop(), "request")
 
     def _follow_views(self, snapshot: LmdbSnapshot) -> None:
         if (views := self._current_views.read(snapshot)) is not self._views:
-            self._views, self._notices, self._revision = views, NotifyScheduler(), -1
+            self._views = views
+            self._changes.compare_all()
 
-    def _schedule_requested(self) -> None:
-        while self._requested:
-            with self._store.snapshot() as snapshot:
-                apex = self._requested.pop()
-                self._notices.forget_serials(apex)
-                self._want(snapshot, apex)
-
-    def _want(self, snapshot: LmdbSnapshot, apex: WireName) -> None:
-        header, now_s = snapshot.zone(apex), self._clock.monotonic()
+    def _look_at(self, snapshot: LmdbSnapshot, apex: WireName, cause: Cause) -> None:
+        header, self._has_news = snapshot.zone(apex), True
         servers = [] if header is None else self._find_servers(snapshot, apex, header)
-        self._notices.keep_only(apex, servers)
-        for server in servers:
-            assert header is not None
-            self._notices.want(server, apex, header.serial, now_s)
-
-    async def _compare_all(self) -> None:
-        """Schedule a serial check for every zone, immediately for recently changed ones.  Each
-        batch of zones is read from a new snapshot, so that none is held for long."""
-        number, after, orders = 0, None, self._orders
-        while orders is self._orders:
-            self.worked_s = self._clock.monotonic()
-            with self._store.snapshot() as snapshot:
-                if self._current_views.read(snapshot) is not self._views:
-                    return  # The next loop iteration starts over.
-                if not number:
-                    revision = snapshot.revision()
-                    recent = find_changed(snapshot, max(revision - REVISIONS_MAX, 0), revision)
-                part = list(islice(snapshot.search_zones(b"", after), ZONES_AT_ONCE))
-                for apex, header in filter(None, part):
-                    number += apex not in (recent or ())
-                    due_s = self._clock.monotonic()
-                    due_s += number / CHECKS_PER_S if apex not in (recent or ()) else 0.0
-                    for server in self._find_servers(snapshot, apex, header):
-                        self._notices.check(server, apex, header.serial, due_s)
-            if len(part) < ZONES_AT_ONCE or part[-1] is None:
-                return
-            after = part[-1][0]
-            await asyncio.sleep(0)
+        serial = 0 if header is None else header.serial
+        self._notices.follow(apex, serial, servers, self._clock.monotonic(), cause)
 
     # ---- choosing the recipients
 
@@ -277,18 +193,17 @@ class Notifier:
                     yield address
 
     def _on_address(self, name: WireName) -> None:
-        self._again |= self._waiting.pop(name, set())
+        self._changes.add(self._waiting.pop(name, ()))
 
     # ---- sending
 
     def _send(self) -> None:
-        free_slots = ASKED_AT_ONCE - len(self._tasks)
+        free_slots = TASKS_MAX - len(self._tasks)
         for task in self._notices.take_due(self._clock.monotonic(), free_slots):
             self.start(self._run_task(self._notices, task))
 
     def start(self, work: Awaitable[None]) -> None:
         """Run *work*, which sends messages, in the background."""
-        self.worked_s = self._clock.monotonic()
         sending = asyncio.ensure_future(work)
         self._tasks.add(sending)
         sending.add_done_callback(self._tasks.discard)
@@ -300,10 +215,10 @@ class Notifier:
             return None
         self._list_servers(apexes)  # This starts the lookups of name servers.
         await self.name_servers.wait(REPLY_S)
-        limit = asyncio.Semaphore(ASKED_AT_ONCE)
+        limits = defaultdict[Secondary, asyncio.Semaphore](lambda: asyncio.Semaphore(ASKED_AT_ONCE))
 
         async def ask(server: Secondary, apex: WireName) -> ServerSerial:
-            async with limit:
+            async with limits[server]:
                 reply = await self._asker.ask(Task("soa", server, apex, 0), self._keys())
             name = show_server(server)
             return ServerSerial(name, reply.serial, server.is_listed, reply.is_refused)
@@ -325,3 +240,5 @@ class Notifier:
     async def _run_task(self, notices: NotifyScheduler, task: Task) -> None:
         reply = await self._asker.ask(task, self._keys())
         notices.on_reply(task, reply, self._clock.monotonic())
+        self._has_news = True
+        self._send()

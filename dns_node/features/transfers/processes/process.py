@@ -1,8 +1,7 @@
 """The exchange process, which handles transfers, updates and NOTIFY for a node's workers.
 
 It is a separate process so that a flood of updates or a large transfer blocks neither queries nor
-the node. When it is idle, it hands its state to the node, which ends it and starts another on
-demand.
+the node.
 
 Its startup parameters are passed in the environment (see `system.process`)::
 
@@ -22,7 +21,6 @@ import sys
 from collections import Counter
 from collections.abc import AsyncGenerator, Callable
 from functools import partial
-from math import inf
 from pathlib import Path
 from typing import Final
 
@@ -80,7 +78,6 @@ NICENESS: Final = 5
 """Run at a lower priority than the workers that answer queries."""
 REQUEST_S: Final = 5.0
 COUNTS_S: Final = 2.0
-IDLE_CHECK_S: Final = 1.0
 
 _log = logging.getLogger("dns_node.exchange")
 
@@ -118,7 +115,7 @@ class Exchange:
     workers relay, using the TSIG keys that it receives from the node."""
 
     def __init__(self, data_directory: str, node: str, channel: socket.socket, world: World):
-        self._world, self._clock = world, world.clock
+        self._clock = world.clock
         store = SharedStore(Path(data_directory))
         views = CurrentViews(Path(data_directory))
         transfers = OutgoingTransfers(store, data_directory, views, world=world)
@@ -143,49 +140,15 @@ class Exchange:
             world=world,
         )
         self._notifier.name_servers.unresolved.add_listener(self._ask_for_addresses)
-        self._reported: list[SecondaryState] | None = None
         self._is_configured = asyncio.Event()
-        self._connections: set[asyncio.Task[None]] = set()
-        self._has_keytab = False
-        self._idle_s, self._worked_s = inf, self._clock.monotonic()
 
     async def run(self, listening: socket.socket) -> None:
         """Accept connections from workers on *listening*, and send NOTIFY messages, forever."""
         loop = asyncio.get_running_loop()
         loop.add_reader(self._channel, self._on_node_message)
         await self._is_configured.wait()  # Requests are waiting already, and need the keys.
-        listening.setblocking(False)
-        loop.add_reader(listening, self._accept, listening)
-        await asyncio.gather(self._notifier.run(), self._report_counts(), self._suspend_when_idle())
-
-    def _accept(self, listening: socket.socket) -> None:
-        # The server of asyncio reports a connection only later, so suspending could lose it.
-        loop = asyncio.get_running_loop()
-        try:
-            connection, _ = listening.accept()
-        except OSError as error:
-            _log.warning("a request has to wait: %s", error)
-            loop.remove_reader(listening)
-            loop.call_later(IDLE_CHECK_S, loop.add_reader, listening, self._accept, listening)
-            return
-        serving = loop.create_task(self._serve(connection))
-        self._connections.add(serving)
-        serving.add_done_callback(self._connections.discard)
-
-    async def _suspend_when_idle(self) -> None:
-        while True:
-            await asyncio.sleep(IDLE_CHECK_S)
-            self._node.expire(self._clock.monotonic())
-            idle_s = self._clock.monotonic() - max(self._worked_s, self._notifier.worked_s)
-            # The security contexts of Kerberos exist only in this process.
-            has_state = self._has_keytab or self._updates.received.is_needed
-            if self._connections or has_state or idle_s < self._idle_s:
-                continue
-            if state := self._notifier.suspend():
-                send_message(self._channel, RequestCounts(self._counts()))
-                if send_message(self._channel, state):
-                    # Block forever. New connections and commands are left for the next process.
-                    self._world.new_event().wait()
+        await asyncio.start_unix_server(self._serve, sock=listening, backlog=BACKLOG)
+        await asyncio.gather(self._notifier.run(), self._report_counts())
 
     def _counts(self) -> Counter[str]:
         return self._responder.counts + self._updates.counts + self._transfers.counts
@@ -195,6 +158,7 @@ class Exchange:
         told: Counter[str] = Counter()
         told_state = None
         while True:
+            self._node.expire(self._clock.monotonic())
             counts = self._counts()
             if counts != told and send_message(self._channel, RequestCounts(counts)):
                 told = counts
@@ -203,8 +167,7 @@ class Exchange:
                 told_state = state
             await asyncio.sleep(COUNTS_S)
 
-    async def _serve(self, connection: socket.socket) -> None:
-        reader, writer = await asyncio.open_unix_connection(sock=connection)
+    async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         stream = _WorkerStream(reader, writer)
         try:
             async with asyncio.timeout(REQUEST_S):
@@ -226,7 +189,6 @@ class Exchange:
             writer.close()
             with contextlib.suppress(OSError):
                 await writer.wait_closed()  # The end of a transfer may still be in the buffer.
-            self._worked_s = self._clock.monotonic()
 
     async def _serve_many(self, requests: list[RelayedRequest], stream: _WorkerStream) -> None:
         """Answer *requests* and all later ones on a shared *stream* concurrently."""
@@ -272,10 +234,9 @@ class Exchange:
                 case ConfigureNotify(orders):
                     self._notifier.obey(orders)
                     self._is_configured.set()
-                case Resume(idle_s, counts, notifier):
-                    self._idle_s, self._node.may_batch = idle_s, True
+                case Resume(counts):
+                    self._node.may_batch = True
                     self._responder.counts.update(counts)
-                    self._notifier.resume(notifier)
                 case AskSerials() as asked:
                     self._notifier.start(self._report_serials(asked))
                 case SendNotify(zone):
@@ -296,7 +257,6 @@ class Exchange:
             self._responder.access = self._coming
             self._updates.configure(self._coming)
             self._negotiator.use_keytab(part.keytab)
-            self._has_keytab = bool(part.keytab)
 
     def _ask_for_addresses(self, server: str) -> None:
         send_message(self._channel, FindAddresses(server))
@@ -304,15 +264,12 @@ class Exchange:
     def _report_notifies(self, zones: dict[str, str]) -> None:
         send_message(self._channel, Notified(zones))
 
-    def _report_states(self, states: list[SecondaryState]) -> None:
-        """Send the states of the secondary servers to the node if they have changed."""
-        if states == self._reported:
-            return
-        self._reported = states
-        for number, state in enumerate(states or [None]):
-            report = SecondaryReport(state, is_first=not number, is_last=number >= len(states) - 1)
-            if not send_message(self._channel, report):
-                self._reported = None
+    def _report_states(self, states: list[SecondaryState]) -> bool:
+        """Send the states of the secondary servers to the node; return whether all were sent."""
+        return all(
+            send_message(self._channel, SecondaryReport(state, not at, at >= len(states) - 1))
+            for at, state in enumerate(states or [None])
+        )
 
 
 def main(world: World) -> int:

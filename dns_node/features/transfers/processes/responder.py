@@ -149,6 +149,8 @@ class Responder:
                         else signature.sign(reply, int(self._clock.time()))
                     )
         except StoreError as error:
+            if message.opcode == NOTIFY:
+                return  # Without a reply, the primary repeats it.
             reply = compose_reply(
                 query.parse(request.octets), ExchangeOutcome(SERVFAIL, str(error))
             )

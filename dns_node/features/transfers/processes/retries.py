@@ -3,12 +3,10 @@
 from collections import OrderedDict
 from concurrent.futures import Future
 from hashlib import sha256
-from math import inf
 from typing import Final
 
 from dns_node.features.transfers.processes.messages import RelayedRequest
-from dns_node.service.changes.update_retries import UPDATE_PERIOD_MS, UPDATE_PERIODS
-from dns_node.system.world import Clock, World
+from dns_node.system.world import World
 from dns_node.wire.transport import TCP, TLS
 
 RETRY_S: Final = 60
@@ -46,15 +44,8 @@ class ReceivedReplies:
     """The last `UPDATES_MAX` updates that were answered on an open TCP connection. Their clients
     have the reply, so they have no reason to retry."""
 
-    def __init__(self, clock: Clock):
-        self._clock = clock
+    def __init__(self) -> None:
         self._is_received: OrderedDict[tuple[str, bytes], bool] = OrderedDict()
-        self._needed_until_s = -inf
-
-    @property
-    def is_needed(self) -> bool:
-        """Whether the cluster could still take one of these updates for a retry."""
-        return self._clock.monotonic() < self._needed_until_s
 
     def begin(self, request: RelayedRequest) -> bool:
         """Note that *request* has arrived, and return whether it may be a retry."""
@@ -70,9 +61,6 @@ class ReceivedReplies:
         """Note that the outcome of *request* is sent."""
         if (key := _key_of(request)) in self._is_received:
             self._is_received[key] = True
-            self._needed_until_s = (
-                self._clock.monotonic() + UPDATE_PERIODS * UPDATE_PERIOD_MS / 1000
-            )
 
     def on_client_gone(self, request: RelayedRequest) -> None:
         """Note that the client has closed its connection before it had the reply to *request*."""

@@ -95,7 +95,7 @@ class UpdateResponder:
         the reads of an admission each time that it is used."""
         self._admissions_s = 0
         self._originals = SignedOriginals(world)
-        self.received = ReceivedReplies(world.clock)
+        self.received = ReceivedReplies()
 
     def configure(self, access: KeysAndRules) -> None:
         """Use *access*, and the node's current configuration file, from now on."""
