@@ -10,6 +10,7 @@ import dns.message
 import pytest
 
 from dns_node.transports.native_core import PYTHON
+from dns_node.wire.codes import NOTIFY
 from tests.resolver.pipeline.clients import until
 from tests.transports.scripted_worker import MESSAGE_SIZE_OCTETS, MESSAGES, WAITING_MAX
 from tests.transports.worker_process import DEADLINE_S, framed, receive_messages
@@ -87,3 +88,13 @@ def test_requests_beyond_the_limit_are_answered_servfail_at_once(worker):
     reply = worker.asker.recv(4096)
     assert reply[:2] == WAITING_MAX.to_bytes(2, "big") and reply[3] & 15 == 2
     assert facts(worker, "commit.")[2] == 0
+
+
+def test_a_notify_beyond_the_limit_gets_no_reply_so_that_it_is_repeated(worker):
+    for number in range(WAITING_MAX):
+        worker.asker.send(query("update.", number))
+    notify = bytearray(query("update.", 77))
+    notify[2] |= NOTIFY << 3
+    worker.asker.send(notify)
+    worker.asker.send(query("update.", 78))
+    assert worker.asker.recv(4096)[:2] == (78).to_bytes(2, "big")
