@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import islice
+from math import inf
 from typing import Final
 
 import msgspec
@@ -18,7 +19,6 @@ from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_history
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.past_zone import past_overlays
-from dns_node.store.rows import compose_u64, parse_u64
 from dns_node.transfers.client_views import INTERFACE, has_views, moves_clients
 from dns_node.transfers.outgoing import Record, other_records, soa_record
 from dns_node.wire.rrset import Node, RRset, WireName
@@ -30,6 +30,9 @@ SMALL_RECORDS: Final = 1000
 
 REVISIONS_AT_ONCE: Final = 256
 ROWS_AT_ONCE: Final = 1000
+SEARCHED_PER_RECORD: Final = 512
+"""Octets of other zones' history that are searched for each record, counting at least
+`SMALL_RECORDS`. Beyond that, sending the whole zone is cheaper."""
 
 _Before = dict[WireName, dict[int, RRset | None]]
 _Pair = tuple[WireName, Node, Node]
@@ -132,21 +135,16 @@ class _ClientVersion:
 
 
 def _search_back(
-    snapshot: LmdbSnapshot, apex: WireName, horizon: int, end: int
+    snapshot: LmdbSnapshot, apex: WireName, horizon: int, end: int, octets_max: float = inf
 ) -> Iterator[HistoryRow]:
     """Yield, newest first, the history rows with *horizon* <= revision < *end* that may concern the
-    zone at *apex* or the setting `views`."""
-    while end > horizon:
-        start = max(end - REVISIONS_AT_ONCE, horizon)
-        found = []
-        for key, value in islice(snapshot.rows_of("history", compose_u64(start)), end - start):
-            if parse_u64(key) >= end:
-                break
-            # Most rows concern other zones: only those that hold the octets of the name are parsed.
-            if apex in value or b"views" in value:
-                found.append(parse_history(value))
-        yield from reversed(found)
-        end = start
+    zone at *apex* or the setting `views`. Stop after *octets_max* of other rows."""
+    for value in islice(snapshot.stored_histories(end), max(0, end - horizon)):
+        # Most rows concern other zones: only those that hold the octets of the name are parsed.
+        if apex in value or b"views" in value:
+            yield parse_history(value)
+        elif (octets_max := octets_max - len(value)) < 0:
+            return
 
 
 def _client_version(
@@ -163,7 +161,8 @@ def _client_version(
     # per zone id, because UNDO can republish earlier contents under their old id.
     before_of: defaultdict[int, _Before] = defaultdict(lambda: {apex: {}})
     past, rrsets = _ClientVersion(), 0
-    for row in _search_back(snapshot, apex, horizon, snapshot.meta().revision + 1):
+    end, octets_max = snapshot.meta().revision + 1, rrsets_max * SEARCHED_PER_RECORD
+    for row in _search_back(snapshot, apex, horizon, end, octets_max):
         if row.settings or row.interface == INTERFACE:
             past.moves.append(msgspec.structs.replace(row, zones=()))
         for change in (zone for zone in reversed(row.zones) if zone.apex == apex):

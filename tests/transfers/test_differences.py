@@ -14,7 +14,7 @@ from dns_node.transfers.parts import read_parts
 from dns_node.transfers.zone_copy import build_zone
 from dns_node.wire.messages import BULK_LIMITS, parse
 from dns_node.wire.rrtypes import SOA
-from tests.cluster.operations.commands import add, remove, replace
+from tests.cluster.operations.commands import add, candidates, remove, replace
 from tests.cluster.operations.test_zone_files import APEX, reload, serial, zone_file
 from tests.model.test_store_against_dict import QUICK, commands
 from tests.model.test_store_against_dict import store as a_store
@@ -128,3 +128,16 @@ def test_the_whole_zone_is_sent_when_the_difference_is_larger(example, monkeypat
     assert find_difference(example.reader, APEX, first) is not None
     monkeypatch.setattr(differences, "SMALL_RECORDS", 0)
     assert find_difference(example.reader, APEX, first) is None
+
+
+def test_a_small_zone_is_sent_whole_instead_of_searching_through_many_other_changes(example):
+    first = serial(example)
+    example.do(add("a.example.com A 192.0.2.1"))
+    texts = " ".join(["x" * 250] * 100)
+    for number in range(25):
+        assert number > 15 or find_difference(example.reader, APEX, first) is not None
+        example.do(add(f"n{number}.example.net TXT {texts}"), candidates=candidates("example.net"))
+    assert find_difference(example.reader, APEX, first) is None
+    second = serial(example)
+    example.do(add("b.example.com A 192.0.2.1"))
+    assert find_difference(example.reader, APEX, second) is not None
