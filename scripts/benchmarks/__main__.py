@@ -14,6 +14,7 @@ BENCHMARKS = {
     "encrypted": "DNS over TLS, HTTPS and QUIC, beside Unbound, BIND, dnsdist and Knot DNS",
     "far": "a cluster across continents, with delay and loss, beside etcd",
     "hit-rate": "the hit rate of the resolver's cache, beside Unbound and an ideal cache",
+    "hosting": "many small zones as primary and secondary, beside Knot DNS and PowerDNS",
     "idle": "processor time of idle nodes, beside etcd",
     "join": "how a new or lagging node gets a large store under load",
     "memory": "the memory of small installations, beside Unbound, BIND and dnsmasq",

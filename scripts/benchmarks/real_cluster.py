@@ -276,12 +276,12 @@ class Api:
 
     def __init__(self, port: int, token: str = "", timeout_s: float = 60.0):
         self._connection = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout_s)
-        self._headers = {"Authorization": f"Bearer {token}"} if token else {}
+        self.headers = {"Authorization": f"Bearer {token}"} if token else {}
 
     def ask(self, method: str, target: str, body: Any = None) -> Any:
         """Return the JSON of the reply, if it has a body; AssertionError unless it succeeds."""
         octets = None if body is None else json.dumps(body)
-        self._connection.request(method, target, octets, self._headers)
+        self._connection.request(method, target, octets, self.headers)
         reply = self._connection.getresponse()
         text = reply.read()
         assert reply.status in (200, 204), text
