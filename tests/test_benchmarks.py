@@ -209,3 +209,35 @@ def test_a_small_far_run_signs_loads_and_joins_through_the_relay():
     assert done.returncode == 0, done.stderr
     for figure in ("signing", "loading", "joining"):
         assert rows_of(done.stdout, figure)[0][0].startswith("done in"), done.stderr
+
+
+def run_hosting(options):
+    options += " --zones 20 --nodes 1 --idle 0.5 --settle 0"
+    words = [sys.executable, "-m", "scripts.benchmarks", "hosting", *options.split()]
+    return subprocess.run(words, cwd=HOME, capture_output=True, text=True)
+
+
+@pytest.mark.needs("root", "netns", "ip", "knotd", "knotc", "pdns_server")
+@pytest.mark.parametrize(
+    ("part", "server_counts"),
+    [
+        pytest.param("primary", {"disk": 3, "search": 2, "a new zone": 2}, marks=pytest.mark.slow),
+        pytest.param("secondary", {"at rest": 2, "their dead primary": 1}, marks=pytest.mark.soak),
+        pytest.param("edges --edges 1", {"traffic for a change": 1}, marks=pytest.mark.soak),
+    ],
+)
+def test_a_small_hosting_run_has_figures_for_all_servers(part, server_counts):
+    done = run_hosting(part)
+    assert done.returncode == 0, done.stdout + done.stderr
+    for figure, count in server_counts.items():
+        assert sum(cell != "–" for cell in rows_of(done.stdout, figure)[-1]) == count
+    assert all(number(row[0]) >= 0 for row in rows_of(done.stdout, "pause") if row[0] != "–")
+
+
+@pytest.mark.slow
+@pytest.mark.needs("root", "netns", "ip", "pdns_server")
+def test_a_hosting_step_over_its_time_limit_fails_the_run_but_keeps_the_other_figures():
+    done = run_hosting("primary --peers pdns --step-limit 0")
+    assert done.returncode == 1, done.stderr
+    assert rows_of(done.stdout, "start")[0][0].startswith("FAILED")
+    assert number(rows_of(done.stdout, "memory after loading")[0][1]) > 0

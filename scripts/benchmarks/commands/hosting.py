@@ -47,7 +47,7 @@ def main(parser: argparse.ArgumentParser, arguments: list[str]) -> None:
     """Run the command line."""
     options = _parse(parser, arguments)
     print(machine.describe(), f"{options.zones:,} zones", sep="; ", flush=True)
-    for peer in set(options.peers) if options.parts != ["edges"] else ():
+    for peer in options.peers if options.parts != ["edges"] else ():
         if shutil.which(peers.PACKAGES[peer][1]):
             print(peers.version(peer), flush=True)
     sheets = [Sheet(part) for part in dict.fromkeys(options.parts)]

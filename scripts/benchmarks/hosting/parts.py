@@ -45,7 +45,7 @@ def _as_primary(steps: Steps, server: Nodes | Knot | PowerDns) -> None:
     steps.idle("idle", server)
     steps.memory("memory after the restart", server)
     steps.repeat("one change", server, partial(steps.change, server, server), 20)
-    if not isinstance(server, Knot):
+    if not isinstance(server, Knot) and "pdns" in steps.options.peers:
         steps.repeat("search", server, partial(steps.search, server), 2)
     if not isinstance(server, PowerDns) and "knot" in steps.options.peers:
         with Knot(server.directory.with_suffix(".secondary"), 5330) as secondary:
@@ -71,12 +71,9 @@ def _with_secondary(steps: Steps, server: Nodes | Knot, secondary: Knot) -> None
     steps.idle("idle, with a catalog and a secondary", server)
     change = partial(steps.change, server, secondary)
     steps.repeat("one change, until the secondary has it", server, change, 5)
-    add = partial(steps.add_zone, server.add_zone, secondary)
+    add = partial(steps.add_zone, server, secondary)
     steps.repeat("a new zone, until the secondary has it", server, add, 3)
     steps.memory("memory with a catalog and a secondary", server)
-    if isinstance(server, Knot):
-        add = partial(steps.add_zone, server.commit_zone, secondary)
-        steps.repeat("a new zone, with conf-commit instead of a reload", server, add, 1)
 
 
 def secondary(steps: Steps, directory: Path) -> None:
@@ -105,7 +102,7 @@ def _as_secondary(steps: Steps, server: Nodes | Knot, source: Knot) -> bool:
     steps.idle("idle", server)
     steps.memory("memory", server)
     steps.repeat("a change at rest", server, change, 10)
-    add = partial(steps.add_zone, source.add_zone, server)
+    add = partial(steps.add_zone, source, server)
     steps.repeat("a new zone in the catalog", server, add, 2)
     if not steps.restart(server, source):
         return False

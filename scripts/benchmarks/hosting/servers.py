@@ -8,7 +8,7 @@ import subprocess
 import time
 from abc import ABC, abstractmethod
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 from urllib.parse import urlencode
 
 import dns.query
@@ -45,7 +45,7 @@ class Nameserver(ABC):
         """The share of a core that each member used when it was last measured at rest."""
         self._is_stopping = False
 
-    def __enter__(self) -> Any:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -244,25 +244,17 @@ zone:
 
     def add_zone(self, zone: str) -> None:
         """Create *zone* with its ten records, and reload the configuration."""
+        # A transaction would be cheaper, but Knot DNS 3.2.6 crashes after conf-commit.
         entry = _KNOT_ZONE.format(zone, write_file(self.directory / zone, zone_text(zone)))
         self._zones += entry
         with self._config.open("a") as file:
             file.write(entry)
-        self._control("reload")
-
-    def commit_zone(self, zone: str) -> None:
-        """Create *zone* in a transaction, which is cheaper than a reload. Knot DNS 3.2.6 can crash
-        at later changes, so this should come last."""
-        path = write_file(self.directory / zone, zone_text(zone))
-        self._control("conf-begin")
-        self._control("conf-set", f"zone[{zone}]")
-        self._control("conf-set", f"zone[{zone}].file", path)
-        self._control("conf-commit")
+        self._reload()
 
     def notify(self, secondary: Nameserver) -> None:
         """Send NOTIFY to all members of *secondary* from now on, and to no other server."""
         self._configure(secondary.ports)
-        self._control("reload")
+        self._reload()
 
     def _configure(self, remotes: list[int]) -> None:
         """Write the configuration. The *remotes* are the ports of the primaries or secondaries."""
@@ -284,10 +276,10 @@ remote:
         notify = "".join(f"    notify: {port}\n" for port in remotes)
         self._config.write_text(text + self._zones.replace(_NOTIFY, notify))
 
-    def _control(self, *words: str) -> None:
-        command = ["knotc", "-s", str(self.directory / "knot.sock"), "-t", "0", *words]
+    def _reload(self) -> None:
+        command = ["knotc", "-s", str(self.directory / "knot.sock"), "-t", "0", "reload"]
         reply = subprocess.run(command, capture_output=True, text=True, check=False)
-        done((reply.returncode, f"{words[0]}: {reply.stdout}{reply.stderr}"))
+        done((reply.returncode, reply.stdout + reply.stderr))
 
 
 class PowerDns(Nameserver):

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from scripts.benchmarks import machine
 from scripts.benchmarks.hosting.customers import Customers
-from scripts.benchmarks.hosting.servers import Nameserver, Nodes, PowerDns
+from scripts.benchmarks.hosting.servers import Knot, Nameserver, Nodes, PowerDns
 from scripts.benchmarks.hosting.sheet import Sheet
 from scripts.benchmarks.real_cluster import answers, until
 
@@ -168,10 +168,10 @@ class Steps:
         primary.change(zone, name)
         await_name(server, name)
 
-    def add_zone(self, create: Callable[[str], None], secondary: Nameserver) -> None:
-        """Make a new zone with *create*, and wait until *secondary* has it."""
+    def add_zone(self, primary: Nodes | Knot, secondary: Nameserver) -> None:
+        """Create a zone at *primary*, and wait until *secondary* has it."""
         zone = f"new{next(_numbers)}.{self.customers.domain}"
-        create(zone)
+        primary.add_zone(zone)
         await_name(secondary, zone)
 
     def search(self, server: Nodes | PowerDns) -> None:
@@ -192,7 +192,7 @@ class Steps:
             return f"{time.monotonic() - began_s:.1f} s"
 
         def to_first_change() -> str:
-            until(lambda: self.change(server, server))
+            until(lambda: self.change(server, server), self.options.step_limit)
             return f"{time.monotonic() - began_s:.1f} s"
 
         def to_readiness() -> str:
