@@ -26,7 +26,7 @@ def _parse(parser: argparse.ArgumentParser, arguments: list[str]) -> argparse.Na
     add("--edges", type=int, default=8, help="number of edges")
     add("--dead-zones", type=int, default=0, help="zones of the dead primary; 0: a twentieth")
     add("--idle", type=float, default=20, help="seconds for which idle nodes are measured")
-    add("--settle", type=float, default=90, help="seconds to wait for a server to calm down")
+    add("--settle", type=float, default=240, help="seconds to wait for a server to calm down")
     add("--step-limit", type=float, default=180, help="seconds that a small step may take")
     add("--bulk-limit", type=float, default=1200, help="seconds to load or copy all zones")
     add("--directory", default="", help="a new folder in which data and logs are kept")

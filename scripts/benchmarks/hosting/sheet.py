@@ -93,7 +93,7 @@ class Sheet:
 def _probe(supervisor: int, port: int, is_over: threading.Event) -> list[tuple[float, float]]:
     """Ask for ``/health/live`` until *is_over*. Return how long each reply took, and how much
     processor time the reactor's thread used meanwhile. A lost connection counts as endless."""
-    waits = []
+    waits: list[tuple[float, float]] = []
     try:
         node = next(
             Path(f"/proc/{pid}")
