@@ -85,7 +85,7 @@ class SignedNode(FakeNode):
 
     def restart_tasks(self):
         """Start the signer's tasks without any memory, as a new leader does."""
-        self.tasks = [*signer_tasks(self, self.seconds), SignalPublisher(self.seconds, self)]
+        self.tasks = [*signer_tasks(self, self.seconds), SignalPublisher(self)]
 
     def seconds(self):
         """Return the time of the monotonic clock."""

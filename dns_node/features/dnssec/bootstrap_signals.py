@@ -18,21 +18,13 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import SecretIs, ZoneIs
 from dns_node.cluster.operations.needs import secret_name
-from dns_node.config.schema import Settings
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.nsec_chain import signals_of
 from dns_node.features.dnssec.signing_plans import find_zone, keep_primary_serial
-from dns_node.service.keys.zone_keys import OFFERED, ZoneKeys, parent_rrsets
-from dns_node.service.known_views import find_visibility
+from dns_node.service.keys.zone_keys import ZoneKeys
 from dns_node.service.requests.request import Edits
-from dns_node.service.signing.zone_signing import (
-    find_keys,
-    find_signed_zones,
-    next_soa,
-    put_keys,
-    sign_nodes,
-)
+from dns_node.service.signing.zone_signing import find_keys, next_soa, put_keys, sign_nodes
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, ancestors, is_subdomain
 from dns_node.wire.rrset import Node, WireName
@@ -48,25 +40,46 @@ _SIGNAL, _DSBOOT = b"\7_signal", b"\7_dsboot"
 
 Signals = dict[WireName, Node]
 """CDS and CDNSKEY records by owner name. An empty node removes the signal."""
+Place = tuple[WireName, WireName]
+"""The name server that a signal is for, and the apex of the zone that hosts the signal."""
 
 
-def find_places(
-    snapshot: LmdbReader, visibility: ZoneVisibility, apex: WireName, keys: Mapping[str, bytes]
-) -> Iterator[tuple[WireName, WireName]]:
-    """Yield (signal owner name, apex of the hosting zone) for each place where a signal for the
-    zone at *apex* can be published."""
-    public = visibility.zones_for(snapshot, PUBLIC)
-    header = public.zone(apex)
-    node = (header and public.node(header.zone_id, apex)) or {}
+def signal_name(apex: WireName, server: WireName) -> WireName:
+    """Return the owner of the signal for the zone at *apex* and its name server *server*."""
+    return _DSBOOT + apex.removesuffix(ROOT) + _SIGNAL + server
+
+
+def find_servers(
+    snapshot: LmdbReader, visibility: ZoneVisibility, apex: WireName
+) -> Iterator[WireName]:
+    """Yield the name servers of the zone at *apex* that may have a signal (RFC 9615, 4.4)."""
+    header = snapshot.zone(apex) if visibility.is_visible(apex) else None
+    node = (header and snapshot.node(header.zone_id, apex)) or {}
     for server in node[NS].rdatas[:SERVERS_MAX] if NS in node else ():
-        owner = _DSBOOT + apex.removesuffix(ROOT) + _SIGNAL + server
-        if len(owner) > NAME_OCTETS_MAX or is_subdomain(owner, apex):
-            continue  # RFC 9615 section 4.4.
-        found = public.enclosing_zone(owner)
-        if found is None or find_keys(snapshot, found[0], keys) is None:
-            continue
-        if _can_host_signal(snapshot, found[0], found[1].zone_id, server, owner):
-            yield owner, found[0]
+        owner = signal_name(apex, server)
+        if (
+            len(owner) <= NAME_OCTETS_MAX
+            and not is_subdomain(owner, apex)
+            and _SIGNAL not in server
+        ):
+            yield server
+
+
+def find_host(
+    snapshot: LmdbReader,
+    visibility: ZoneVisibility,
+    apex: WireName,
+    server: WireName,
+    keys: Mapping[str, bytes],
+) -> WireName | None:
+    """Return the apex of the zone that can publish the signal for *apex* and *server*, if any."""
+    owner = signal_name(apex, server)
+    found = visibility.zones_for(snapshot, PUBLIC).enclosing_zone(owner)
+    if found is None or find_keys(snapshot, found[0], keys) is None:
+        return None
+    return (
+        found[0] if _can_host_signal(snapshot, found[0], found[1].zone_id, server, owner) else None
+    )
 
 
 def _can_host_signal(
@@ -87,41 +100,18 @@ def _can_host_signal(
     return True
 
 
-def find_outdated_signals(
-    snapshot: LmdbReader, settings: Settings, keys: Mapping[str, bytes]
-) -> dict[WireName, Signals]:
-    """Return the signals that have to be added, changed or removed, by the apex of their zone."""
-    visibility = find_visibility(snapshot, settings)
-    wanted: dict[WireName, Signals] = {}
-    present: dict[WireName, Signals] = {}
-    for apex, _ in find_signed_zones(snapshot):
-        zone_keys = find_keys(snapshot, apex, keys)
-        if zone_keys is None:
-            continue
-        if zone_keys.signal_domains:
-            present[apex] = dict(_search_signals(snapshot, apex, zone_keys))
-        if zone_keys.delegation == OFFERED:
-            for owner, host in find_places(snapshot, visibility, apex, keys):
-                copies = {each.rrtype: each for each in parent_rrsets(apex, zone_keys)}
-                wanted.setdefault(host, {})[owner] = copies
-    outdated = {}
-    for host in sorted({*wanted, *present}):
-        there = present.get(host, {})
-        due: Signals = {owner: {} for owner in there} | wanted.get(host, {})
-        outdated[host] = {owner: node for owner, node in due.items() if node != there.get(owner)}
-    return {host: signals for host, signals in outdated.items() if signals}
-
-
-def _search_signals(
-    snapshot: LmdbReader, apex: WireName, zone_keys: ZoneKeys
-) -> Iterator[tuple[WireName, Node]]:
-    zone_id = find_zone(snapshot, apex).zone_id
+def search_signals(
+    snapshot: LmdbReader, host: WireName, zone_keys: ZoneKeys
+) -> Iterator[tuple[WireName, WireName]]:
+    """Yield the zone and the name server of each signal in the zone *host*."""
+    zone_id = find_zone(snapshot, host).zone_id
     for domain in zone_keys.signal_domains:
         for owner, node in snapshot.walk(zone_id, domain):
             if not is_subdomain(owner, domain):
                 break
-            if signals := signals_of(node):
-                yield owner, signals
+            if owner.startswith(_DSBOOT) and signals_of(node):
+                apex, _, server = owner.removeprefix(_DSBOOT).rpartition(_SIGNAL)
+                yield apex + ROOT, server
 
 
 def plan_signals(

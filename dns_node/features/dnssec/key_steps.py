@@ -13,7 +13,7 @@ from dns_node.config.schema import Settings
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.dns.dnssec.signing import ZSK
 from dns_node.dns.dnssec.validity import SigningTime
-from dns_node.features.dnssec.bootstrap_signals import find_places
+from dns_node.features.dnssec.bootstrap_signals import find_host, find_servers
 from dns_node.features.dnssec.delegation_steps import plan_delegation
 from dns_node.features.dnssec.key_schedule import plan_scheduled, schedule_of
 from dns_node.features.dnssec.server_lag import Lag, depends_on_servers, describe_behind
@@ -93,24 +93,26 @@ def plan_new_waits(
     return Edits((put_keys(snapshot, apex, after, keys, rng),), (is_same,), reason)
 
 
-def depends_on_parent(
+def may_signal(
     snapshot: LmdbReader, apex: WireName, settings: Settings, keys: Mapping[str, bytes]
 ) -> bool:
-    """Return whether the next step for the zone at *apex* depends on the parent's DS records."""
-    if (zone_keys := find_keys(snapshot, apex, keys)) is None:
+    """Return whether the zone at *apex* has bootstrapping signals unless it has a DS record."""
+    zone_keys, visibility = find_keys(snapshot, apex, keys), find_visibility(snapshot, settings)
+    if zone_keys is None or zone_keys.delegation not in (UNKNOWN, OFFERED):
         return False
-    if zone_keys.delegation == ENDING or zone_keys.find(WANTED):
-        return True
-    may_signal = zone_keys.delegation in (UNKNOWN, OFFERED) and knows_delegations(snapshot)
-    return may_signal and any(
-        find_places(snapshot, find_visibility(snapshot, settings), apex, keys)
-    )
+    servers = find_servers(snapshot, visibility, apex) if knows_delegations(snapshot) else ()
+    return any(find_host(snapshot, visibility, apex, server, keys) for server in servers)
+
+
+def depends_on_parent(zone_keys: ZoneKeys) -> bool:
+    """Return whether the next step for *zone_keys* depends on the parent's DS records."""
+    return zone_keys.delegation == ENDING or bool(zone_keys.find(WANTED))
 
 
 def event_times_ms(zone_keys: ZoneKeys, now_ms: int) -> Iterator[int]:
     """Yield the times at which steps or alarms become due. A time in the past means that a step
     waits for something else, such as the parent zone or a member."""
-    if zone_keys.delegation == ENDING or zone_keys.find(WANTED):
+    if depends_on_parent(zone_keys):
         yield 0
     if zone_keys.delegation == EARLY:
         yield zone_keys.delegation_ms

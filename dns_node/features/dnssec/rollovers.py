@@ -1,29 +1,32 @@
 """The background task on the leader that takes the steps of key rollovers and delegations.
 
 It is separate from `renewal`, so that a slow parent zone or the rollover of a large zone never
-delays the renewal of signatures. A second task checks the DS records of all zones once per leader.
+delays the renewal of signatures. A second task checks the DS records of all zones in rounds.
 """
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection
 from functools import partial
 from itertools import islice
+from math import inf
 from typing import Final
 
-from twisted.internet.defer import DeferredList, ensureDeferred
+from twisted.internet.defer import ensureDeferred, gatherResults
 
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.features.dnssec.commands import find_parent_ds
+from dns_node.features.dnssec.awaited_zones import is_awaited
 from dns_node.features.dnssec.hosted_parent import find_cut, find_managed_cut
 from dns_node.features.dnssec.key_steps import (
     depends_on_parent,
     event_times_ms,
     lag_alarm,
+    may_signal,
     overdue_alarm,
     plan_new_waits,
     plan_next_step,
     registrar_alarm,
 )
+from dns_node.features.dnssec.parent_lookups import LOOKUPS_MAX, ParentLookups
 from dns_node.features.dnssec.renewal import NAMED_MAX, ROUND_S, SignatureRenewer
 from dns_node.features.dnssec.server_lag import (
     Lag,
@@ -35,31 +38,32 @@ from dns_node.features.dnssec.server_lag import (
 from dns_node.features.dnssec.signing_plans import find_zone, plan_arrived
 from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings, StepFindings
 from dns_node.features.dnssec.validity_faults import describe_wrong_ds, fits_ds
-from dns_node.features.dnssec.zone_batches import ZoneQueue, change_zones
+from dns_node.features.dnssec.zone_batches import ZoneQueue, change_zones, lacks_keys
 from dns_node.features.transfers.secondary_serials import SecondarySerials
-from dns_node.service.alarms import AlarmKind, Audience, Place
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check
 from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.keys.zone_keys import UNKNOWN, compose_keys
 from dns_node.service.node import NodeApi
 from dns_node.service.requests.request import Edits
 from dns_node.service.scheduler import task
-from dns_node.service.signing.zone_signing import find_keys, find_signed_zones
+from dns_node.service.signing.zone_signing import find_keys
 from dns_node.service.status import find_outdated
+from dns_node.service.zone_rounds import STARTS_MAX, ZoneRounds
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 ROLLOVER: Final = AlarmKind("rollover", Audience.CLUSTER, Place("dnssec"))
 MORE_ROLLOVERS: Final = AlarmKind("rollover others", Audience.CLUSTER, Place("zones")).about()
+CHECKS_LATE: Final = AlarmKind("DS checks late", Audience.CLUSTER, Place("zones")).about()
 
 ROLLOVER_S: Final = 60.0
-"""Interval between checks of a zone that has failed, or whose next step waits for others."""
+"""Interval between checks of a zone that has failed, or whose next step waits for others. If
+many zones wait, one of them is checked each second."""
 RECHECK_S: Final = 5.0
 """Delay before the second check of a server that is behind; it may just be transferring."""
-LOOKUPS_MAX: Final = 4
-"""Maximum number of zones whose parents are asked at once; each takes one of the reactor's
-threads."""
-PAUSE_S: Final = 5.0
-"""Minimum pause between the lookups with which a new leader checks the DS records of all zones."""
+PAUSE_S: Final = 4.0
+"""Minimum pause before a round of DS checks takes its next zones."""
 FIRST_PAUSE_S: Final = 30.0
 """The pause before the first of these lookups. Right after a start, the network may not be up yet,
 and the resolver would remember the failure."""
@@ -78,14 +82,20 @@ class RolloverSteps:
     ):
         self._seconds, self._api, self._renewer = seconds, api, renewer
         self._secondary_serials, self._findings = secondary_serials, findings
-        self._steps = ZoneQueue(api, seconds, self._needs_lookup)
+        self._versions: dict[WireName, int] = {}
+        """A hash of the keys and the id of each zone that is scheduled or queued."""
+        self._steps = ZoneQueue(api, seconds, self._assess, self._versions)
+        self._polled: set[WireName] = set()
+        """The zones whose next step waits for others."""
+        self._reported: set[WireName] = set()
+        """The zones whose signals are outdated, according to the round of DS checks."""
+        self._lookups = ParentLookups(seconds, api)
         self._lags: dict[WireName, Lag] = {}
         self._wrong_ds: dict[WireName, str] = {}
         """The alarm texts of the zones that don't fit the DS records last seen at their parents."""
-        self._unasked: dict[WireName, float] | None = None
-        """The zones whose parents have not answered this leader, each with the time of the next
-        attempt; None until they have been listed."""
-        self._listed_s = self._next_lookup_s = 0.0
+        self._rounds = ZoneRounds(seconds, self._check_parent, LOOKUPS_MAX)
+        self._is_first_round = True
+        self._next_lookup_s: float | None = None
         self._was_quiet = False
         """Whether quiet mode has just ended. A restore may have brought back retired keys, so the
         parents are then asked without pauses."""
@@ -93,28 +103,39 @@ class RolloverSteps:
         """The texts of the rollover alarms."""
 
     def _forget(self) -> None:
-        self._steps.clear()
+        for apex in list(self._versions):
+            self._forget_zone(apex)
+        self._steps = ZoneQueue(self._api, self._seconds, self._assess, self._versions)
         self._update_alarms()
+
+    def _forget_zone(self, apex: WireName) -> None:
+        for known in (self._waiting, self._wrong_ds, self._lags, self._findings.by_zone):
+            known.pop(apex, None)
+        self._versions.pop(apex, None)
+        self._polled.discard(apex)
+        self._reported.discard(apex)
 
     @task("advancing key rollovers", interval_s=5.0, is_leader_only=True, on_step_down=_forget)
     async def step(self) -> bool:
         """Sign awaited zones that have arrived, and take the steps of rollovers and delegations."""
         api, store = self._api, self._api.store
-        if self._renewer.has_invalid_zones():
-            return False  # They come first.
+        if self._renewer.has_invalid_zones() or lacks_keys(api):
+            return False  # Invalid zones come first.
         zones, parents = await self._steps.next_zones(), dict[WireName, ParentDs]()
         may_step = bool(zones) and self._may_step()
         apexes = [
             apex
-            for apex, visit in zones.items()
-            if not (visit.rank and (may_step or self._may_recheck_ds(apex)))
+            for apex, rank in zones.items()
+            if not (rank and (may_step or self._may_recheck_ds(apex)))
         ]
         if zones and not apexes:
-            apexes = list(parents := await self._ask_parents(zones))
+            apexes = list(zones)[:LOOKUPS_MAX]
+            found = await gatherResults([ensureDeferred(self._lookups.ask(a)) for a in apexes])
+            parents = dict(zip(apexes, found, strict=True))
         held, keys = await self._check_servers(apexes), store.keys()
 
         def plan(snapshot: LmdbReader, apex: WireName) -> Edits | None:
-            if snapshot.secret(secret_name(apex)) != zones[apex].version[0]:
+            if self._version_of(snapshot, apex) != self._versions.get(apex):
                 return None  # The parent's reply may be older than the keys; the zone is due again.
             now, lag = store.signing_time(), self._lags.get(apex)
             if (edits := plan_arrived(snapshot, apex, keys, now, api.rng)) or now.is_disputed:
@@ -130,47 +151,67 @@ class RolloverSteps:
         for apex, error in outcomes.items():
             delay_s = self._review(apex, parents.get(apex), began_ms) - elapsed_s
             delay_s = min(delay_s, held.get(apex, delay_s))
-            self._steps.finish(apex, error, ROLLOVER_S if error else delay_s)
+            delay_s = ROLLOVER_S if error else delay_s
+            self._steps.finish(apex, error, delay_s)
+            if delay_s == inf:
+                self._forget_zone(apex)
         self._update_alarms()
         return bool(zones)
 
     def _forget_parents(self) -> None:
-        self._unasked, self._was_quiet = None, False
+        self._rounds.stop()
+        self._next_lookup_s, self._was_quiet = None, False
         self._wrong_ds.clear()
 
     @task("checking DS records", interval_s=5.0, is_leader_only=True, on_step_down=_forget_parents)
     async def check_parents(self) -> bool:
         """Compare the next zones with the DS records of their parents. Each zone is checked once
-        after this node has become the leader, and once after quiet mode has ended."""
-        store = self._api.store
+        after this node has become the leader, and once after quiet mode has ended. Later rounds
+        concern only the zones with bootstrapping signals."""
+        rounds, now_s = self._rounds, self._seconds()
         if self._api.quiet_reason():
-            self._unasked, self._was_quiet = None, True
+            rounds.stop()
+            self._next_lookup_s, self._was_quiet = now_s, True
             return False
-        if self._unasked is None:
-            self._unasked = await store.plan(
-                "signed zones", lambda snapshot: {a: 0.0 for a, _ in find_signed_zones(snapshot)}
-            )
-            self._listed_s = self._seconds()
-            self._next_lookup_s = self._listed_s + (0.0 if self._was_quiet else FIRST_PAUSE_S)
-        unasked, now_s = self._unasked, self._seconds()
-        if now_s < self._next_lookup_s:
+        if self._next_lookup_s is None:
+            self._next_lookup_s = now_s + FIRST_PAUSE_S
+        if now_s < self._next_lookup_s or lacks_keys(self._api):
             return False
-        parents = await self._ask_parents(a for a, due_s in unasked.items() if due_s <= now_s)
-        snapshot, now_s = store.shared_snapshot(), self._seconds()
-        for apex, parent in parents.items():
-            del unasked[apex]
-            if find_keys(snapshot, apex, store.keys()) is None:
-                continue
-            if parent.problem:  # The delay doubles with each failure.
-                unasked[apex] = now_s + max(ROLLOVER_S, now_s - self._listed_s)
-                continue
-            self._check_ds(snapshot, apex, parent)
-            if apex in self._wrong_ds:
-                self._steps.make_due(apex)  # `step` raises the alarm, and keeps asking.
-        self._was_quiet = self._was_quiet and bool(parents)
-        if parents and not self._was_quiet:
-            self._next_lookup_s = now_s + PAUSE_S
-        return self._was_quiet
+        if not rounds.waiting and now_s >= rounds.began_s + ROUND_S:
+            self._is_first_round = rounds.began_s == -inf
+            await rounds.begin(self._api, lambda each, apex, _: each.secret(secret_name(apex)))
+        has_work = bool(rounds.waiting or rounds.repeats)
+        rounds.advance(STARTS_MAX if self._was_quiet else LOOKUPS_MAX)
+        self._was_quiet = self._was_quiet and bool(rounds.waiting)
+        self._next_lookup_s = now_s + PAUSE_S
+        return has_work
+
+    @alarm_check()
+    def problems(self) -> dict[Subject, str]:
+        """Return the alarm for a round of DS checks that is late."""
+        return {CHECKS_LATE: self._rounds.describe_delay("the check of DS records")}
+
+    async def _check_parent(self, apex: WireName, is_repeat: bool) -> None:
+        api, rounds = self._api, self._rounds
+        snapshot, keys = api.store.shared_snapshot(), api.store.keys()
+        has_signals = may_signal(snapshot, apex, api.settings, keys)
+        if not (has_signals or self._is_first_round or is_repeat):
+            return
+        if find_keys(snapshot, apex, keys) is None:
+            return
+        parent = await self._lookups.ask(apex, is_sample=True)
+        snapshot, now_s = api.store.shared_snapshot(), self._seconds()
+        if rounds.began_s == -inf or (zone_keys := find_keys(snapshot, apex, keys)) is None:
+            return
+        if parent.problem:  # The delay doubles with each failure.
+            rounds.repeats.schedule(apex, now_s + max(ROLLOVER_S, now_s - rounds.began_s))
+            return
+        self._check_ds(snapshot, apex, parent)
+        if has_signals and (parent.records or zone_keys.delegation == UNKNOWN):
+            self._reported.add(apex)
+        if apex in self._wrong_ds or apex in self._reported:
+            self._versions.setdefault(apex, 0)
+            self._steps.make_due(apex)  # `step` asks all servers, and raises the alarm.
 
     def _may_recheck_ds(self, apex: WireName) -> bool:
         """Return whether the zone's parent is asked even while no step may be taken."""
@@ -215,44 +256,61 @@ class RolloverSteps:
                 held[apex] = RECHECK_S if lag.checks == 1 else ROLLOVER_S
         return held
 
-    def _needs_lookup(self, snapshot: LmdbReader, apex: WireName) -> bool:
-        if apex in self._wrong_ds:
-            return find_keys(snapshot, apex, self._api.store.keys()) is not None
-        return depends_on_parent(snapshot, apex, self._api.settings, self._api.store.keys())
+    def _version_of(self, snapshot: LmdbReader, apex: WireName) -> int:
+        """Return a hash of what the zone's steps depend on. Encrypting keys again keeps it."""
+        header, zone_keys = snapshot.zone(apex), find_keys(snapshot, apex, self._api.store.keys())
+        plain = zone_keys and compose_keys(zone_keys)
+        return hash((header and header.zone_id, plain, is_awaited(snapshot, apex)))
 
-    async def _ask_parents(self, zones: Iterable[WireName]) -> dict[WireName, ParentDs]:
-        """Return the DS records of the first `LOOKUPS_MAX` of *zones*."""
-        apexes = list(islice(zones, LOOKUPS_MAX))
-        lookups = [ensureDeferred(find_parent_ds(self._api, apex)) for apex in apexes]
-        results = await DeferredList(lookups, consumeErrors=True)
-        return {
-            apex: found if isinstance(found, ParentDs) else ParentDs(problem=repr(found.value))
-            for apex, (_, found) in zip(apexes, results, strict=True)
-        }
+    def _assess(
+        self, snapshot: LmdbReader, apex: WireName, is_scheduled: bool
+    ) -> tuple[float, int]:
+        """Make the zone due, unless it is scheduled and has its former keys. Its rank is 0 if the
+        parent need not be asked, 1 if a step waits for the parent, and otherwise 2."""
+        version, keys = self._version_of(snapshot, apex), self._api.store.keys()
+        if is_scheduled and version == self._versions.get(apex):
+            return inf, 0
+        self._versions[apex] = version
+        if (zone_keys := find_keys(snapshot, apex, keys)) is None:
+            return 0, 0
+        if depends_on_parent(zone_keys):
+            return 0, 1
+        is_new = zone_keys.delegation == UNKNOWN
+        is_unclear = is_new and may_signal(snapshot, apex, self._api.settings, keys)
+        return 0, 2 if is_unclear or apex in self._wrong_ds or apex in self._reported else 0
 
     def _review(self, apex: WireName, parent: ParentDs | None, now_ms: int) -> float:
         """Note whether the zone needs the operator, and return the time until its next check."""
         snapshot, keys = self._api.store.shared_snapshot(), self._api.store.keys()
         if (zone_keys := find_keys(snapshot, apex, keys)) is None:
-            for known in (self._waiting, self._wrong_ds, self._findings.by_zone):
-                known.pop(apex, None)
-            return ROUND_S
+            return inf
         lag = self._lags.get(apex)
         if parent is not None and not parent.problem:
             self._check_ds(snapshot, apex, parent)
+        self._reported.discard(apex)
         self._note_findings(apex, lag.list_secondaries(zone_keys, now_ms) if lag else (), parent)
         notice = registrar_alarm(apex, zone_keys, now_ms)
         if notice and find_managed_cut(snapshot, apex, self._api.settings, keys):
             notice = ""
-        self._waiting[apex] = (
+        text = (
             self._wrong_ds.get(apex)
             or lag_alarm(apex, zone_keys, lag, now_s=self._seconds(), now_ms=now_ms)
             or overdue_alarm(apex, zone_keys, now_ms, parent)
             or notice
         )
-        waits_s = ((time_ms - now_ms) / 1000 for time_ms in event_times_ms(zone_keys, now_ms))
-        longest_s = ROLLOVER_S if notice or apex in self._wrong_ds else ROUND_S
-        return min([longest_s, *(wait_s if wait_s > 0 else ROLLOVER_S for wait_s in waits_s)])
+        if text:
+            self._waiting[apex] = text
+        else:
+            self._waiting.pop(apex, None)
+        waits_s = [(time_ms - now_ms) / 1000 for time_ms in event_times_ms(zone_keys, now_ms)]
+        self._polled.discard(apex)
+        if notice or apex in self._wrong_ds or any(wait_s <= 0 for wait_s in waits_s):
+            self._polled.add(apex)
+            waits_s.append(max(ROLLOVER_S, len(self._polled)))
+        has_state = lag or text or apex in self._findings.by_zone
+        if has_state or zone_keys.is_rolling or zone_keys.is_deprecated or zone_keys.is_suspended:
+            waits_s.append(ROUND_S)
+        return min((wait_s for wait_s in waits_s if wait_s > 0), default=inf)
 
     def _note_findings(
         self, apex: WireName, secondaries: tuple[str, ...], parent: ParentDs | None
@@ -272,12 +330,8 @@ class RolloverSteps:
             self._wrong_ds[apex] = describe_wrong_ds(apex, node)
 
     def _update_alarms(self) -> None:
-        alarms, known = self._api.alarms, self._steps.visits
+        alarms = self._api.alarms
         self._renewer.note_step_failures(self._steps.failures)
-        for by_zone in (self._lags, self._wrong_ds, self._findings.by_zone):
-            for apex in [each for each in by_zone if each not in known]:
-                del by_zone[apex]
-        self._waiting = {a: text for a, text in self._waiting.items() if text and a in known}
         named = islice(self._waiting.items(), NAMED_MAX)
         alarms.replace(ROLLOVER, {ROLLOVER.about(name_text(apex)): text for apex, text in named})
         more = len(self._waiting) - NAMED_MAX

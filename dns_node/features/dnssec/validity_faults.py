@@ -76,6 +76,11 @@ def has_signatures(apex_node: Node) -> bool:
     return is_signed(apex_node) or (DNSKEY in apex_node and bool(apex_node[DNSKEY].signatures))
 
 
+def published_ids(header: ZoneHeader) -> list[int]:
+    """Return the ids of the rows that a zone serves: its own, and then those of its overlays."""
+    return [header.zone_id, *(overlay.published_id for overlay in header.overlays)]
+
+
 def period_of(node: Node, now_s: int) -> Period | None:
     """Return the period in which every signed RRset of *node* has a valid signature, or None if
     *node* has no signatures."""

@@ -1,21 +1,22 @@
 """Background work on many signed zones: which zones are next, and one change for many of them."""
 
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Collection, Sequence
 from functools import partial
-from itertools import islice
+from math import inf
+from sys import float_info
 from typing import Final
 
+from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.dns.dnssec.validity import SigningTime
-from dns_node.features.dnssec.awaited_zones import is_awaited
 from dns_node.service.alarms import refusal_text
+from dns_node.service.changed_zones import ZONES_AT_ONCE, ChangedZones
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Done
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.requests.resources import Resource
-from dns_node.service.signing.zone_signing import find_signed_zones
 from dns_node.store.reader import LmdbReader
+from dns_node.system.due_times import DueTimes
 from dns_node.wire.rrset import WireName
 
 ZONES_MAX: Final = 100
@@ -23,111 +24,110 @@ ITEMS_MAX: Final = 2500
 PLANNING_S: Final = 0.5
 """A change takes no further zones once it has `ZONES_MAX` zones or costs `ITEMS_MAX` to apply, or
 after this time, because edits of its zones wait meanwhile."""
-SURVEY_S: Final = 5.0
-"""Interval at which a queue that is not empty looks for more urgent zones."""
+SURVEY_S: Final = 1.0
+"""Longest search for more urgent zones before the next change."""
 
 ZonePlan = Callable[[LmdbReader, WireName], Edits | None]
 Outcomes = dict[WireName, Exception | None]
 """The zones that were dealt with, each with the cause if it failed."""
-_Version = tuple[str, int, bool]
-"""A zone's encrypted keys, its id, and whether it waits to be signed for the first time."""
+Assessment = Callable[[LmdbReader, WireName, bool], tuple[float, float]]
+"""Returns in how many seconds a zone is due, and its rank. The flag says whether the zone is
+scheduled already; it then keeps its time, unless the new one is earlier."""
 
 
-@dataclass(slots=True)
-class Visit:
-    """The next check of one *version* of a zone. It is due at the monotonic time *due_s* or the
-    cluster time *due_ms*, whichever comes first. While the zone is queued, it has a *rank*, and
-    *after* is the last name that is done."""
-
-    version: _Version
-    due_s: float = 0.0
-    due_ms: int = 0
-    rank: float | None = None
-    after: WireName | None = None
-
-
-@dataclass(slots=True)
 class ZoneQueue:
-    """The zones with keys that are due for a check, lowest *rank* first, then longest waiting.
+    """The zones with keys that are due for a check, lowest rank first, then longest waiting.
 
-    The queue is only a cache: a new one checks every zone. A zone is also due as soon as its keys
-    change or it is replaced, and all are due when the clock jumps. *seconds* is a monotonic clock.
+    *assess* is called in a thread for a zone that has changed or whose time has come. The queue is
+    only a cache: a new one assesses every zone, and so does a jump of the clock. *seconds* is a
+    monotonic clock. The zones in *known* or `failures` are assessed even after losing their keys.
     """
 
-    api: NodeApi
-    seconds: Callable[[], float]
-    rank: Callable[[LmdbReader, WireName], float]
-    visits: dict[WireName, Visit] = field(default_factory=dict)
-    failures: dict[WireName, Exception] = field(default_factory=dict)
-    _queued: dict[WireName, Visit] = field(default_factory=dict)
-    _revision: int = -1
-    _surveyed_s: float = 0.0
-    _time: SigningTime | None = None
-
-    def clear(self) -> None:
-        """Forget all zones."""
-        self.visits, self.failures, self._queued, self._revision = {}, {}, {}, -1
+    def __init__(
+        self,
+        api: NodeApi,
+        seconds: Callable[[], float],
+        assess: Assessment,
+        known: Collection[WireName] = (),
+    ):
+        self._api, self._seconds, self._assess, self._known = api, seconds, assess, known
+        self._changes = ChangedZones(lambda: [*self.failures, *known])
+        self.failures: dict[WireName, Exception] = {}
+        self._scheduled, self._ranked = DueTimes[WireName](), DueTimes[WireName]()
+        self._taken: dict[WireName, float] = {}
+        self._time: SigningTime | None = None
+        self._ahead_s = -inf
+        """The most by which the cluster time has been ahead of the monotonic clock."""
 
     def make_due(self, apex: WireName) -> None:
-        """Have the zone at *apex* checked soon, unless its last check has failed."""
-        if (visit := self.visits.get(apex)) is not None and apex not in self.failures:
-            visit.due_s = 0.0
-
-    def _follow_time(self, now: SigningTime) -> None:
-        """Have all zones checked again if other times are possible than at their last check."""
-        if self._time is None or not now.continues(self._time):
-            self.visits, self._queued, self._revision, self._time = {}, {}, -1, now
+        """Have the zone at *apex* assessed as if its time had come, unless its check has failed."""
+        if self._time is not None and apex not in self.failures:
+            self._scheduled.schedule(apex, -inf)
 
     def has_rank_below(self, rank: float) -> bool:
         """Return whether the first queued zone has a rank below *rank*."""
-        first = next(iter(self._queued.values()), None)
-        return first is not None and first.rank is not None and first.rank < rank
+        return self._ranked.next_s < rank
 
-    async def next_zones(self) -> dict[WireName, Visit]:
-        """Return the zones for the next change. They stay queued until `finish` is called."""
-        store, now_s, now_ms = self.api.store, self.seconds(), self.api.store.now_ms()
-        self._follow_time(store.signing_time())
-        revision = store.shared_snapshot().last_change()
-        if self._queued:
-            is_stale = now_s - self._surveyed_s >= SURVEY_S
-        else:
-            is_stale = revision != self._revision or any(
-                each.due_s <= now_s or each.due_ms <= now_ms for each in self.visits.values()
-            )
-        if is_stale:
-            self.visits = await store.plan(
-                "signed zones", lambda snapshot: dict(self._survey(snapshot, now_s, now_ms))
-            )
-            due = (each for each in self.visits.items() if each[1].rank is not None)
-            self._queued = dict(sorted(due, key=lambda each: (each[1].rank, each[1].due_s)))
-            self.failures = {a: error for a, error in self.failures.items() if a in self.visits}
-            self._revision, self._surveyed_s = revision, self.seconds()
-        return dict(islice(self._queued.items(), ZONES_MAX))
+    def _now_s(self) -> float:
+        """Return a time that keeps up with both the monotonic clock and the cluster time."""
+        now_s = self._seconds()
+        self._ahead_s = max(self._ahead_s, self._api.store.now_ms() / 1000 - now_s)
+        return now_s + self._ahead_s
 
-    def _survey(
-        self, snapshot: LmdbReader, now_s: float, now_ms: int
-    ) -> Iterator[tuple[WireName, Visit]]:
-        for apex, sealed in find_signed_zones(snapshot):
-            if (header := snapshot.zone(apex)) is None:
-                continue
-            version = sealed, header.zone_id, is_awaited(snapshot, apex)
-            visit = self.visits.get(apex)
-            if visit is None or visit.version != version:
-                visit = Visit(version)
-            if visit.rank is None and (visit.due_s <= now_s or visit.due_ms <= now_ms):
-                visit.rank = self.rank(snapshot, apex)
-            yield apex, visit
+    async def next_zones(self) -> dict[WireName, float]:
+        """Return the zones for the next change, with their ranks. A zone for which `finish` is not
+        called is assessed again."""
+        now, end_s = self._api.store.signing_time(), self._seconds() + SURVEY_S
+        if self._time is None or not now.continues(self._time):
+            self._changes.compare_all()
+            self._scheduled, self._ranked = DueTimes(), DueTimes()
+            self._time, self._ahead_s = now, -inf
+        self._changes.add(self._taken)
+        self._taken = {}
+        while await self._survey():
+            if self._seconds() >= end_s and self._ranked:
+                break
+        while self._ranked and len(self._taken) < ZONES_MAX:
+            rank = self._ranked.next_s
+            self._taken[self._ranked.take(rank, 1)[0]] = rank
+        return dict(self._taken)
 
-    def resume_later(self, apex: WireName, after: WireName) -> None:
-        """Move a large zone that is done up to the name *after* to the end of the queue."""
-        self._queued[apex] = visit = self._queued.pop(apex)
-        visit.after = after
+    async def _survey(self) -> bool:
+        """Assess the next zones that have changed or are due, and return whether there are more."""
+        store, now_s = self._api.store, self._now_s()
+        self._changes.add(self._scheduled.take(now_s, ZONES_AT_ONCE))
+        snapshot = store.shared_snapshot()
+        zones = {
+            apex: apex in self._scheduled
+            for apex in self._changes.next_zones(snapshot)
+            if snapshot.secret(secret_name(apex)) or apex in self.failures or apex in self._known
+        }
+        work = partial(self._assess_all, zones=zones)
+        found = await store.plan("signed zones", work) if zones else {}
+        for apex, (wait_s, rank) in found.items():
+            if wait_s <= 0 or apex in self._ranked:
+                self._scheduled.discard(apex)
+                self._ranked.schedule(apex, rank)
+            else:
+                self._scheduled.schedule(apex, min(now_s + wait_s, self._scheduled.due_s(apex)))
+        self._changes.finish()
+        return self._changes.has_more or self._scheduled.next_s <= now_s
+
+    def _assess_all(
+        self, snapshot: LmdbReader, zones: dict[WireName, bool]
+    ) -> dict[WireName, tuple[float, float]]:
+        found = {}
+        for apex, is_scheduled in zones.items():
+            try:
+                found[apex] = self._assess(snapshot, apex, is_scheduled)
+            except Exception:  # The check of the zone fails too, and raises the alarm.
+                found[apex] = 0, float_info.max
+        return found
 
     def finish(self, apex: WireName, error: Exception | None, delay_s: float) -> None:
-        """Record the result of a check, and schedule the next one."""
-        version = self._queued.pop(apex).version
-        due_ms = self.api.store.now_ms() + int(delay_s * 1000)
-        self.visits[apex] = Visit(version, self.seconds() + delay_s, due_ms)
+        """Record the result of a check, and have the zone assessed again after *delay_s*."""
+        del self._taken[apex]
+        self._scheduled.schedule(apex, self._now_s() + delay_s)
         if error is None:
             self.failures.pop(apex, None)
         else:
@@ -194,6 +194,12 @@ def _join(planned: Sequence[Edits]) -> Edits:
         tuple(condition for each in planned for condition in each.preconditions),
         reasons.pop() if len(reasons) == 1 else "DNSSEC key maintenance",
     )
+
+
+def lacks_keys(api: NodeApi) -> bool:
+    """Return whether this node still waits for the key that decrypts the keys of zones."""
+    keyring = api.store.shared_snapshot().keyring()
+    return keyring is not None and keyring.voters not in api.store.keys()  # noqa: SIM118
 
 
 def require_done(answer: Answer) -> Done:

@@ -41,6 +41,7 @@ from dns_node.wire.rrset import WireName
 
 RUNNING_MAX: Final = 8
 RUNNING_PER_ACCOUNT_MAX: Final = 2
+CACHED_S: Final = 300.0
 
 
 def has_host_names(header: ZoneHeader) -> bool:
@@ -54,6 +55,8 @@ class ZoneChecker:
     def __init__(self, reactor: Any, api: NodeApi, keys: LearntKeys):
         self._reactor, self._api, self._keys = reactor, api, keys
         self._running: Counter[str] = Counter()
+        self._earlier: Internet | None = None
+        self._cached_until_s = 0.0
         self.checked: Event[[WireName, list[Finding]]] = Event()
         """Emitted with the apex and all findings of a check that a user asked for."""
 
@@ -98,10 +101,13 @@ class ZoneChecker:
         self.checked.emit(apex, findings)
         return findings, queries
 
-    async def check(self, apex: WireName, account: str) -> tuple[list[Finding], int]:
+    async def check(
+        self, apex: WireName, account: str, *, may_cache: bool = False
+    ) -> tuple[list[Finding], int]:
         """Return all findings for the zone at *apex*, the most severe first, and the number of
         queries sent. *account* is charged for slow reads. Raises ActionError if there is no such
-        zone, and StoreError if the store may be behind."""
+        zone, and StoreError if the store may be behind. With *may_cache*, the check may use what
+        other such checks have learnt within `CACHED_S`."""
         store, settings = self._api.store, self._api.settings
         await store.catch_up()
         with store.snapshot() as snapshot:
@@ -120,7 +126,10 @@ class ZoneChecker:
         own = OwnAddresses(places, self._api.clock)
         internet = Internet(self._api.world, self._reactor, settings, own, self._keys.rows)
         try:
-            await internet.connect()
+            is_cached = may_cache and self._reactor.seconds() < self._cached_until_s
+            await internet.connect(self._earlier if is_cached else None)
+            if may_cache and not is_cached:
+                self._earlier, self._cached_until_s = internet, self._reactor.seconds() + CACHED_S
             lookups = Lookups(self._reactor, store, settings, apex, internet)
             findings = await check_reachability(apex, self._api, lookups, internet, account)
             findings += await check_records(self._reactor, apex, contents, lookups)

@@ -1,27 +1,29 @@
 """The daily check of all zones, and its alarms.
 
-The leader checks one zone after the other. A zone with findings is *watched*: it is checked again
+The leader checks the zones in rounds. A zone with findings is *watched*: it is checked again
 soon, to rule out a passing fault, and then regularly until the mistake is gone. A node that loses
 the leadership keeps watching its zones, so that no alarm ends while its cause remains.
 """
 
-import math
-from collections import deque
 from collections.abc import Callable, Container
 from dataclasses import dataclass, field
+from itertools import islice
+from math import inf
 from typing import Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.printable import counted
+from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.zone_checks.acknowledgements import read_acknowledged
 from dns_node.features.zone_checks.checker import ZoneChecker, has_host_names
 from dns_node.features.zone_checks.findings import Finding, FindingKind, host_text
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check
+from dns_node.service.changed_zones import ChangedZones
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
-from dns_node.store.reader import LmdbReader
+from dns_node.service.zone_rounds import DAY_S, ZoneRounds
 from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -29,12 +31,14 @@ TASK: Final = "the daily check"
 MISTAKES: Final = AlarmKind("zone check", Audience.CLUSTER, Place("zone_check"))
 MORE_MISTAKES: Final = AlarmKind("zone checks of other zones", Audience.CLUSTER, Place("zones"))
 INCOMPLETE: Final = AlarmKind("zone checks incomplete", Audience.CLUSTER, Place("zones"))
-DAY_S: Final = 86_400.0
+LATE: Final = AlarmKind("zone checks late", Audience.CLUSTER, Place("zones"))
 CONFIRM_S: Final = 60.0
 """Delay before a new finding is confirmed, and before a watched zone that changed is checked."""
 RECHECK_S: Final = 900.0
-SWEEP_S: Final = 10.0
-"""Interval at which the watched zones are searched for those that are due."""
+SPACING_S: Final = 10.0
+"""If many zones are watched, one of them is checked again at this interval."""
+RUNNING_MAX: Final = 32
+"""Number of checks at once. A check of a zone with a dead server takes up to half a minute."""
 ALARMS_MAX: Final = 10
 """Number of zones that get an alarm of their own; the others share one."""
 MISTAKES_MAX: Final = 100
@@ -84,12 +88,11 @@ class _Watched:
         self.obstacles = [each for each in obstacles if _identity(each) in known]
         self.suspected = [each for each in mistakes + obstacles if _identity(each) not in known]
 
-    def is_due(self, serial: int, now_s: float) -> bool:
-        """Return whether the zone, which now has *serial*, should be checked again."""
+    def delay_s(self, serial: int, recheck_s: float) -> float:
+        """Return the time from the last check of the zone, which now has *serial*, to the next."""
         if not self.unacknowledged(self.suspected + self.confirmed + self.obstacles):
-            return now_s - self.checked_s >= DAY_S
-        is_urgent = bool(self.suspected) or serial != self.serial
-        return now_s - self.checked_s >= (CONFIRM_S if is_urgent else RECHECK_S)
+            return DAY_S
+        return CONFIRM_S if self.suspected or serial != self.serial else min(recheck_s, DAY_S)
 
 
 class DailyChecks:
@@ -101,124 +104,117 @@ class DailyChecks:
     ):  # fmt: skip
         self._seconds, self._api, self._is_leading = seconds, api, is_leading
         self._checker = checker
-        self._waiting: deque[WireName] = deque()
-        """The zones that today's run has yet to check."""
-        self._due: deque[WireName] = deque()
-        """The watched zones that are to be checked again."""
+        self._rounds = ZoneRounds(seconds, self._check, RUNNING_MAX)
         self._watched: dict[WireName, _Watched] = {}
-        self._next_run_s = self._next_sweep_s = -math.inf
+        self._changes = ChangedZones(lambda: self._watched)
+        self._faulty: dict[WireName, list[Finding]] = {}
+        self._blocked: dict[WireName, list[Finding]] = {}
+        """The mistakes, and the obstacles, that raise alarms."""
+        self._ignored: set[WireName] = set()
         checker.checked.add_listener(self._on_checked)
 
     def has_work(self) -> bool:
         """Return whether the daily check is on, or has only just been turned off."""
-        return self._api.settings.zone_checks.daily or bool(self._watched)
+        return self._api.settings.zone_checks.daily or bool(self._watched or self._rounds.waiting)
 
     @task(TASK, interval_s=1.0, has_work=has_work, audience=Audience.CLUSTER)
     async def look(self) -> None:
         """Check the next zones that are due. The interval limits the load on other servers."""
         if not self._api.settings.zone_checks.daily or self._api.quiet_reason():
-            self._waiting.clear()
-            self._due.clear()
-            self._watched.clear()
-            self._next_run_s = -math.inf
+            self._rounds.stop()
+            self._watched, self._faulty, self._blocked = {}, {}, {}
         elif not self._api.waiting():
             await self._work()
 
     async def _work(self) -> None:
-        now_s = self._seconds()
-        if not self._due and now_s >= self._next_sweep_s:
-            self._next_sweep_s = now_s + SWEEP_S
-            self._sweep(now_s)
-        if self._due:
-            await self._check_next(self._due)
+        rounds, ignored = self._rounds, self._api.settings.zone_checks.ignored_zones
+        if (apexes := set(map(parse_name, ignored))) != self._ignored:
+            self._ignored = apexes
+            self._changes.add(self._watched)
+        with self._api.store.snapshot() as snapshot:
+            changed = self._changes.next_zones(snapshot)
+        for apex in filter(self._watched.__contains__, changed):
+            self._review(apex)
+        self._changes.finish()
         if not self._is_leading():
-            return
-        if not self._waiting and now_s >= self._next_run_s:
-            self._waiting.extend(await self._api.store.plan(TASK, _list_zones))
-            self._next_run_s = now_s + DAY_S
-        if self._waiting:
-            await self._check_next(self._waiting)
+            rounds.waiting.clear()
+            rounds.began_s = -inf
+        elif not rounds.waiting and self._seconds() >= rounds.began_s + DAY_S:
+            await rounds.begin(self._api, lambda _, apex, header: self._is_checked(apex, header))
+        rounds.advance(1)
 
-    def _sweep(self, now_s: float) -> None:
-        with self._api.store.snapshot() as snapshot:
-            ignored = self._ignored()
-            for apex, watched in list(self._watched.items()):
-                header = snapshot.zone(apex)
-                watched.acknowledged = set(read_acknowledged(snapshot, apex))
-                if header is None or header.is_suspended or not ignored.isdisjoint(ancestors(apex)):
-                    del self._watched[apex]
-                elif watched.is_due(header.serial, now_s):
-                    self._due.append(apex)
+    def _is_checked(self, apex: WireName, header: ZoneHeader | None) -> bool:
+        is_served = header is not None and has_host_names(header) and not header.is_suspended
+        return is_served and self._ignored.isdisjoint(ancestors(apex))
 
-    def _ignored(self) -> set[WireName]:
-        return set(map(parse_name, self._api.settings.zone_checks.ignored_zones))
-
-    async def _check_next(self, queue: deque[WireName]) -> None:
-        apex = queue.popleft()
-        if not self._ignored().isdisjoint(ancestors(apex)):
-            return
+    async def _check(self, apex: WireName, is_repeat: bool) -> None:
         try:
-            serial = self._serial_of(apex)
-            findings, _ = await self._checker.check(apex, TASK)
+            header = self._api.store.shared_snapshot().zone(apex)
+            if header and self._is_checked(apex, header):
+                # A finding is confirmed without cached answers.
+                findings, _ = await self._checker.check(apex, TASK, may_cache=not is_repeat)
+                self._record(apex, header.serial, findings)
         except (ActionError, InputError):  # The zone has been deleted.
-            self._watched.pop(apex, None)
+            pass
         except StoreError:  # The store may be behind, which has an alarm of its own.
-            queue.append(apex)
-        else:
-            self._record(apex, serial, findings)
-
-    def _serial_of(self, apex: WireName) -> int:
-        with self._api.store.snapshot() as snapshot:
-            header = snapshot.zone(apex)
-        return header.serial if header else -1
+            self._rounds.repeats.schedule(apex, self._seconds() + CONFIRM_S)
 
     def _on_checked(self, apex: WireName, findings: list[Finding]) -> None:
         """Let a user's check end an alarm at once."""
-        if apex in self._watched:
-            self._record(apex, self._serial_of(apex), findings)
+        if apex in self._watched and (header := self._api.store.shared_snapshot().zone(apex)):
+            self._record(apex, header.serial, findings)
 
     def _record(self, apex: WireName, serial: int, findings: list[Finding]) -> None:
         watched = self._watched.setdefault(apex, _Watched())
         watched.serial, watched.checked_s = serial, self._seconds()
-        with self._api.store.snapshot() as snapshot:
-            watched.acknowledged = set(read_acknowledged(snapshot, apex))
+        watched.acknowledged = set(read_acknowledged(self._api.store.shared_snapshot(), apex))
         watched.update(findings)
-        if not (watched.suspected or watched.confirmed or watched.obstacles):
-            del self._watched[apex]
+        self._review(apex)
 
-    @alarm_check(may_begin=lambda self: bool(self._watched))
+    def _review(self, apex: WireName) -> None:
+        """Update the alarms and the next check of a watched zone, or stop watching it."""
+        watched, snapshot = self._watched[apex], self._api.store.shared_snapshot()
+        header, due_s = snapshot.zone(apex), inf
+        has_findings = watched.suspected or watched.confirmed or watched.obstacles
+        if header and has_findings and self._is_checked(apex, header):
+            watched.acknowledged = set(read_acknowledged(snapshot, apex))
+            recheck_s = max(RECHECK_S, SPACING_S * len(self._watched))
+            due_s = watched.checked_s + watched.delay_s(header.serial, recheck_s)
+        else:
+            del self._watched[apex]
+            watched = _Watched()
+        self._rounds.repeats.schedule(apex, due_s)
+        for alarming, findings in (
+            (self._faulty, watched.confirmed),
+            (self._blocked, watched.obstacles),
+        ):
+            alarming[apex] = watched.unacknowledged(findings)
+            if not alarming[apex]:
+                del alarming[apex]
+
+    @alarm_check(may_begin=lambda self: bool(self._watched or self._rounds.waiting))
     def problems(self) -> dict[Subject, str]:
         """Return alarms, by subject, for zones with mistakes and zones that can't be checked."""
-        faulty = [
-            (apex, mistakes)
-            for apex, each in self._watched.items()
-            if (mistakes := each.unacknowledged(each.confirmed))
-        ]
+        faulty = list(islice(self._faulty.items(), 2 * ALARMS_MAX))
         alarms: dict[Subject, str] = {
             MISTAKES.about(name_text(apex)): _describe(apex, mistakes)
             for apex, mistakes in faulty[:ALARMS_MAX]
         }
         if others := faulty[ALARMS_MAX:]:
-            names = ", ".join(host_text(apex) for apex, _ in others[:ALARMS_MAX])
+            names = ", ".join(host_text(apex) for apex, _ in others)
+            count = counted(len(self._faulty) - ALARMS_MAX, "more zone")
             alarms[MORE_MISTAKES.about()] = (
-                f"the daily check found mistakes in {counted(len(others), 'more zone')}, among "
-                f"them {names}. Check each of them to see what to do."
+                f"the daily check found mistakes in {count}, among them {names}. Check each of "
+                "them to see what to do."
             )
-        by_zone = (each.unacknowledged(each.obstacles) for each in self._watched.values())
-        if obstacles := [each[0] for each in by_zone if each]:
+        if obstacles := next(iter(self._blocked.values()), None):
             alarms[INCOMPLETE.about()] = (
-                f"the daily check is incomplete for {counted(len(obstacles), 'zone')}. "
+                f"the daily check is incomplete for {counted(len(self._blocked), 'zone')}. "
                 f"{obstacles[0].text} {obstacles[0].hint}"
             )
+        if text := self._rounds.describe_delay(TASK):
+            alarms[LATE.about()] = text
         return alarms
-
-
-def _list_zones(snapshot: LmdbReader) -> list[WireName]:
-    return [
-        apex
-        for apex, header in snapshot.zones()
-        if has_host_names(header) and not header.is_suspended
-    ]
 
 
 def _describe(apex: WireName, mistakes: list[Finding]) -> AlarmText:

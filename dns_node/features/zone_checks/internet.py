@@ -145,9 +145,14 @@ class Internet:
         """Return whether this node answers at *address*."""
         return (address, self._settings.server_port) in self._own
 
-    async def connect(self) -> None:
-        """Find out whether the root servers reply. If not, all queries raise UncheckedError."""
+    async def connect(self, earlier: "Internet | None" = None) -> None:
+        """Find out whether the root servers reply. If not, all queries raise UncheckedError. If
+        they have replied to an *earlier* check, rely on that, and share its resolver's cache."""
         self._datagrams.start(self._reactor)
+        if earlier and not earlier._outage:
+            self._resolver, self._responsive = earlier._resolver, dict(earlier._responsive)
+            self.has_wrong_clock = earlier.has_wrong_clock
+            return
         roots = self.world.rng.sample(self._roots, len(self._roots))
         by_version = [[each for each in roots if ip_version(each) == n] for n in (4, 6)]
         for at in (0, ROOTS_AT_ONCE):

@@ -5,6 +5,7 @@ import pytest
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader
 from dns_node.features.dnssec.validity_watch import NAMED_MAX, ValidityWatch
 from dns_node.service.alarms import Alarms
+from dns_node.store.history import HistoryRow, ZoneDiff
 from dns_node.store.writer import StoreWriter
 from dns_node.wire.rrtypes import A
 from tests.resolver.signed_zone import SignedZone, UnsignedZone
@@ -30,7 +31,9 @@ class Place:
             numbers = (tally.names, tally.records, tally.cuts, tally.dnames, tally.wildcards)
             header = ZoneHeader(number, 1, 0, "primary", 60, *numbers, tally.digest, "")
             transaction.put_zone(zone.zone_name, header)
-            transaction.put_revision(transaction.revision() + 1, 1000)
+            revision, change = transaction.revision() + 1, ZoneDiff(zone.zone_name, 1, 1, 0, number)
+            transaction.put_history(HistoryRow(revision, 1000, "", "", "", (change,)))
+            transaction.put_revision(revision, 1000)
 
     def look(self, now_s=NOW):
         """Look until a round has ended; return the alarms."""
@@ -99,7 +102,7 @@ def test_many_zones_are_looked_through_in_small_steps_and_told_in_few_alarms(pla
     texts = place.look()
     assert len(texts) == NAMED_MAX + 1 and "30 more zones" in texts[0]
     assert place.looks > 2
-    # What was read once is known: after a change, only the zones' headers are read again.
+    # What was read once is known: after a change, only the changed zone is read.
     place.put(UnsignedZone("plain.example."), 99)
     place.looks = 0
     assert place.look() == texts and place.looks == 1

@@ -10,10 +10,11 @@ from dns_node.cluster.event import Event
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import acknowledgement_key
 from dns_node.config.zone_checks_section import ZoneChecksSection
-from dns_node.features.zone_checks.daily import CONFIRM_S, DAY_S, RECHECK_S, SWEEP_S, DailyChecks
+from dns_node.features.zone_checks.daily import CONFIRM_S, RECHECK_S, DailyChecks
 from dns_node.features.zone_checks.findings import FindingKind, finding
 from dns_node.service.alarms import Audience, Place
 from dns_node.service.requests.request import Actor, Edits
+from dns_node.service.zone_rounds import DAY_S
 from dns_node.wire.names import name_text, parse_name
 from tests.features.zone_checks.test_check import do
 from tests.service.background import run_tasks
@@ -38,7 +39,7 @@ class Run:
     def configure(self, **keys):
         self.node.settings = replace(self.node.settings, zone_checks=ZoneChecksSection(**keys))
 
-    async def check(self, apex, account):
+    async def check(self, apex, account, may_cache):
         self.checks[name_text(apex)] += 1
         return self.findings.get(name_text(apex), []), 0
 
@@ -106,7 +107,7 @@ def test_a_change_of_the_zone_is_checked_soon(run):
     run.findings.clear()
     assert run.after(CONFIRM_S) == {ALARM}
     do(run.node, "ADD: www.a.example A 192.0.2.1")
-    assert run.after(SWEEP_S) == set()
+    assert run.after(1) == set()
 
 
 @pytest.mark.parametrize(
@@ -122,7 +123,7 @@ def test_a_change_of_the_zone_is_checked_soon(run):
 def test_the_alarm_ends_without_waiting_for_the_next_check(run, end):
     run.raise_alarm()
     end(run)
-    assert run.after(SWEEP_S) == set()
+    assert run.after(1) == set()
 
 
 def test_many_faulty_zones_share_an_alarm(run):
@@ -140,9 +141,9 @@ def test_an_acknowledgement_from_any_node_stops_the_alarm_for_that_finding_only(
     key = acknowledgement_key(parse_name("a.example."), SILENT.id)
     run.raise_alarm()
     replicate(PutKey(key, "{}"))
-    assert run.after(SWEEP_S) == run.after(DAY_S) == set()
+    assert run.after(1) == run.after(DAY_S) == set()
     replicate(DeleteKey(key))
-    assert run.after(SWEEP_S) == {ALARM}
+    assert run.after(1) == {ALARM}
     replicate(PutKey(key, "{}"))
     run.findings["a.example."] += [finding(SILENT.kind, "servers", SERVER, "", "", "192.0.2.2")]
     run.after(DAY_S)
