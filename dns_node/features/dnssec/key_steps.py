@@ -109,6 +109,18 @@ def depends_on_parent(zone_keys: ZoneKeys) -> bool:
     return zone_keys.delegation == ENDING or bool(zone_keys.find(WANTED))
 
 
+def is_at_rest(apex: WireName, zone_keys: ZoneKeys, now: SigningTime) -> bool:
+    """Return whether no step and no alarm is possible before the first of `event_times_ms`."""
+    is_busy = zone_keys.is_rolling or zone_keys.is_deprecated or zone_keys.is_suspended
+    if (
+        is_busy
+        or zone_keys.delegation in (EARLY, ENDING)
+        or registrar_alarm(apex, zone_keys, now.ms)
+    ):
+        return False
+    return restart_waits(zone_keys, now.ms, now.jumped_ms) == zone_keys
+
+
 def event_times_ms(zone_keys: ZoneKeys, now_ms: int) -> Iterator[int]:
     """Yield the times at which steps or alarms become due. A time in the past means that a step
     waits for something else, such as the parent zone or a member."""

@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import Final
 
 from dns_node.features.dnssec.commands import find_parent_ds
+from dns_node.features.dnssec.hosted_parent import find_cut
 from dns_node.service.keys.parent_ds import ParentDs, ask_parent
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import find_parent_servers, is_private
@@ -51,14 +52,14 @@ class ParentLookups:
 
     async def _sample(self, apex: WireName, above: WireName) -> ParentDs | None:
         api = self._api
-        if is_private(api, apex):
+        cut = find_cut(api.store.shared_snapshot(), apex)
+        if is_private(api, apex) or (cut and cut.is_managed):
             return None
-        with suppress(LookupError):
-            servers = self._servers.get(above) or await find_parent_servers(api, apex)
-            self._servers[above] = servers
-            one = dict([api.rng.choice(list(servers.items()))])
-            found = await run_in_pool(
-                api.reactor, ask_parent, api.world, name_text(apex), one, api.sources
-            )
-            return None if found.problem else found
-        return None
+        if above not in self._servers:
+            with suppress(LookupError):
+                self._servers[above] = await find_parent_servers(api, apex)
+        if not (servers := self._servers.get(above)):
+            return None
+        one, name = dict([api.rng.choice(list(servers.items()))]), name_text(apex)
+        found = await run_in_pool(api.reactor, ask_parent, api.world, name, one, api.sources)
+        return None if found.problem else found

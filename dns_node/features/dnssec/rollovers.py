@@ -14,11 +14,12 @@ from twisted.internet.defer import ensureDeferred, gatherResults
 
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.features.dnssec.awaited_zones import is_awaited
+from dns_node.features.dnssec.awaited_zones import has_arrived
 from dns_node.features.dnssec.hosted_parent import find_cut, find_managed_cut
 from dns_node.features.dnssec.key_steps import (
     depends_on_parent,
     event_times_ms,
+    is_at_rest,
     lag_alarm,
     may_signal,
     overdue_alarm,
@@ -83,7 +84,7 @@ class RolloverSteps:
         self._seconds, self._api, self._renewer = seconds, api, renewer
         self._secondary_serials, self._findings = secondary_serials, findings
         self._versions: dict[WireName, int] = {}
-        """A hash of the keys and the id of each zone that is scheduled or queued."""
+        """A hash of the keys and the id of each zone that is not at rest."""
         self._steps = ZoneQueue(api, seconds, self._assess, self._versions)
         self._polled: set[WireName] = set()
         """The zones whose next step waits for others."""
@@ -126,7 +127,7 @@ class RolloverSteps:
         apexes = [
             apex
             for apex, rank in zones.items()
-            if not (rank and (may_step or self._may_recheck_ds(apex)))
+            if not (rank > 0 and (may_step or self._may_recheck_ds(apex)))
         ]
         if zones and not apexes:
             apexes = list(zones)[:LOOKUPS_MAX]
@@ -151,10 +152,7 @@ class RolloverSteps:
         for apex, error in outcomes.items():
             delay_s = self._review(apex, parents.get(apex), began_ms) - elapsed_s
             delay_s = min(delay_s, held.get(apex, delay_s))
-            delay_s = ROLLOVER_S if error else delay_s
-            self._steps.finish(apex, error, delay_s)
-            if delay_s == inf:
-                self._forget_zone(apex)
+            self._steps.finish(apex, error, ROLLOVER_S if error else delay_s)
         self._update_alarms()
         return bool(zones)
 
@@ -260,30 +258,42 @@ class RolloverSteps:
         """Return a hash of what the zone's steps depend on. Encrypting keys again keeps it."""
         header, zone_keys = snapshot.zone(apex), find_keys(snapshot, apex, self._api.store.keys())
         plain = zone_keys and compose_keys(zone_keys)
-        return hash((header and header.zone_id, plain, is_awaited(snapshot, apex)))
+        return hash((header and header.zone_id, plain, has_arrived(snapshot, apex)))
 
     def _assess(
         self, snapshot: LmdbReader, apex: WireName, is_scheduled: bool
     ) -> tuple[float, int]:
-        """Make the zone due, unless it is scheduled and has its former keys. Its rank is 0 if the
-        parent need not be asked, 1 if a step waits for the parent, and otherwise 2."""
-        version, keys = self._version_of(snapshot, apex), self._api.store.keys()
+        """Return the time until the zone's next check, and its rank. The parent is asked if that is
+        positive, first for the zones whose steps wait for it."""
+        api, keys, now = self._api, self._api.store.keys(), self._api.store.signing_time()
+        version = self._version_of(snapshot, apex)
         if is_scheduled and version == self._versions.get(apex):
             return inf, 0
         self._versions[apex] = version
-        if (zone_keys := find_keys(snapshot, apex, keys)) is None:
+        if has_arrived(snapshot, apex):
+            return 0, -1
+        waits_s = [inf]
+        if (zone_keys := find_keys(snapshot, apex, keys)) is not None:
+            if depends_on_parent(zone_keys):
+                return 0, 1
+            is_new = zone_keys.delegation == UNKNOWN and may_signal(
+                snapshot, apex, api.settings, keys
+            )
+            if is_new or apex in self._wrong_ds or apex in self._reported:
+                return 0, 2
+            waits_s += [(each - now.ms) / 1000 for each in event_times_ms(zone_keys, now.ms)]
+            if not is_at_rest(apex, zone_keys, now):
+                return 0, 0
+        if min(waits_s) <= 0 or apex in self._steps.failures:
             return 0, 0
-        if depends_on_parent(zone_keys):
-            return 0, 1
-        is_new = zone_keys.delegation == UNKNOWN
-        is_unclear = is_new and may_signal(snapshot, apex, self._api.settings, keys)
-        return 0, 2 if is_unclear or apex in self._wrong_ds or apex in self._reported else 0
+        self._forget_zone(apex)
+        return min(waits_s), 0
 
     def _review(self, apex: WireName, parent: ParentDs | None, now_ms: int) -> float:
         """Note whether the zone needs the operator, and return the time until its next check."""
         snapshot, keys = self._api.store.shared_snapshot(), self._api.store.keys()
         if (zone_keys := find_keys(snapshot, apex, keys)) is None:
-            return inf
+            return ROUND_S  # `_assess` forgets the zone.
         lag = self._lags.get(apex)
         if parent is not None and not parent.problem:
             self._check_ds(snapshot, apex, parent)
@@ -307,10 +317,7 @@ class RolloverSteps:
         if notice or apex in self._wrong_ds or any(wait_s <= 0 for wait_s in waits_s):
             self._polled.add(apex)
             waits_s.append(max(ROLLOVER_S, len(self._polled)))
-        has_state = lag or text or apex in self._findings.by_zone
-        if has_state or zone_keys.is_rolling or zone_keys.is_deprecated or zone_keys.is_suspended:
-            waits_s.append(ROUND_S)
-        return min((wait_s for wait_s in waits_s if wait_s > 0), default=inf)
+        return min([ROUND_S, *(wait_s for wait_s in waits_s if wait_s > 0)])
 
     def _note_findings(
         self, apex: WireName, secondaries: tuple[str, ...], parent: ParentDs | None

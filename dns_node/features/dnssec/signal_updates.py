@@ -113,7 +113,7 @@ class SignalPublisher:
         zone_keys = find_keys(snapshot, apex, keys)
         if zone_keys is None or zone_keys.delegation != OFFERED:
             return {}
-        visibility, wanted = find_visibility(snapshot, self._api.settings), {}
+        visibility, wanted = find_visibility(snapshot, self._api.settings), dict[Place, Node]()
         for server in find_servers(snapshot, visibility, apex):
             if server not in self._servers:
                 self._servers[server] = self._describe_host(snapshot, server)
