@@ -22,7 +22,8 @@ class _Index:
     """The TTLs that the history shows as withdrawn. Each row is read once, for all zones."""
 
     def __init__(self, jumped_ms: int):
-        self.jumped_ms, self.revision, self.trimmed_ms = jumped_ms, 0, 0
+        self.jumped_ms = jumped_ms
+        self.revision = self.trimmed_ms = self._kept = 0
         self.until_ms: dict[tuple[WireName, WireName | None], int] = {}
         """When these TTLs run out: by zone, and by zone and child for DS records."""
         self.lost_ms: dict[WireName, int] = {}
@@ -41,6 +42,15 @@ class _Index:
                 for zone in row.zones:
                     self._add(snapshot, zone, at_ms, is_expired=row.is_expired)
             self.revision = outline.revision
+            if len(self.until_ms) + len(self.lost_ms) > 2 * self._kept:
+                self._prune(now_ms)
+
+    def _prune(self, now_ms: int) -> None:
+        """Drop the entries that no longer lengthen or shorten any wait."""
+        self.until_ms = {key: end_ms for key, end_ms in self.until_ms.items() if end_ms > now_ms}
+        if self.trimmed_ms < (first_ms := now_ms - CACHED_S_MAX * 1000):
+            self.lost_ms = {apex: at_ms for apex, at_ms in self.lost_ms.items() if at_ms > first_ms}
+        self._kept = len(self.until_ms) + len(self.lost_ms)
 
     def _add(self, snapshot: LmdbSnapshot, zone: ZoneDiff, at_ms: int, *, is_expired: bool) -> None:
         if not zone.zone_id_before and snapshot.retired_serial(zone.apex) is None:

@@ -39,7 +39,7 @@ from dns_node.features.dnssec.server_lag import (
 from dns_node.features.dnssec.signing_plans import find_zone, plan_arrived
 from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings, StepFindings
 from dns_node.features.dnssec.validity_faults import describe_wrong_ds, fits_ds
-from dns_node.features.dnssec.zone_batches import ZoneQueue, change_zones, lacks_keys
+from dns_node.features.dnssec.zone_batches import ZoneQueue, change_zones
 from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check
 from dns_node.service.keys.parent_ds import ParentDs
@@ -120,7 +120,7 @@ class RolloverSteps:
     async def step(self) -> bool:
         """Sign awaited zones that have arrived, and take the steps of rollovers and delegations."""
         api, store = self._api, self._api.store
-        if self._renewer.has_invalid_zones() or lacks_keys(api):
+        if self._renewer.has_invalid_zones() or api.awaits_keys():
             return False  # Invalid zones come first.
         zones, parents = await self._steps.next_zones(), dict[WireName, ParentDs]()
         may_step = bool(zones) and self._may_step()
@@ -173,7 +173,7 @@ class RolloverSteps:
             return False
         if self._next_lookup_s is None:
             self._next_lookup_s = now_s + FIRST_PAUSE_S
-        if now_s < self._next_lookup_s or lacks_keys(self._api):
+        if now_s < self._next_lookup_s or self._api.awaits_keys():
             return False
         if not rounds.waiting and now_s >= rounds.began_s + ROUND_S:
             self._is_first_round = rounds.began_s == -inf

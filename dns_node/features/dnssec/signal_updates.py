@@ -19,7 +19,7 @@ from dns_node.features.dnssec.bootstrap_signals import (
 )
 from dns_node.features.dnssec.commands import change_zone
 from dns_node.features.dnssec.signing_plans import find_zone
-from dns_node.features.dnssec.zone_batches import lacks_keys, require_done
+from dns_node.features.dnssec.zone_batches import require_done
 from dns_node.service.changed_zones import ChangedZones
 from dns_node.service.keys.zone_keys import OFFERED, parent_rrsets
 from dns_node.service.known_views import find_visibility
@@ -61,7 +61,7 @@ class SignalPublisher:
     @task(TASK, interval_s=5.0, is_leader_only=True, on_step_down=_forget)
     async def publish(self) -> None:
         """Update the outdated signals."""
-        if lacks_keys(self._api):
+        if self._api.awaits_keys():
             return
         store, problems, failed = self._api.store, [], list[WireName]()
         private = find_visibility(store.shared_snapshot(), self._api.settings).private

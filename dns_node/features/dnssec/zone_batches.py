@@ -196,12 +196,6 @@ def _join(planned: Sequence[Edits]) -> Edits:
     )
 
 
-def lacks_keys(api: NodeApi) -> bool:
-    """Return whether this node still waits for the key that decrypts the keys of zones."""
-    keyring = api.store.shared_snapshot().keyring()
-    return keyring is not None and keyring.voters not in api.store.keys()  # noqa: SIM118
-
-
 def require_done(answer: Answer) -> Done:
     """Return *answer* if its change was definitely applied; otherwise raise StoreError."""
     if isinstance(answer, Done):

@@ -1,6 +1,7 @@
 """Waits for caches cover the TTLs that a zone had earlier, however they were lowered."""
 
 import asyncio
+import tracemalloc
 from contextlib import closing
 
 import pytest
@@ -9,7 +10,7 @@ from dns_node.cluster.operations.expiry import Expire
 from dns_node.cluster.operations.members import NEWEST_KEPT, Trim
 from dns_node.service.keys.zone_keys import MARGIN_S
 from dns_node.service.signing.zone_signing import open_keys
-from dns_node.store.cached_ttls import CACHED_S_MAX
+from dns_node.store.cached_ttls import CACHED_S_MAX, find_old_ttls
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, A
 from tests.features.delegations.conftest import CHILD, PARENT, ParentNode
@@ -164,6 +165,18 @@ def test_a_lowered_zone_shows_the_ttls_that_edits_have_lowered(node):
     node.wait(HOUR_S)
     node.do(LONG, SHORT)
     assert shown_s(node) == DAY_S
+
+
+def test_ttls_that_have_run_out_take_no_memory(node):
+    zones = [f"z{number}.test" for number in range(100)]
+    for zone in zones:
+        node.do(f"ADD: www.{zone} 60 A 192.0.2.1", f"REPLACE: www.{zone} 30 A 192.0.2.1")
+    node.now_s += HOUR_S
+    tracemalloc.start()
+    find_old_ttls(node.store.shared_snapshot(), parse_name(ZONE), node.store.signing_time())
+    kept = tracemalloc.take_snapshot().filter_traces([tracemalloc.Filter(True, "*/cached_ttls.py")])
+    tracemalloc.stop()
+    assert sum(each.size for each in kept.traces) < 50 * len(zones)
 
 
 @pytest.fixture

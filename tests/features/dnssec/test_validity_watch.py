@@ -87,6 +87,13 @@ def test_signatures_that_are_not_valid_yet_raise_an_alarm(place):
     assert place.look() == []
 
 
+def test_a_clock_that_goes_back_before_the_signatures_raises_an_alarm(place):
+    place.put(zone(days=30))
+    assert place.look() == []
+    assert len(place.look(NOW - 400 * DAY_S)) == 1
+    assert place.look() == []
+
+
 def test_records_that_no_published_key_has_signed_raise_an_alarm(place):
     signed = zone(days=20)
     www = signed.nodes[b"\3www" + signed.zone_name]

@@ -5,19 +5,21 @@ from collections import Counter
 from dataclasses import replace
 
 import pytest
+from twisted.internet.defer import Deferred
 
 from dns_node.cluster.event import Event
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import acknowledgement_key
 from dns_node.config.zone_checks_section import ZoneChecksSection
-from dns_node.features.zone_checks.daily import CONFIRM_S, RECHECK_S, DailyChecks
+from dns_node.features.zone_checks.daily import CONFIRM_S, RECHECK_S, RUNNING_MAX, DailyChecks
 from dns_node.features.zone_checks.findings import FindingKind, finding
 from dns_node.service.alarms import Audience, Place
 from dns_node.service.requests.request import Actor, Edits
-from dns_node.service.zone_rounds import DAY_S
+from dns_node.service.zone_rounds import DAY_S, LATE_S
 from dns_node.wire.names import name_text, parse_name
 from tests.features.zone_checks.test_check import do
 from tests.service.background import run_tasks
+from tests.work import count_calls
 
 ALARM, INCOMPLETE = "zone check a.example.", "zone checks incomplete"
 SERVER = parse_name("ns.example.")
@@ -32,6 +34,7 @@ class Run:
     def __init__(self, node):
         self.node, self.now_s, self.is_leading = node, 0.0, True
         self.findings, self.checks, self.checked = {}, Counter(), Event()
+        self.hanging = {}
         do(node, "ADD: a.example TXT here", "ADD: b.example TXT here")
         self.configure(daily=True)
         self.daily = DailyChecks(lambda: self.now_s, node, lambda: self.is_leading, self)
@@ -41,6 +44,8 @@ class Run:
 
     async def check(self, apex, account, may_cache):
         self.checks[name_text(apex)] += 1
+        if name_text(apex) in self.hanging:
+            await self.hanging[name_text(apex)]
         return self.findings.get(name_text(apex), []), 0
 
     def after(self, seconds):
@@ -148,3 +153,32 @@ def test_an_acknowledgement_from_any_node_stops_the_alarm_for_that_finding_only(
     run.findings["a.example."] += [finding(SILENT.kind, "servers", SERVER, "", "", "192.0.2.2")]
     run.after(DAY_S)
     assert run.after(CONFIRM_S) == {ALARM}
+
+
+def test_a_check_that_hangs_holds_up_no_other_zone(run):
+    run.hanging = {"a.example.": Deferred(), "b.example.": Deferred()}
+    do(run.node, "ADD: c.example TXT here")
+    run.after(0)
+    assert len(run.checks) == 3
+
+
+def test_an_alarm_lasts_while_the_checks_cannot_keep_up(run):
+    run.hanging = {f"z{number}.example.": Deferred() for number in range(RUNNING_MAX + 1)}
+    do(run.node, *(f"ADD: {zone} TXT here" for zone in run.hanging))
+    assert run.after(0) == run.after(0) == set()
+    assert run.after(DAY_S + LATE_S) == {"zone checks late"}
+    for each in run.hanging.values():
+        each.callback(None)
+    assert run.after(1) == set()
+
+
+def test_an_idle_second_costs_the_same_with_ten_times_the_faulty_zones(run):
+    def idle_calls(numbers):
+        for number in numbers:
+            do(run.node, f"ADD: z{number}.example TXT here")
+            run.findings[f"z{number}.example."] = [SILENT]
+        for seconds in [DAY_S, *[0] * 20, CONFIRM_S, *[0] * 20]:
+            run.after(seconds)
+        return count_calls(lambda: run.after(30))
+
+    assert idle_calls(range(20)) * 1.1 > idle_calls(range(20, 200))
