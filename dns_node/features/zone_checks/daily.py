@@ -148,6 +148,8 @@ class DailyChecks:
         return is_served and self._ignored.isdisjoint(ancestors(apex))
 
     async def _check(self, apex: WireName, is_repeat: bool) -> None:
+        if watched := self._watched.get(apex):
+            watched.checked_s = self._seconds()  # A change must not start a second check meanwhile.
         try:
             header = self._api.store.shared_snapshot().zone(apex)
             if header and self._is_checked(apex, header):
