@@ -29,7 +29,7 @@ from dns_node.dns.zone.node_row import owner_key, parse_owner_key
 from dns_node.dns.zone.snapshot import Overlay, SourceHeader, SourceKey, Tally, ZoneHeader
 from dns_node.wire.rrset import WireName
 
-STORE_SCHEMA = 17
+STORE_SCHEMA = 18
 """The newest schema that this release reads, for both the store and log entries. Schema 2 preserves
 the letter case of names. Schema 3 adds overlays. Schema 4 lets secondary zones contain the invalid
 data that other secondary servers also accept. Schema 5 moves notes to a table of their own. Schema
