@@ -155,4 +155,10 @@ def from_validation(error: Exception, pointer: str = "") -> ActionError:
     if path:
         text = text[: path.start()]
         pointer += re.sub(r"\.|\[", "/", path[1]).replace("]", "")
-    return ActionError(Code.INVALID, ProblemItem(f"{text}.", pointer))
+    hint = ""
+    if limit := re.fullmatch(r"Expected `array` of length <= (\d+)", text):
+        text, hint = f"The list can have {int(limit[1]):,} items at most", "Send fewer items."
+        if pointer == "/changes":
+            text = f"One change can have {int(limit[1]):,} edits at most"
+            hint = "Make several changes, or load a zone file."
+    return ActionError(Code.INVALID, ProblemItem(f"{text}.", pointer, hint))
