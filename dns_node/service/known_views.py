@@ -16,8 +16,10 @@ from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.answer.visibility import ZoneVisibility, effective_visibility
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
-from dns_node.service.slices import Slices
+from dns_node.service.requests.view_zones import search_view_zones
+from dns_node.service.slices import in_slices
 from dns_node.store.item_edits import renames
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import KEY_OCTETS_MAX, StoreSnapshot
 from dns_node.wire.rrset import WireName
 
@@ -92,14 +94,10 @@ def view_names_hint(names: Iterable[str]) -> Message:
     return Message.quoting("The setting views has {views}.", views=", ".join(names) or "none")
 
 
-async def list_views(
-    snapshot: StoreSnapshot, settings: Settings, reactor: Any
-) -> list[ViewSummary]:
+async def list_views(snapshot: LmdbSnapshot, settings: Settings, reactor: Any) -> list[ViewSummary]:
     """Return the configured views in order, then removed views that still have data in zones."""
     found = {each.name: ViewSummary(each.name, each) for each in find_sections(snapshot, settings)}
-    slices = Slices(reactor)
-    for apex, header in snapshot.zones():
-        await slices.rest()
+    async for apex, header in in_slices(search_view_zones(snapshot), reactor):
         for overlay in view_overlays(header):
             summary = found.setdefault(overlay.name, ViewSummary(overlay.name, None))
             summary.zones[apex] = overlay.edited.names

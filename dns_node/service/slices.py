@@ -1,7 +1,7 @@
 """Cooperative time slicing: long work pauses regularly so that the reactor can handle other
 events."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import AsyncIterator, Callable, Iterable
 from typing import Any, Final, TypeVar
 
 import msgspec
@@ -36,6 +36,16 @@ class Slices:
         self._end_s = self._seconds() + self._slice_s
 
 
+async def in_slices(items: Iterable[Result | None], reactor: Any) -> AsyncIterator[Result]:
+    """Yield *items*, and yield to the reactor regularly. Items that are None are skipped; a slow
+    iterator can produce them to give the reactor a chance to run."""
+    slices = Slices(reactor)
+    for item in items:
+        await slices.rest()
+        if item is not None:
+            yield item
+
+
 def is_long(value: object) -> bool:
     """Return whether *value*, a part of a JSON request, is too long to be parsed in one step."""
     try:
@@ -51,14 +61,10 @@ async def run_step(step: Callable[[], Result], reactor: Any, *, is_slow: bool) -
 
 
 async def find_smallest(items: Iterable[T | None], count: int, reactor: Any) -> list[T]:
-    """Return the *count* smallest of *items*, sorted, yielding to the reactor regularly. Items that
-    are None are skipped; a slow iterator can produce them to give the reactor a chance to run."""
+    """Return the *count* smallest of the *items* that `in_slices` yields, sorted."""
     found: list[T] = []
-    slices = Slices(reactor)
-    for item in items:
-        await slices.rest()
-        if item is not None:
-            found.append(item)
+    async for item in in_slices(items, reactor):
+        found.append(item)
         if len(found) >= count + SORTED_AT_ONCE:
             found = sorted(found)[:count]
     return sorted(found)[:count]

@@ -24,7 +24,8 @@ from dns_node.dns.answer.views import Views
 from dns_node.features.devices.seen_addresses import current_macs
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.settings_draft import SettingsDraft
-from dns_node.store.rows import StoreSnapshot
+from dns_node.service.requests.view_zones import search_view_zones
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.system.lan import Neighbour
 
 CLIENTS_NOTED: Final = 5
@@ -255,8 +256,8 @@ def _make_view(draft: SettingsDraft, device: PlacedDevice, name: str) -> list[Pu
     return list(_copy_records(draft.snapshot, source, name))
 
 
-def _copy_records(snapshot: StoreSnapshot, source: str, name: str) -> Iterator[PutInOverlay]:
-    for apex, header in snapshot.zones():
+def _copy_records(snapshot: LmdbSnapshot, source: str, name: str) -> Iterator[PutInOverlay]:
+    for apex, header in filter(None, search_view_zones(snapshot)):
         if overlay := header.overlay(source):
             rows = snapshot.walk(overlay.zone_id)
             rrsets = ((owner, each.rrtype, each) for owner, node in rows for each in node.values())

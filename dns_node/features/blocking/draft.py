@@ -33,7 +33,7 @@ from dns_node.service.known_views import view_names_hint
 from dns_node.service.reports.answer import Answer
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
-from dns_node.store.rows import StoreSnapshot
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 
 Body = TypeVar("Body")
 
@@ -60,7 +60,7 @@ class Draft(SettingsDraft):
     def __init__(
         self,
         call: Call[Any, Any],
-        snapshot: StoreSnapshot,
+        snapshot: LmdbSnapshot,
         clients: ClientOptions,
         now_ms: int,
         pending: Mapping[str, str | None] = {},
@@ -254,7 +254,7 @@ async def change_blocking(
     value, and ActionError if the change can't be made."""
     store = call.api.store
 
-    def draft_edits(snapshot: StoreSnapshot, now_ms: int) -> Edits:
+    def draft_edits(snapshot: LmdbSnapshot, now_ms: int) -> Edits:
         draft = Draft(call, snapshot, call.query, now_ms)
         edit(draft, call.body)
         if draft.is_first_rule and not draft.is_changed:

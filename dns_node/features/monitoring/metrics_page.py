@@ -18,7 +18,7 @@ from dns_node.features.monitoring.worker_metrics import worker_families
 from dns_node.features.pools.metrics import pool_families
 from dns_node.features.pools.state import PoolStates
 from dns_node.service.node import NodeApi
-from dns_node.service.slices import Slices
+from dns_node.service.slices import in_slices
 from dns_node.service.status import MemberStatus, NodeStatus, StoreStatus
 from dns_node.transfers.backend_state import BackendState
 from dns_node.wire.names import name_text
@@ -56,12 +56,10 @@ class _Page(Collector):
 
 async def list_rows(node: NodeApi) -> list[ZoneRow]:
     """Return the name, record count and serial of each zone; empty while the store is closed."""
-    rows, slices = [], Slices(node.reactor)
     with suppress(StoreError), node.store.snapshot() as snapshot:
-        for apex, header in snapshot.zones():
-            await slices.rest()
-            rows.append((name_text(apex), header.records, header.serial))
-    return rows
+        zones = in_slices(snapshot.zones(), node.reactor)
+        return [(name_text(apex), header.records, header.serial) async for apex, header in zones]
+    return []
 
 
 def prepare_metrics(

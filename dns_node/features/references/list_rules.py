@@ -21,6 +21,7 @@ from dns_node.resolver.policy.ad_filters import read_filter
 from dns_node.resolver.policy.filters import parse_network
 from dns_node.resolver.policy.list_rules import LeftOut
 from dns_node.resolver.policy.rpz_rules import RuleError, filter_rule, read_filter_line
+from dns_node.service.requests.view_zones import search_view_zones
 from dns_node.service.signing.zone_signing import is_ours
 from dns_node.wire.names import is_subdomain
 from dns_node.wire.rrset import WireName
@@ -39,7 +40,7 @@ def follow_in_lists(draft: ReferenceDraft, changed: ChangedNames) -> None:
         return
     change = draft.change
     undone = {each.owner for each in change.edits.operations if isinstance(each, Replace)}
-    for apex, header in change.snapshot.zones():
+    for apex, header in filter(None, search_view_zones(change.snapshot)):
         for owner, ttl_s, line in _search_filters(draft, apex, header):
             if owner not in undone:
                 _follow_rule(draft, changed, (apex, header), (owner, ttl_s, line))

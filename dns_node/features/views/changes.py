@@ -19,6 +19,7 @@ from dns_node.service.known_views import check_view, find_sections, view_notes, 
 from dns_node.service.reports.answer import Answer, Refused
 from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.service.requests.resources import Resource
+from dns_node.service.requests.view_zones import search_view_zones
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.rrset import WireName
 
@@ -50,10 +51,10 @@ async def clear_view(
     """
 
     def plan(snapshot: LmdbReader) -> Edits:
-        zones = snapshot.zones() if apex is None else [(apex, snapshot.zone(apex))]
+        zones = search_view_zones(snapshot) if apex is None else [(apex, snapshot.zone(apex))]
         differing: list[WireName] = []
         notes: list[str] = []
-        for name, header in zones:
+        for name, header in filter(None, zones):
             if header and any(overlay.name == view_name for overlay in view_overlays(header)):
                 differing.append(name)
             notes += view_notes(snapshot, name).get(view_name, ())

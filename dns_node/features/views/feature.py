@@ -2,6 +2,9 @@
 
 from dns_node.features.views import actions, guard, private_names, renaming, versions
 from dns_node.features.views.geo_database import GeoWatch
+from dns_node.features.views.renaming import ViewIndexer
 from dns_node.service.features import Feature
 
-FEATURE = Feature("views", (actions, guard, renaming, private_names, versions, GeoWatch))
+FEATURE = Feature(
+    "views", (actions, guard, renaming, private_names, versions, GeoWatch, ViewIndexer)
+)

@@ -43,6 +43,7 @@ from dns_node.service.changes.validation import (
 from dns_node.service.known_views import find_renamed, find_visibility, unknown_view
 from dns_node.service.reports.answer import Refused
 from dns_node.service.reports.consequences import Consequence
+from dns_node.service.requests.view_zones import search_view_zones
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors, is_subdomain, name_text
@@ -193,9 +194,9 @@ def warn_of_view_effects(change: AcceptedChange) -> Iterator[Message]:
                 )
         kept = view_names(diff.after)
         gone = [name for name in view_names(diff.before) if name not in kept]
-        with_overlays = [zone for zone in snapshot.zones() if zone[1].overlays] if gone else []
+        zones = list(filter(None, search_view_zones(snapshot))) if gone else []
         for name in gone:
-            if apexes := tuple(apex for apex, header in with_overlays if header.overlay(name)):
+            if apexes := tuple(apex for apex, header in zones if header.overlay(name)):
                 yield Message.warning(
                     _VIEW_HAS_RECORDS,
                     "the view {view} is gone, but still has records in {zones:zone}; no "

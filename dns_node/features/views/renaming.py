@@ -1,6 +1,7 @@
 """Renames a view: its records and pool members move to the new name in the same transaction."""
 
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import replace
 
 from msgspec import structs
@@ -14,18 +15,36 @@ from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file
-from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.zone.pool import compose_pool, parse_pool
 from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.known_views import find_renamed
+from dns_node.service.node import NodeApi
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Edits
+from dns_node.service.requests.view_zones import follow_view_zones, search_view_zones
+from dns_node.service.scheduler import never, task
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
+
+
+class ViewIndexer:
+    """Keeps the index of `view_zones` current, so that changes of views need not wait for it."""
+
+    def __init__(self, api: NodeApi):
+        self._api = api
+
+    @task("indexing the zones of views", interval_s=1.0, has_work=never, follows_log=True)
+    def keep_up(self) -> bool:
+        """Take one step, if there are views. Return whether more remain."""
+        if self._api.settings.views:
+            with suppress(StoreError), self._api.store.snapshot() as snapshot:
+                return next(follow_view_zones(snapshot), True) is None
+        return False
 
 
 @rewrite
@@ -37,9 +56,9 @@ def move_renamed_views(change: PendingChange) -> Edits:
     names = find_renamed(snapshot, edits.operations)
     if not names:
         return edits
-    zones = {apex: header for apex, header in snapshot.zones() if header.overlays}
+    zones = dict(filter(None, search_view_zones(snapshot)))
     moves = [each for zone in zones.items() for each in _move_zone(snapshot, *zone, names)]
-    notes = [each for apex, _ in snapshot.zones() for each in _move_notes(snapshot, apex, names)]
+    notes = [each for apex in zones for each in _move_notes(snapshot, apex, names)]
     # The UNDO of a renaming already moves all data except what was added since.
     moves = list(_without_written(moves, edits))
     keys = {each.key for each in edits.operations if isinstance(each, PutKey | DeleteKey)}

@@ -29,7 +29,7 @@ from dns_node.service.reports.answer import Done
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.requests.sealed_settings import find_password
 from dns_node.service.scheduler import task
-from dns_node.service.slices import Slices
+from dns_node.service.slices import in_slices
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -160,10 +160,8 @@ class PanelComparison:
 
 async def find_owned(api: NodeApi, panel: Panel) -> AsyncIterator[tuple[WireName, Version, Panel]]:
     """Yield the apex, the version and the owner of each zone that the server *panel* has sent."""
-    slices = Slices(api.reactor)
     with api.store.snapshot() as snapshot:
-        for apex, header in snapshot.zones():
-            await slices.rest()
+        async for apex, header in in_slices(snapshot.zones(), api.reactor):
             match owner_of(header):
                 case Panel(panel.account, panel.hostname) as owner:
                     yield apex, (header.zone_id, header.serial), owner

@@ -40,7 +40,7 @@ from dns_node.service.changes.preparation import EDITS_MAX
 from dns_node.service.reports.answer import Refused, Unknown
 from dns_node.service.requests.request import Edits, Options
 from dns_node.service.signing.zone_signing import is_ours
-from dns_node.service.slices import Slices, is_long, run_step
+from dns_node.service.slices import Slices, in_slices, is_long, run_step
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rrset import WireName
@@ -72,9 +72,7 @@ async def negotiate(call: Call) -> HttpReply:
 async def _search_zones(
     call: Call, snapshot: LmdbReader
 ) -> AsyncGenerator[tuple[WireName, ZoneHeader], None]:
-    slices = Slices(call.api.reactor)
-    for apex, header in snapshot.zones():
-        await slices.rest()
+    async for apex, header in in_slices(snapshot.zones(), call.api.reactor):
         if call.actor.may_somewhere(Need("update", plain(apex)), call.api.store.now_ms()):
             yield apex, header
 

@@ -5,6 +5,7 @@ A variant always belongs to the view with the same name, and to no other.
 
 import ipaddress
 import json
+from itertools import chain
 from typing import Any, Final
 
 from dns_node.cluster.operations.conditions import SettingIs
@@ -15,6 +16,7 @@ from dns_node.config.cluster_settings import VIEWS, parse_setting
 from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.views import Views
+from dns_node.dns.zone.node_row import owner_key
 from dns_node.features.transfers.processes.current_views import views_in_force
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.changes import make, make_planned
@@ -34,7 +36,8 @@ from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
-from dns_node.service.slices import Slices
+from dns_node.service.requests.view_zones import search_view_zones
+from dns_node.service.slices import in_slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 
@@ -52,19 +55,20 @@ async def list_views(call: Call) -> HttpReply:
 
 async def show_view(call: Call) -> HttpReply:
     """List the variants of a view, its private zones, and the zones that were added to it."""
-    view_name, found, slices = call.path["view"], [], Slices(call.api.reactor)
+    view_name, found = call.path["view"], {}
     with call.api.store.snapshot() as snapshot:
         views = views_in_force(snapshot, call.api.settings)
         if views.section(view_name) is None:
             raise ActionError.of(Code.NOT_FOUND, "Not Found")
         private = views.private_zones_of(view_name)
-        for apex, header in snapshot.zones():
-            await slices.rest()
+        listed = ((apex, header) for apex in private if (header := snapshot.zone(apex)))
+        zones = chain(search_view_zones(snapshot), listed)
+        async for apex, header in in_slices(zones, call.api.reactor):
             in_view = read_zone_note(snapshot, apex, view_name).in_view
             is_variant = in_view == "variant" or header.overlay(view_name) is not None
             if (is_variant or in_view or apex in private) and may_see(call, apex):
-                found.append(variant_text(apex, view_name if is_variant else ""))
-    return replies.reply({"zones": found})
+                found[owner_key(apex)] = variant_text(apex, view_name if is_variant else "")
+    return replies.reply({"zones": [found[key] for key in sorted(found)]})
 
 
 async def add_zone(call: Call) -> HttpReply:

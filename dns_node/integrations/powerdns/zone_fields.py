@@ -31,7 +31,7 @@ from dns_node.integrations.powerdns.signing_fields import nsec3param_of
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.requests.request import Edits
-from dns_node.service.slices import Slices
+from dns_node.service.slices import in_slices
 from dns_node.store.reader import LmdbReader
 
 MASTER_KEY_IDS: Final = "master_tsig_key_ids"
@@ -114,11 +114,8 @@ async def check_same_records(
     call: Call, snapshot: LmdbReader, variant: Variant, rrsets: list[Any]
 ) -> None:
     """Raise ActionError unless *rrsets* are those of *variant*, apart from the serial."""
-    ours, slices = set(), Slices(call.api.reactor)
-    for found in search_shown_rrsets(call, snapshot, variant):
-        await slices.rest()
-        if found:
-            ours.add(_contents(replies.describe_rrset(*found)))
+    shown = in_slices(search_shown_rrsets(call, snapshot, variant), call.api.reactor)
+    ours = {_contents(replies.describe_rrset(*found)) async for found in shown}
     try:
         is_same = ours == set(map(_contents, rrsets))
     except (AttributeError, LookupError, TypeError):

@@ -24,6 +24,7 @@ from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
 from dns_node.store.item_edits import ItemEdit
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 
 
@@ -38,7 +39,7 @@ class SettingsDraft:
     """The settings of *snapshot*, as JSON values by name, while they are being edited. Only those
     that are assigned are stored. *settings* are the node's own. The reply shows `notes`."""
 
-    def __init__(self, snapshot: StoreSnapshot, settings: Settings):
+    def __init__(self, snapshot: LmdbSnapshot, settings: Settings):
         self.snapshot, self.settings = snapshot, settings
         self.notes: list[Message] = []
         self.rows: dict[str, str | None] = {}
@@ -114,7 +115,7 @@ async def edit_settings(
     the settings *names* locked. It may return the answer, and its exceptions propagate."""
     store = call.api.store
 
-    def draft_edits(snapshot: StoreSnapshot) -> Edits | Done | Refused:
+    def draft_edits(snapshot: LmdbSnapshot) -> Edits | Done | Refused:
         draft = SettingsDraft(snapshot, call.api.settings)
         return edit(draft) or draft.edits()
 

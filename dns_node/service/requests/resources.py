@@ -1,6 +1,7 @@
 """Lockable parts of the store, and which of them a request needs."""
 
 from collections.abc import Iterator, Sequence
+from itertools import takewhile
 from typing import Literal
 
 import msgspec
@@ -11,7 +12,8 @@ from dns_node.cluster.operations.secrets import PutAccount
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.service.known_views import find_renamed
 from dns_node.service.requests.request import Actor, BringBack, Edits, Request, Undo, Update
-from dns_node.store.rows import StoreSnapshot
+from dns_node.service.requests.view_zones import search_view_zones
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.rrset import WireName
 
 _ZONE_VERBS = ("update", "apex", "create", "drop")
@@ -40,7 +42,7 @@ class Resource(msgspec.Struct, frozen=True, array_like=True):
         return cls("account", name.encode(errors="replace"))
 
 
-def find_resources(snapshot: StoreSnapshot, request: Request) -> frozenset[Resource]:
+def find_resources(snapshot: LmdbSnapshot, request: Request) -> frozenset[Resource]:
     """Return the existing zones, the settings and the accounts that *request* changes."""
     match request:
         case Edits():
@@ -53,15 +55,15 @@ def find_resources(snapshot: StoreSnapshot, request: Request) -> frozenset[Resou
     return frozenset(Resource.zone(apex) for apex in apexes if snapshot.zone(apex) is not None)
 
 
-def _changed_by(snapshot: StoreSnapshot, operations: Sequence[Operation]) -> Iterator[Resource]:
+def _changed_by(snapshot: LmdbSnapshot, operations: Sequence[Operation]) -> Iterator[Resource]:
     dropped: set[WireName] = set()
     for each in operations:
         if isinstance(each, PutSetting):
             yield Resource.setting(each.name)
             if find_renamed(snapshot, (each,)):
-                yield from (
-                    Resource.zone(apex) for apex, header in snapshot.zones() if header.overlays
-                )
+                # Don't wait for an incomplete index: preconditions protect these zones too.
+                zones = filter(None, takewhile(bool, search_view_zones(snapshot)))
+                yield from (Resource.zone(apex) for apex, header in zones if header.overlays)
         elif isinstance(each, PutAccount):
             yield Resource.account(each.name)
         elif found := each.find_edited_zone(snapshot, dropped):
