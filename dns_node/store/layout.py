@@ -38,7 +38,8 @@ marks derived records with a field. Schemas 10 and 11 add settings. Schema 12 ad
 Schema 13 lets parts of the history, and outcomes, expire. Schema 14 gives devices and views ids.
 Schema 15 keeps routes in a table, and adds settings. Schema 16 adds a setting, and a copy of the
 root zone no longer encloses names. Schema 17 allows a login in the URL of the webhook, and has new
-rules for the zones of DirectAdmin (`owner.PANEL_RULES_SINCE`)."""
+rules for the zones of DirectAdmin (`owner.PANEL_RULES_SINCE`). Schema 18 keeps each secondary zone
+of the settings in a row."""
 
 ROOT_COPY_SINCE = 16
 """The first schema in which a copy of the root zone encloses no names."""
@@ -161,6 +162,11 @@ def parse_zone(value: bytes) -> ZoneHeader:
         origin.decode(),
         tuple(overlays),
     )
+
+
+def has_overlays(value: bytes) -> bool:
+    """Return whether an encoded zone header has overlays, without parsing the other fields."""
+    return value[38:40] != b"\0\0"
 
 
 def parse_zone_records(value: bytes) -> int:

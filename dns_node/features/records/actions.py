@@ -1,6 +1,6 @@
 """API actions that list and search records."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Annotated, Protocol
 
@@ -14,7 +14,7 @@ from dns_node.dns.answer.visibility import ZoneVisibility
 from dns_node.dns.zone.node_row import parse_owner_key
 from dns_node.features.records.display import add_display
 from dns_node.features.records.edits import records_of
-from dns_node.features.records.search import RowFilter, is_type
+from dns_node.features.records.search import RowFilter, ZoneFilter, is_type
 from dns_node.features.records.zone_records import (
     BASE,
     HIDDEN,
@@ -33,6 +33,7 @@ from dns_node.service.actions.messages import Limit, RecordSet, RecordSets, View
 from dns_node.service.actions.paging import read_name, read_parameter
 from dns_node.service.actions.rights import to_read_zone
 from dns_node.service.known_views import find_sections, view_overlays
+from dns_node.service.requests.view_zones import search_view_zones
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.display import display_name, display_rdata, may_differ
@@ -107,7 +108,7 @@ async def list_records(call: Call[RecordQuery]) -> RecordSets:
             is_differences_only=query.differences,
             has_disabled=query.disabled,
         )
-        found, last = await _search(call, [(zone, read_name(query.after))])
+        found, last = await _search(call, [(zone, read_name(query.after))], _row_filter(query))
     views = [] if query.view else [overlay.name for overlay in view_overlays(header)]
     return RecordSets(found, last and name_text(last[1]), views or UNSET)
 
@@ -129,8 +130,16 @@ async def search_records(call: Call[RecordQuery]) -> RecordSets:
     `next` value; continue the search from there."""
     after = read_parameter("after", _parse_place, call.query.after)
     with call.api.store.snapshot() as snapshot:
-        found, last = await _search(call, _readable_zones(call, snapshot, after))
+        wanted = _row_filter(call.query)
+        selection = ZoneFilter(snapshot, wanted)
+        zones = _readable_zones(call, snapshot, selection, after)
+        found, last = await _search(call, zones, wanted, selection.note_match)
     return RecordSets(found, last and f"{name_text(last[1])}@{name_text(last[0])}")
+
+
+def _row_filter(query: RecordQuery) -> RowFilter:
+    rrtype = read_parameter("type", parse_type, query.type)
+    return RowFilter(query.search, query.name, query.content, rrtype)
 
 
 def _parse_place(text: str) -> tuple[WireName, WireName]:
@@ -142,7 +151,10 @@ def _parse_place(text: str) -> tuple[WireName, WireName]:
 
 
 def _readable_zones(
-    call: Call[RecordQuery], snapshot: LmdbReader, after: tuple[WireName, WireName] | None
+    call: Call[RecordQuery],
+    snapshot: LmdbReader,
+    selection: ZoneFilter,
+    after: tuple[WireName, WireName] | None,
 ) -> Iterator[_Start | None]:
     """Yield the zones to search, starting at the (zone, name) cursor *after*. For a zone that the
     account may not read or that the view can't see, yield None, so that the caller can pause."""
@@ -155,9 +167,13 @@ def _readable_zones(
     check_reading(sections, view_name, None, is_differences_only=is_only)
     hidden = () if is_only else ZoneVisibility(sections).hidden_from(view_name)
     shown = call.read_filter()
-    for zone in chain(begun, snapshot.search_zones(b"", first)):
-        assert zone is not None, "every name has b'' in it"
-        if zone[0] in hidden or not shown.may_read_zone(zone[0]):
+    following = (
+        search_view_zones(snapshot, first)
+        if is_only
+        else selection.zones(shown.may_read_zone, first)
+    )
+    for zone in chain(begun, following):
+        if zone is None or zone[0] in hidden or not shown.may_read_zone(zone[0]):
             yield None
             continue
         records = ZoneRecords(
@@ -167,13 +183,14 @@ def _readable_zones(
 
 
 async def _search(
-    call: Call[RecordQuery], zones: Iterable[_Start | None]
+    call: Call[RecordQuery],
+    zones: Iterable[_Start | None],
+    wanted: RowFilter,
+    note_match: Callable[[], None] = lambda: None,
 ) -> tuple[list[RecordSet], tuple[WireName, WireName] | None]:
     """Return a page of the matching records in *zones*, and the (zone, name) at which the page
     ends, or None on the last page."""
     query = call.query
-    rrtype = read_parameter("type", parse_type, query.type)
-    wanted = RowFilter(query.search, query.name, query.content, rrtype)
     found: list[RecordSet] = []
     slices, looked_at, last = Slices(call.api.reactor), 0, (ROOT, b"")
     for start in zones:
@@ -185,7 +202,8 @@ async def _search(
             if marked or not looked_at % _ROWS_PER_REST:
                 await slices.rest()
             if marked:
-                rrsets = list(_match(zone, parse_owner_key(key), marked, query, rrtype))
+                note_match()
+                rrsets = list(_match(zone, parse_owner_key(key), marked, query, wanted.rrtype))
                 if found and len(found) + len(rrsets) > query.limit:
                     return found, (last[0], parse_owner_key(last[1]))
                 found += rrsets

@@ -6,22 +6,34 @@ positives, but never false negatives.
 """
 
 import re
+from base64 import b64encode
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from itertools import islice
+from operator import itemgetter
 from socket import inet_ntoa
 from typing import Final
 
+from dns_node.cluster.operations.note_keys import parse_key
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.node_row import parse_rdatas, parse_sole_type
+from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.store.layout import compose_zone_key, has_overlays, parse_zone, parse_zone_key
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.rows import NOTE_PREFIX
+from dns_node.store.zone_totals import count_zones
 from dns_node.wire import rrtypes
 from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import parse_type, rdata_text, type_text
+from dns_node.wire.rrset import WireName
 
 _DataTest = Callable[[bytes], object]
 _Row = tuple[bytes, bytes]
 
 _BATCH_ROWS: Final = 64
+_MISSES_MIN: Final = 32
+_ZONES_PER_MISS: Final = 400
+"""A search scans all rows once it has read this fraction of the zones in a row without a match."""
 _NAMES_AND_STRINGS: Final = (
     rrtypes.NS, rrtypes.CNAME, rrtypes.PTR, rrtypes.DNAME, rrtypes.ALIAS, rrtypes.TXT, rrtypes.SPF,
 )  # fmt: skip
@@ -44,10 +56,14 @@ class RowFilter:
         self._name = _Word(name) if name else None
         self._words = [(_Word(word), is_type(word)) for word in search.split()]
         self._content = [_Word(word) for word in content.split()]
-        self._rrtype = rrtype
+        self.rrtype = rrtype
         self.words: Sequence[str] = search.lower().split()
         """The words of the search in lower case."""
         self.looks_at_data = bool(self._words or self._content)
+        # JSON has escapes for quotes and backslashes.
+        parts = [max(re.split(r'["\\]', word), key=len) for word in self.words]
+        self.is_in_note = re.compile("|".join(map(re.escape, ['"disabled"', *parts]))).search
+        """Tests whether the JSON of a note, in lower case, has a word or disabled records."""
 
     def scan(self, rows: Iterator[_Row]) -> Iterator[tuple[list[_Row], set[bytes]]]:
         """Yield the (owner key, row) pairs *rows* in batches, each with the keys of the rows that
@@ -74,7 +90,64 @@ class RowFilter:
         for word in self._content:
             if not word.is_in_row(row):
                 return False
-        return self._rrtype is None or _has_type(row, self._rrtype)
+        return self.rrtype is None or _has_type(row, self.rrtype)
+
+
+class ZoneFilter:
+    """Selects the zones of *snapshot* in which *wanted* may match.
+
+    Reading a zone takes much longer than scanning its rows, but a scan must cover all zones. So
+    the zones are read one by one for as long as the caller reports matches with `note_match`.
+    """
+
+    def __init__(self, snapshot: LmdbSnapshot, wanted: RowFilter):
+        self._snapshot, self._wanted = snapshot, wanted
+        self._misses = 0
+
+    def note_match(self) -> None:
+        """Note that the current zone has a match."""
+        self._misses = 0
+
+    def zones(
+        self, may_read: Callable[[WireName], bool], after: WireName | None = None
+    ) -> Iterator[tuple[WireName, ZoneHeader] | None]:
+        """Yield the zones following *after* that may match, in canonical order, and None now and
+        then, so that the caller can pause."""
+        misses_max = _MISSES_MIN + count_zones(self._snapshot).zones // _ZONES_PER_MISS
+        rows = self._snapshot.rows_of("zones", compose_zone_key(after) + b"\0" if after else b"")
+        for key, value in rows:
+            apex = parse_zone_key(key)
+            is_readable = may_read(apex)
+            self._misses += is_readable
+            yield (apex, parse_zone(value)) if is_readable else None
+            if self._misses > misses_max:
+                yield from self._scan(rows, may_read)
+
+    def _scan(
+        self, zones: Iterator[_Row], may_read: Callable[[WireName], bool]
+    ) -> Iterator[tuple[WireName, ZoneHeader] | None]:
+        """Yield those of the stored *zones* that have overlays, or a row or note that may match."""
+        ids, noted = set[bytes](), set[bytes]()
+        names = filter(itemgetter(1), self._snapshot.rows_of("names"))
+        for _, matching in self._wanted.scan(names):
+            ids.update(key[:4] for key in matching)
+            yield None
+        notes = self._snapshot.values(NOTE_PREFIX)
+        while some := list(islice(notes, _BATCH_ROWS)):
+            subjects = (parse_key(key) for key, text in some if self._may_match_note(key, text))
+            noted.update(compose_zone_key(subject[0]) for subject in subjects if subject)
+            yield None
+        while batch := list(islice(zones, _BATCH_ROWS)):
+            for key, value in batch:
+                if value[:4] in ids or key in noted or has_overlays(value):
+                    apex = parse_zone_key(key)
+                    yield (apex, parse_zone(value)) if may_read(apex) else None
+            yield None
+
+    def _may_match_note(self, key: str, value: str) -> object:
+        if ".." in key or '"derived"' in value:  # The key of a view, or a generated comment.
+            return True
+        return key.count(" ") == 3 and self._wanted.is_in_note(f"{key} {value}".lower())
 
 
 @lru_cache(maxsize=64)
@@ -212,6 +285,11 @@ def _data_tests(word: str) -> dict[int, _DataTest | None]:
     if re.fullmatch(r"[0-9a-f]+", word):
         in_hex = _anything if is_number and len(word) <= 5 else lambda rdata: word in rdata.hex()
         tests |= dict.fromkeys(_HEXADECIMAL, in_hex)
+    if not is_number:
+        tests[rrtypes.DNSKEY] = lambda rdata: word in b64encode(rdata[4:]).decode().lower()
+        tests[rrtypes.CDNSKEY] = tests[rrtypes.DNSKEY]
+    if not re.fullmatch(r"[0-9a-f]+|-", word):
+        tests[rrtypes.NSEC3PARAM] = None
     tests[rrtypes.NSEC] = tests[rrtypes.NSEC3] = None
     if re.fullmatch(r"[0-9a-z-]+", word):
         tests[rrtypes.NSEC] = lambda rdata: word in _type_list(rdata[rdata.find(0) + 1 :])

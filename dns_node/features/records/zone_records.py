@@ -2,7 +2,6 @@
 hidden."""
 
 import heapq
-import re
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import chain, groupby
@@ -123,16 +122,13 @@ class ZoneRecords:
                 by_type[rrtype] = Marked(RRset(rrtype, note.ttl_s, ()), state)
         return [by_type[rrtype] for rrtype in sorted(by_type)]
 
-    def _noted_keys(self, words: Sequence[str], after: WireName | None) -> list[bytes]:
+    def _noted_keys(self, wanted: RowFilter, after: WireName | None) -> list[bytes]:
         """Return the sorted owner keys of the names following *after* whose notes may match a
-        search: those with disabled records, or with one of *words* in a comment."""
-        # JSON has escapes for quotes and backslashes.
-        parts = [max(re.split(r'["\\]', word), key=len) for word in words]
-        search = re.compile("|".join(map(re.escape, ['"disabled"', *parts]))).search
+        search: those with disabled records, or with a *wanted* word in a comment."""
         found, start = set(), None if after is None else owner_key(after)
         for key, value in stored_record_notes(self._snapshot, self.apex, self.view_name):
-            mark = shown_comment(key, value) if words and '"derived"' in value else ""
-            subject = parse_key(key) if search(f"{value} {mark}".lower()) else None
+            mark = shown_comment(key, value) if wanted.words and '"derived"' in value else ""
+            subject = parse_key(key) if wanted.is_in_note(f"{value} {mark}".lower()) else None
             if subject and subject[1] and is_subdomain(subject[1], self.apex):
                 found.add(owner_key(subject[1]))
         return sorted(key for key in found if start is None or key > start)
@@ -162,7 +158,7 @@ class ZoneRecords:
         RRsets are None for a name that certainly does not match *wanted*."""
         overlay = self._overlay
         needs_notes = self._has_disabled or wanted.looks_at_data
-        keys = self._noted_keys(wanted.words, after) if needs_notes else []
+        keys = self._noted_keys(wanted, after) if needs_notes else []
         noted = ((key, b"") for key in keys)
         zone_ids = [] if overlay is None else [overlay.zone_id]
         base: Iterator[tuple[bytes, bytes]] = iter(())

@@ -32,7 +32,7 @@ from dns_node.service.actions.paging import compose_place, place_of, read_name, 
 from dns_node.service.actions.rights import in_some_zone, to_read_zone
 from dns_node.service.known_views import find_private, find_sections, view_overlays
 from dns_node.service.requests.name_servers import default_name_servers
-from dns_node.service.slices import Slices, find_smallest
+from dns_node.service.slices import find_smallest, in_slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.display import display_name
 from dns_node.wire.names import name_text
@@ -110,11 +110,9 @@ class ZoneListing:
 
     async def _list_by_name(self, call: Call[ZoneQuery], snapshot: LmdbReader) -> Zones:
         query = call.query
-        slices, found, private = Slices(call.api.reactor), Zones([]), _find_private(call, snapshot)
-        for zone in _search(call, snapshot, read_name(query.after)):
-            await slices.rest()
-            if zone is None:
-                continue
+        found, private = Zones([]), _find_private(call, snapshot)
+        zones = _search(call, snapshot, read_name(query.after))
+        async for zone in in_slices(zones, call.api.reactor):
             if len(found.zones) == query.limit:
                 found.next = found.zones[-1].name
                 break
