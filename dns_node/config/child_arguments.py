@@ -7,7 +7,7 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.config.address import places
-from dns_node.config.launch import Arguments, Launch, prepare
+from dns_node.config.launch import Arguments, Launch, prepare, with_secondaries
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.worker_settings import WorkerSettings
 
@@ -21,10 +21,11 @@ def private_parts(launch: Launch) -> dict[str, bytes]:
 
     The node process gets the whole launch: somebody may have edited or broken the configuration
     file since it was read, and a node that restarts after a crash must not fail because of that.
+    It takes the cluster's secondary zones from the store, because that list can be very long.
     """
     return {
         "worker": msgspec.json.encode({"settings": settings_for_workers(launch)}),
-        "node": msgspec.json.encode({"arguments": {"launch": launch}}),
+        "node": msgspec.json.encode({"arguments": {"launch": with_secondaries(launch, ())}}),
     }
 
 

@@ -17,6 +17,7 @@ import msgspec
 
 from dns_node.config.repeated_keys import find_repeated_key
 from dns_node.config.route_names import ROUTES, SETS_SINCE
+from dns_node.config.secondary_list import SECONDARIES, SECONDARY_ROWS_SINCE, SecondariesParser
 from dns_node.config.stored_json import GrowingListDecoder, compose_value
 from dns_node.config.typed_values import (
     UNREADABLE,
@@ -49,16 +50,18 @@ LARGE = {
     "local_names": 9,
     "device_rules": 11,
     ROUTES: SETS_SINCE,
+    SECONDARIES: SECONDARY_ROWS_SINCE,
 }
 """The settings that may be large, each with the first store schema that allows it."""
 LARGE_OCTETS_MAX = 1 << 20
 """Maximum stored size of a large setting: enough for 20,000 networks of any length. The state
 machine checks this limit, so changing it requires a new store schema."""
-_DOUBLE_SIZE = ("devices", "device_rules", "local_names")
-"""The settings that may be twice as large from schema 11 on, so that 10,000 entries fit."""
+_LARGER_MIB = {"devices": 2, "device_rules": 2, "local_names": 2, SECONDARIES: 12}
+"""The settings that may be larger once their entries are rows."""
 _SIZE_HINTS = {
     VIEWS: "Merge networks that are neighbours.",
     ROUTES: "Put domains with the same servers into a domain set.",
+    SECONDARIES: "List the zones in a catalog.",
 }
 LARGE_TEXT_MAX = 4 * LARGE_OCTETS_MAX
 """Maximum length of a large setting as the user enters it, including whitespace."""
@@ -124,11 +127,14 @@ def parse_stored(setting: ClusterSetting, text: str) -> ParsedValue:
 
 @cache
 def _cached_parser(setting: ClusterSetting) -> Callable[[str], ParsedValue]:
-    decoder = GrowingListDecoder()
+    decoder, secondaries = GrowingListDecoder(), SecondariesParser(setting.shape)
 
-    @lru_cache(maxsize=4)
+    @lru_cache(maxsize=2 if setting.name == SECONDARIES else 4)
     def parse(text: str) -> ParsedValue:
         reading = ParseContext("/", schema=setting.since)
+        if setting.name == SECONDARIES:
+            with suppress(ValueError, msgspec.DecodeError):
+                return ParsedValue(secondaries.parse(text), reading, True)
         try:
             raw, is_compact = decoder.decode(text)
         except (ValueError, msgspec.DecodeError):  # This decoder accepts only valid UTF-8.
@@ -148,7 +154,7 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
     Text that is not JSON is treated as a string or, where a list is expected, as comma-separated
     items. Raises InputError that describes the valid values.
     """
-    is_large_list = setting.name in LARGE and len(text) <= LARGE_TEXT_MAX
+    is_large_list = setting.name in LARGE and len(text) <= large_text_max(setting.name)
     if is_large_list and text.startswith("[") and len(text) <= large_octets_max(setting.name):
         with suppress(ValueError, RecursionError):
             if parse_stored(setting, text).is_stored_form:
@@ -164,7 +170,7 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
     if raw is False and _may_be_switched_off(setting):
         raw = None  # Over HTTP, null means the default, so false is used for "off".
     reading = ParseContext("/")
-    most = LARGE_TEXT_MAX if setting.name in LARGE else VALUE_CHARACTERS_MAX
+    most = large_text_max(setting.name) if setting.name in LARGE else VALUE_CHARACTERS_MAX
     if len(text) > most:
         reading.refuse(setting.name, f"the value is longer than {most} characters.")
     elif setting.name not in SETTINGS and (key := find_repeated_key(f"[{text}]")) is not None:
@@ -195,7 +201,12 @@ def _with_stored_forms(value: Any, path: str, reading: ParseContext) -> Any:
 
 def large_octets_max(name: str) -> int:
     """Return the maximum stored size of the large setting *name*."""
-    return 2 * LARGE_OCTETS_MAX if name in _DOUBLE_SIZE else LARGE_OCTETS_MAX
+    return _LARGER_MIB.get(name, 1) * LARGE_OCTETS_MAX
+
+
+def large_text_max(name: str) -> int:
+    """Return the maximum length of the large setting *name* as the user enters it."""
+    return max(LARGE_TEXT_MAX, large_octets_max(name) + LARGE_OCTETS_MAX)
 
 
 def check_size(name: str, size_octets: int) -> None:

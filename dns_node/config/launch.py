@@ -13,7 +13,9 @@ from dns_node.config.image import image_name
 from dns_node.config.load import STANDALONE_DATA_DIR, embedded, is_node_id, load, parse_settings
 from dns_node.config.nodes import NodeEntry, NodeSettings, ZoneFile, member_role
 from dns_node.config.schema import Settings
-from dns_node.config.shared_settings import in_force
+from dns_node.config.secondary_list import SECONDARIES
+from dns_node.config.secondary_section import SecondarySection
+from dns_node.config.shared_settings import in_force, is_in_file
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 
@@ -95,8 +97,8 @@ def prepare(arguments: Arguments) -> Launch:
         arguments = replace(arguments, node_id="0")
     settings = _settings(arguments)
     node_id = arguments.node_id if arguments.node_id is not None else "0"
-    is_in_file = node_id in settings.nodes
-    if not is_in_file:
+    is_listed = node_id in settings.nodes
+    if not is_listed:
         entry = _joining_entry(arguments, settings)
         settings = replace(settings, nodes={**settings.nodes, node_id: entry})
         if (
@@ -116,7 +118,7 @@ def prepare(arguments: Arguments) -> Launch:
         given = (*settings.given, "workers")  # so that the cluster-wide setting doesn't override it
         settings = replace(settings, workers=arguments.workers, given=given)
     if arguments.join:
-        place = f"nodes.{node_id}.raft_loc" if is_in_file else "--raft-loc"
+        place = f"nodes.{node_id}.raft_loc" if is_listed else "--raft-loc"
         _check_reachable(node.raft_loc, parse_address(arguments.join, may_be_name=True), place)
     # A relative path can inherit non-UTF-8 octets from its base directory.
     if why := describe_invalid_utf8(node.data_dir):
@@ -132,6 +134,14 @@ def with_shared(launch: Launch, shared: Mapping[str, str]) -> Launch:
     settings = in_force(launch.settings, shared)
     server_id = settings.node(launch.node.id).server_id
     return replace(launch, settings=settings, node=replace(launch.node, server_id=server_id))
+
+
+def with_secondaries(launch: Launch, entries: tuple[SecondarySection, ...]) -> Launch:
+    """Return *launch* with *entries* as its secondary zones, unless its file lists them."""
+    if is_in_file(launch.settings, SECONDARIES):
+        return launch
+    transfers = replace(launch.settings.transfers, secondaries=entries)
+    return replace(launch, settings=replace(launch.settings, transfers=transfers))
 
 
 def data_dir_of(arguments: Arguments) -> str:

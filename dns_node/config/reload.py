@@ -7,10 +7,12 @@ from dataclasses import dataclass
 from typing import Any
 
 from dns_node.config.cluster_settings import PRIVATE
-from dns_node.config.launch import Launch, prepare
+from dns_node.config.launch import Launch, prepare, with_secondaries
 from dns_node.config.nodes import ZoneFile
 from dns_node.config.schema import Settings
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.section import leaves
+from dns_node.config.shared_settings import is_in_file
 
 _SHOWN_CHARACTERS_MAX = 4000
 
@@ -47,6 +49,8 @@ def reread(launch: Launch) -> tuple[Launch, Plan]:
     running processes were started. Raises InputError if the file is invalid; nothing changes then.
     """
     reloaded = prepare(launch.arguments)
+    if not is_in_file(launch.settings, SECONDARIES):  # The copy of the settings may lack them.
+        reloaded = with_secondaries(reloaded, launch.settings.transfers.secondaries)
     settings = _with_live_keys(launch.settings, reloaded.settings)
     entry = launch.settings.nodes[launch.node.id]
     zone_files = reloaded.settings.nodes[launch.node.id].zone_files

@@ -1,9 +1,11 @@
 """`transfers.secondaries`: secondary zones, which are transferred from other nameservers."""
 
 import re
+from collections import Counter
 from dataclasses import dataclass
 from typing import Any, Final
 
+from dns_node.config.secondary_list import ZONE_NAME
 from dns_node.config.secondary_servers import parse_foreign
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import (
@@ -13,12 +15,11 @@ from dns_node.config.typed_values import (
     boolean,
     list_of,
     optional,
-    plain_name,
     setting,
     shown_json,
     text,
 )
-from dns_node.config.upstream import Upstream, domain_name, server_address
+from dns_node.config.upstream import Upstream, server_address
 
 PIN: Final = "pin-sha256:"
 """Prefix of a public-key pin that identifies a certificate (RFC 7858 section 4.2)."""
@@ -81,7 +82,7 @@ def _certificate() -> Shape:
 class SecondarySection:
     """One of `transfers.secondaries`: a secondary zone and its primaries."""
 
-    zone: str = setting(plain_name(domain_name()), "The name of the zone.", is_live=True)
+    zone: str = setting(ZONE_NAME, "The name of the zone.", is_live=True)
     primaries: tuple[Upstream, ...] = setting(
         list_of(_primary(), least=1),
         "The servers that have the zone, as IP addresses. The next one is asked if one does not "
@@ -130,9 +131,8 @@ def secondaries() -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
         if found is not UNREADABLE:
-            names = [one.zone for one in found]
-            for name in names:
-                if names.count(name) > 1:
+            for name, count in Counter(one.zone for one in found).items():
+                if count > 1:
                     hint = "Name all its primaries in one entry."
                     return reading.refuse(path, f"{name} is listed twice.", hint)
             for one in found:

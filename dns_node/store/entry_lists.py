@@ -24,11 +24,14 @@ import msgspec
 
 from dns_node.config.list_changes import common_ends
 from dns_node.config.route_names import ROUTES, SETS_SINCE
+from dns_node.config.secondary_list import SECONDARIES, SECONDARY_ROWS_SINCE
 
 ROWS_SINCE: Final = 11
 OWNER_KEYS: Final = {"views": "name", "device_rules": "device"}
 """The lists whose items contain lists, each with the key that names an item."""
 INNER_LISTS: Final = ("allowed_names", "blocked_names", "devices", "schedule")
+LATER_LISTS: Final = {ROUTES: SETS_SINCE, SECONDARIES: SECONDARY_ROWS_SINCE}
+"""The lists that got rows after `ROWS_SINCE`, each with that schema."""
 LISTS: Final = (
     *OWNER_KEYS,
     "devices",
@@ -36,7 +39,7 @@ LISTS: Final = (
     "recursion.policy.allowed_names",
     "recursion.policy.blocked_names",
     "reverse_records",
-    ROUTES,
+    *LATER_LISTS,
 )
 MARK: Final = "#"
 UNSPLIT: Final = "="
@@ -55,7 +58,7 @@ _Group = dict[str, bytes]
 
 def has_rows(name: str, schema: int) -> bool:
     """Return whether a store with *schema* keeps each entry of the setting *name* in a row."""
-    return name in LISTS and schema >= (SETS_SINCE if name == ROUTES else ROWS_SINCE)
+    return name in LISTS and schema >= LATER_LISTS.get(name, ROWS_SINCE)
 
 
 def setting_of(row_name: str) -> str:
@@ -213,7 +216,7 @@ def parse_row_name(row_name: str) -> tuple[str, str, str]:
     return position, field, rest.rpartition(" ")[0]
 
 
-_recent: Final = {name: deque[EntryList](maxlen=3) for name in LISTS}
+_recent: Final = {name: deque[EntryList](maxlen=2 if name == SECONDARIES else 3) for name in LISTS}
 
 
 def remember(entries: EntryList) -> None:

@@ -7,6 +7,7 @@ from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import DEVICES
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.route_names import ROUTES
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.store.entry_lists import OWNER_KEYS
 from dns_node.store.setting_entries import LIST_NAME
 
@@ -47,8 +48,8 @@ def identity_of(name: str, entry: Any) -> str:
         return str(entry)
     if name in NAME_KEYS:
         return str(entry.get(NAME_KEYS[name])).strip().lower()
-    if name == ROUTES:
-        return str(entry.get("suffix")).lower().removesuffix(".")
+    if name in (ROUTES, SECONDARIES):
+        return str(entry.get("suffix" if name == ROUTES else "zone")).lower().removesuffix(".")
     if name == LOCAL_NAMES:
         owner = str(entry.get("name")).lower().removesuffix(".")
         return repr((owner, entry.get("view"), entry.get("type"), entry.get("value")))

@@ -22,13 +22,15 @@ from dns_node.config.cluster_settings import (
     parse_setting,
     read_setting,
 )
-from dns_node.config.route_names import ROUTES, SETS_SINCE
+from dns_node.config.route_names import SETS_SINCE
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.store.domain_sets import SET_ROW_PREFIX
-from dns_node.store.entry_changes import row_diffs
+from dns_node.store.entry_changes import excerpt, row_diffs
 from dns_node.store.entry_lists import (
+    LATER_LISTS,
     LISTS,
     MARK,
     OWNER_OCTETS_MAX,
@@ -61,8 +63,7 @@ VIEWS_SINCE: Final = 3
 all clients."""
 EARLY_ACCESS_SINCE: Final = 11
 """The first schema in which a secondary zone can have an access list before its first transfer."""
-_EDITED_BY_ROW_SINCE: Final = {LIST_NAME: IDS_SINCE, ROUTES: SETS_SINCE}
-_SECONDARIES: Final = "transfers.secondaries"
+_EDITED_BY_ROW_SINCE: Final = {LIST_NAME: IDS_SINCE, **LATER_LISTS}
 FLUSH: Final = "resolver.flush "
 ANCHOR: Final = "resolver.nta "
 UPDATE_LISTS: Final = "resolver.update-lists"
@@ -104,7 +105,7 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
         if self.name.startswith((ENTRY_PREFIX, ACCESS_PREFIX)):
             return ENTRIES_SINCE
         if self.name in LARGE and len((self.value or "").encode()) > LARGE_OCTETS_MAX:
-            return ROWS_SINCE
+            return max(ROWS_SINCE, LARGE[self.name])
         if self.name == VIEWS and self.value is not None:
             return VIEWS_SINCE
         if self.name in LARGE and len((self.value or "").encode()) > VALUE_OCTETS_MAX:
@@ -260,8 +261,8 @@ def remove_access_lists(draft: Draft) -> None:
     """Delete the access lists of the zones that the command deletes, and of the secondary zones
     that it gives up before their first transfer."""
     apexes = [zone.apex for zone in draft.zones.values() if not zone.is_there]
-    if _SECONDARIES in draft.settings and draft.meta.schema >= EARLY_ACCESS_SINCE:
-        before, after = map(_secondary_zones, draft.settings[_SECONDARIES])
+    if (change := _change_of_secondaries(draft)) and draft.meta.schema >= EARLY_ACCESS_SINCE:
+        before, after = _secondary_zones(change.before), _secondary_zones(change.after)
         apexes += sorted(before - after)
     for apex in apexes:
         name = access_name(apex)
@@ -276,7 +277,24 @@ def _may_have_access_list(draft: Draft, apex: WireName) -> bool:
         return True
     if zone.published is not None or draft.meta.schema < EARLY_ACCESS_SINCE:
         return False
-    return apex in _secondary_zones(draft.setting(_SECONDARIES))
+    if change := _change_of_secondaries(draft):
+        if apex in _secondary_zones(change.after):
+            return True
+        if apex in _secondary_zones(change.before):
+            return False
+    return apex in _secondary_zones(draft.setting(SECONDARIES))
+
+
+def _change_of_secondaries(draft: Draft) -> KeyDiff | None:
+    """Return the entries of `transfers.secondaries` that the command writes, before and after."""
+    diffs = [
+        KeyDiff(name, *values)
+        for name, values in draft.settings.items()
+        if setting_of(name) == SECONDARIES
+    ]
+    if diffs and is_row(diffs[0].key):
+        return excerpt(SECONDARIES, diffs)
+    return diffs[0] if diffs else None
 
 
 class _SecondaryEntry(msgspec.Struct):

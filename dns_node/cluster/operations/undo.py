@@ -26,6 +26,7 @@ from dns_node.cluster.operations.undo_settings import MERGED, SettingsUndo
 from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.config.cluster_settings import parse_setting
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.shared_settings import find_setting, read_shared
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
@@ -165,7 +166,7 @@ def _check_released(snapshot: StoreSnapshot, row: HistoryRow) -> None:
     list a zone that is never transferred."""
     if row.zones or not row.others:
         return  # A new owner is recorded as an event, not as a change of the zone.
-    for setting in (each for each in row.settings if each.key == "transfers.secondaries"):
+    for setting in (each for each in row.setting_changes() if each.key == SECONDARIES):
         before, after = (
             {parse_name(one.zone) for one in read_shared(setting.key, text) if not one.own_catalog}
             for text in (setting.before, setting.after)

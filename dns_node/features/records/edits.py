@@ -27,7 +27,7 @@ from dns_node.cluster.operations.record_notes import disabled_records, disabled_
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.zones import DropZone
-from dns_node.config.cluster_settings import LARGE, LARGE_TEXT_MAX, parse_setting
+from dns_node.config.cluster_settings import LARGE, large_text_max, parse_setting
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem
@@ -362,7 +362,7 @@ def _spell_name(text: str) -> bytes:
 
 def _setting(name: str, value: msgspec.Raw, renamed: dict[str, str] | None) -> PutSetting:
     setting, given = find_setting(name), bytes(value)
-    most = LARGE_TEXT_MAX if setting.name in LARGE else VALUE_OCTETS_MAX
+    most = large_text_max(setting.name) if setting.name in LARGE else VALUE_OCTETS_MAX
     if len(given) > most:
         raise InputError([Problem(name, f"the value has more than {most} octets.")])
     try:

@@ -9,6 +9,7 @@ from typing import Any
 from msgspec import Raw, Struct
 
 from dns_node.config.cluster_settings import PRIVATE, VIEWS, shown_value
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.setting_origin import find_override
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, StoreError
@@ -39,7 +40,7 @@ from dns_node.service.node import NodeApi
 from dns_node.service.reading import SettingState, list_settings
 from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.request import Edits
-from dns_node.store.rows import StoreSnapshot
+from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
 
 HIDDEN = "(hidden)"
 """Shown instead of a secret value to accounts that may not change settings."""
@@ -109,9 +110,13 @@ def describe_setting(state: SettingState, may_see_all: bool) -> Setting:
     """Return the JSON representation of a setting.  A secret value is hidden unless the account
     *may_see_all*."""
     setting = state.setting
-    value: Any = json.loads(shown_value(setting, state.stored))
-    # A release before this one could store text that is not UTF-8, which no reply can hold.
-    value = json.loads(json.dumps(value, ensure_ascii=False).encode(errors="replace"))
+    text = shown_value(setting, state.stored)
+    value: Any = Raw(text)
+    if setting.name != SECONDARIES or len(text) <= VALUE_OCTETS_MAX:
+        # An earlier release could store text that is not UTF-8, which no reply can hold.
+        value = json.loads(
+            json.dumps(json.loads(text), ensure_ascii=False).encode("utf-8", "replace")
+        )
     if setting.name in PRIVATE and value is not None and not may_see_all:
         value = HIDDEN
     return Setting(setting.name, value, setting.default, setting.document, state.is_in_file)

@@ -12,6 +12,8 @@ from dns_node.config.cached_settings import (
     compose_change,
     parse_cached_settings,
 )
+from dns_node.config.cluster_settings import VALUE_CHARACTERS_MAX
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.store import write_behind
 from dns_node.system.world import World
 
@@ -30,6 +32,9 @@ class CacheWriter:
 
     def save(self, shared: Mapping[str, str]) -> None:
         """Save the values in *shared* (JSON by name). Raises OSError."""
+        if len(shared.get(SECONDARIES, "")) > VALUE_CHARACTERS_MAX:
+            # The supervisor reads the copy, and all processes would inherit the list.
+            shared = {name: text for name, text in shared.items() if name != SECONDARIES}
         line = compose_change(self._checksum, self._saved, shared)
         room_octets = self._room_octets - len(line)
         self._room_octets = 0  # After a failure, the next call writes a new copy.

@@ -64,14 +64,15 @@ def edit_list(items: Sequence[Any], edit: EditList) -> list[Any]:
     """Return *items* after *edit*.  Raises InputError if an item to remove is not in the list."""
     if not edit.is_added:
         edit = dataclasses.replace(edit, items=tuple(_entries(items, edit.items)))
-    known = {_normalized(item) for item in items}
+    keys = list(map(_normalized, items))
+    known = set(keys)
     unknown = [item for item in edit.items if _normalized(item) not in known]
     if edit.is_added:
         return [*items, *unknown]
     if unknown:
         raise bad_line(f"The list has no item {shown_json(unknown[0])}.")
     gone = {_normalized(item) for item in edit.items}
-    return [item for item in items if _normalized(item) not in gone]
+    return [item for item, key in zip(items, keys, strict=True) if key not in gone]
 
 
 def _entries(items: Sequence[Any], wanted: Sequence[Any]) -> Iterator[Any]:

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message, warning_line
 from dns_node.diagnostics.printable import to_copy
@@ -38,7 +39,7 @@ from dns_node.integrations.importing.rights import (
     notify_entries,
 )
 from dns_node.integrations.importing.route_sets import Sets, group_routes
-from dns_node.integrations.importing.secondaries import SECONDARIES, list_secondaries, with_others
+from dns_node.integrations.importing.secondaries import list_secondaries, with_others
 from dns_node.integrations.importing.set_import import import_sets
 from dns_node.integrations.importing.setting_gaps import addresses_of, check_suggestions
 from dns_node.integrations.importing.settings import in_file, with_valid_settings

@@ -13,6 +13,7 @@ from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import UNCOUNTED_CLIENTS
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.network_ranges import CONNECTED
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted, to_copy
@@ -49,7 +50,6 @@ from dns_node.integrations.importing.resolvers.valid_settings import (
     make_valid,
 )
 from dns_node.integrations.importing.route_sets import Sets
-from dns_node.integrations.importing.secondaries import SECONDARIES
 from dns_node.integrations.importing.setting_gaps import addresses_of, check_clients, gap_without
 from dns_node.integrations.importing.views_setting import (
     NOBODY,

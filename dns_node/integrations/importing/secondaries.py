@@ -1,7 +1,7 @@
 """Converts the secondary zones of another nameserver into entries of `transfers.secondaries`.
 
-The setting has room for only a few hundred entries. So when many zones have the same primaries,
-they are listed in a catalog zone (RFC 9432) that the cluster hosts.
+The entries are printed as one command. So when many zones have the same primaries, they are listed
+in a catalog zone (RFC 9432) that the cluster hosts.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -15,7 +15,6 @@ from dns_node.transfers.catalog import member_owner
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name
 
-SECONDARIES: Final = "transfers.secondaries"
 ENTRIES_MAX: Final = 50
 """Maximum number of zones with the same primaries that get individual entries; larger groups use a
 catalog zone."""

@@ -24,7 +24,7 @@ from dns_node.integrations.powerdns.named_grants import (
     server_text,
 )
 from dns_node.integrations.powerdns.replies import parse_id
-from dns_node.integrations.powerdns.secondaries import read_entries
+from dns_node.integrations.powerdns.secondaries import is_awaited
 from dns_node.integrations.powerdns.tsig_keys import find_key_name, key_id
 from dns_node.service.access.zone_access import NO_ACCESS, ZoneAccess, existing_keys, read_access
 from dns_node.service.actions.endpoint import Call
@@ -198,7 +198,7 @@ def master_key_edits(call: Call, snapshot: LmdbReader, apex: WireName, ids: Any)
     Clients send back what they have read, and an empty list for a new zone. Neither is a change.
     """
     names = [canonical_key_name(parse_id(e)) for e in check_texts("master_tsig_key_ids", ids)]
-    is_default = not names and not snapshot.zone(apex) and apex not in read_entries(call, snapshot)
+    is_default = not (names or snapshot.zone(apex) or is_awaited(call, snapshot, apex))
     if is_default or list(map(key_id, names)) == master_key_ids(call, snapshot, apex):
         return Edits(())
     return AccessMetadata(call, snapshot, apex).replace("TSIG-ALLOW-AXFR", [f"{n}." for n in names])

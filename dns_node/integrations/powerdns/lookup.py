@@ -1,7 +1,7 @@
 """Looks up zones, variants and editable records in the store for the PowerDNS API."""
 
 import heapq
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain, groupby
 from operator import itemgetter
@@ -23,7 +23,7 @@ from dns_node.features.records.search import RowFilter
 from dns_node.features.transfers.processes.current_views import views_in_force
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.notes import search_noted_variants
-from dns_node.integrations.powerdns.secondaries import awaited_zones
+from dns_node.integrations.powerdns.secondaries import AWAITED, is_awaited, read_entries
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -97,7 +97,7 @@ def find_variant(call: Call, snapshot: LmdbReader, text: str | None = None) -> V
     apex, view_name = parse_variant(replies.parse_id(call.path["zone"]) if text is None else text)
     if not may_see(call, apex):
         raise call.forbidden(f"read {plain(apex)}", partial(_may_see_at, call.actor, apex))
-    header = snapshot.zone(apex) or awaited_zones(call, snapshot).get(apex)
+    header = AWAITED if is_awaited(call, snapshot, apex) else snapshot.zone(apex)
     if header is None or (
         view_name and view_name not in find_variant_names(snapshot, apex, header)
     ):
@@ -111,11 +111,25 @@ def find_variant_names(snapshot: LmdbReader, apex: WireName, header: ZoneHeader)
     return sorted(overlays.union(search_noted_variants(snapshot, apex)))
 
 
-def search_variants(call: Call, snapshot: LmdbReader) -> Iterator[Variant]:
-    """Yield all zones, each followed by its variants."""
-    for apex, header in chain(snapshot.zones(), awaited_zones(call, snapshot).items()):
-        for view_name in ("", *find_variant_names(snapshot, apex, header)):
-            yield Variant(apex, header, view_name)
+def search_variants(
+    call: Call,
+    snapshot: LmdbReader,
+    zones: Iterable[tuple[WireName, ZoneHeader] | None],
+    is_wanted: Callable[[str], bool] = bool,
+) -> Iterator[Variant | None]:
+    """Yield the *zones*, and then the awaited secondary zones whose name *is_wanted*, each followed
+    by its variants. Yield None now and then, so that the caller can pause."""
+    listed = (
+        parse_name(name) if is_wanted(name) else None for name in read_entries(call, snapshot)
+    )
+    awaited = (
+        (apex, AWAITED) if apex and is_awaited(call, snapshot, apex) else None for apex in listed
+    )
+    for zone in chain(zones, awaited):
+        if zone is None:
+            yield None
+        else:
+            yield from (Variant(*zone, name) for name in ("", *find_variant_names(snapshot, *zone)))
 
 
 def check_view(call: Call, snapshot: LmdbReader, view_name: str) -> None:

@@ -6,14 +6,20 @@ An entry makes the nodes connect to other servers and use a TSIG key, so changin
 
 from collections.abc import Mapping
 from functools import lru_cache
+from operator import attrgetter
 from typing import Any, Final, NoReturn
+
+import msgspec
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.zone_files import Import, hand_over
+from dns_node.config.cluster_settings import parse_setting
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.secondary_section import SecondarySection
-from dns_node.config.shared_settings import is_in_file, read_shared
+from dns_node.config.shared_settings import find_setting, is_in_file, read_shared
+from dns_node.config.stored_json import compose_value
 from dns_node.config.upstream import Upstream
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
@@ -41,7 +47,6 @@ from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 
-SECONDARIES: Final = "transfers.secondaries"
 SECONDARY_KINDS: Final = ("Slave", "Consumer")
 KEY_IDS: Final = "slave_tsig_key_ids"
 AWAITED: Final = ZoneHeader(0, 0, 0, "primary", 0, 0, 0, 0, 0, 0, b"", compose_owner(Secondary()))
@@ -49,28 +54,26 @@ AWAITED: Final = ZoneHeader(0, 0, 0, "primary", 0, 0, 0, 0, 0, 0, b"", compose_o
 CONVERTED_RECORDS_MAX: Final = 20_000
 """Maximum size of a zone that becomes a secondary zone, which rewrites it in one change."""
 
-Entries = Mapping[WireName, SecondarySection]
+Entries = Mapping[str, SecondarySection]
 
 
 def read_entries(call: Call, snapshot: LmdbReader) -> Entries:
-    """Return the entries of the setting, by zone."""
+    """Return the entries of the setting, by the names of their zones."""
     if is_in_file(call.api.settings, SECONDARIES):
-        return {parse_name(each.zone): each for each in call.api.settings.transfers.secondaries}
+        return {each.zone: each for each in call.api.settings.transfers.secondaries}
     return _parse_entries(snapshot.setting(SECONDARIES))
 
 
 @lru_cache(maxsize=1)
 def _parse_entries(text: str | None) -> Entries:
-    return {parse_name(each.zone): each for each in read_shared(SECONDARIES, text)}
+    entries = read_shared(SECONDARIES, text)
+    return dict(zip(map(attrgetter("zone"), entries), entries, strict=True))
 
 
-def awaited_zones(call: Call, snapshot: LmdbReader) -> dict[WireName, ZoneHeader]:
-    """Return the secondary zones that have not been transferred yet."""
-    return {
-        apex: AWAITED
-        for apex, entry in read_entries(call, snapshot).items()
-        if not entry.own_catalog and snapshot.zone(apex) is None
-    }
+def is_awaited(call: Call, snapshot: LmdbReader, apex: WireName) -> bool:
+    """Return whether *apex* is a secondary zone that has not been transferred yet."""
+    entry = None if snapshot.zone(apex) else read_entries(call, snapshot).get(name_text(apex))
+    return entry is not None and not entry.own_catalog
 
 
 def describe_secondary(
@@ -80,7 +83,7 @@ def describe_secondary(
     owner = owner_of(header)
     if not isinstance(owner, Secondary):
         return {}
-    entry = entries.get(owner.catalog or apex)
+    entry = entries.get(name_text(owner.catalog or apex))
     kind = "Consumer" if entry and entry.catalog and not owner.catalog else "Slave"
     found: dict[str, Any] = {"kind": kind, "masters": [], KEY_IDS: []}
     if entry and call.may(Need("read", plain(apex))):
@@ -102,8 +105,8 @@ def plan_secondary(
     """Return the change that makes *apex* a secondary zone with the *fields* `kind`, `masters` and
     `slave_tsig_key_ids`. Absent fields keep their values. Raises ActionError and InputError."""
     draft, header = _open_draft(call, snapshot, apex), snapshot.zone(apex)
-    entries = {parse_name(each["zone"]): each for each in draft[SECONDARIES]}
-    entry = entries.setdefault(apex, {"zone": name_text(apex)})
+    items, place = _find_item(draft, apex)
+    entry = msgspec.json.decode(items[place][0]) if items[place] else {"zone": name_text(apex)}
     if entry.get("own_catalog"):
         _refuse(f"{name_text(apex)} lists secondary zones.", f"Change it in {SECONDARIES}.")
     if "kind" in fields:
@@ -116,7 +119,9 @@ def plan_secondary(
         _refuse("A secondary zone needs the address of a primary in 'masters'.")
     if entry.get("catalog"):  # A catalog can create zones of any name.
         call.require(Need("create"))
-    draft[SECONDARIES] = list(entries.values())
+    parse_setting(find_setting(SECONDARIES), compose_value([entry]))  # Refuses it more quickly.
+    items[place] = [entry]
+    draft[SECONDARIES] = items
     if header is None or is_secondary(header):
         return draft.edits()
     conversion = _conversion(call, snapshot, apex, header)
@@ -127,10 +132,22 @@ def plan_release(call: Call, snapshot: LmdbReader, apex: WireName) -> Edits:
     """Return the change that ends the transfers of the secondary zone at *apex*, and makes its
     records editable. Raises ActionError."""
     draft, header = _open_draft(call, snapshot, apex), snapshot.zone(apex)
-    draft[SECONDARIES] = [each for each in draft[SECONDARIES] if parse_name(each["zone"]) != apex]
+    items, place = _find_item(draft, apex)
+    del items[place]
+    draft[SECONDARIES] = items
     operations: tuple[Operation, ...] = (hand_over(apex, RELEASED),) if header else ()
     condition = ZoneIs(apex, header.zone_id if header else None)
     return joined(draft.edits(), Edits(operations, (condition,)))
+
+
+def _find_item(draft: SettingsDraft, apex: WireName) -> tuple[list[Any], slice]:
+    """Return the unparsed entries, and the place of the one for *apex*: empty if there is none."""
+    items, zone = draft.unparsed(SECONDARIES), name_text(apex)
+    zones = list(_parse_entries(draft.snapshot.setting(SECONDARIES)))
+    if len(zones) != len(items):  # The parser has skipped invalid entries.
+        zones = [name_text(parse_name(each["zone"])) for each in draft[SECONDARIES]]
+    at = zones.index(zone) if zone in zones else len(zones)
+    return items, slice(at, at + 1)
 
 
 def _open_draft(call: Call, snapshot: LmdbReader, apex: WireName) -> SettingsDraft:

@@ -11,7 +11,7 @@ from msgspec import Meta, Struct
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import variant_text
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.records.search import RowFilter
+from dns_node.features.records.search import RowFilter, ZoneFilter
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.description import build_description
 from dns_node.integrations.powerdns.lookup import (
@@ -25,7 +25,7 @@ from dns_node.interfaces.http.router import HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.slices import Slices
+from dns_node.service.slices import in_slices
 from dns_node.store.reader import LmdbReader
 
 VERSION: Final = "5.1.0-dnsnode"
@@ -128,12 +128,10 @@ async def search(call: Call[SearchQuery]) -> HttpReply:
     query = call.query
     if not query.q:
         raise ActionError.of(Code.INVALID, "Query q can't be blank")
-    pattern, found, slices = compile_pattern(query.q), [], Slices(call.api.reactor)
+    pattern, found = compile_pattern(query.q), []
     with call.api.store.snapshot() as snapshot:
-        for each in _search(call, snapshot, pattern):
-            await slices.rest()
-            if each is not None:
-                found.append(each)
+        async for each in in_slices(_search(call, snapshot, pattern), call.api.reactor):
+            found.append(each)
             if len(found) == query.max:
                 break
     return replies.reply(found)
@@ -163,13 +161,16 @@ def _search(
     """Yield the search results, and None now and then, so that the caller can yield to the
     reactor."""
     kind, wanted = call.query.object_type, prefilter(call.query.q)
-    for variant in search_variants(call, snapshot):
+    selection = ZoneFilter(snapshot, wanted)
+    zones = selection.zones(lambda apex: call.may(Need("read", plain(apex))))
+    for variant in search_variants(call, snapshot, zones, partial(_matches, pattern)):
         yield None
-        if not call.may(Need("read", plain(variant.apex))):
+        if variant is None or not call.may(Need("read", plain(variant.apex))):
             continue
         shown = variant_text(variant.apex, variant.view_name)
         zone = {"name": shown, "zone_id": replies.compose_id(shown)}
         if kind in ("all", "zone") and _matches(pattern, zone["name"]):
+            selection.note_match()
             yield {**zone, "object_type": "zone"}
         for found in (
             search_rrsets(call, snapshot, variant, wanted=wanted) if kind != "zone" else ()
@@ -177,6 +178,7 @@ def _search(
             yield None
             for each in _search_rrset(replies.describe_rrset(*found), pattern) if found else ():
                 if kind in ("all", each["object_type"]):
+                    selection.note_match()
                     yield {**each, "zone": shown, "zone_id": zone["zone_id"]}
 
 

@@ -20,6 +20,7 @@ from dns_node.cluster.operations.record_notes import write
 from dns_node.cluster.operations.time_serials import has_time_serials
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Secondary, is_secondary, owner_of
@@ -62,8 +63,7 @@ from dns_node.integrations.powerdns.new_zones import (
 from dns_node.integrations.powerdns.notes import read_zone_note, search_keys
 from dns_node.integrations.powerdns.rrsets import keep_hidden_comments, read_rrsets
 from dns_node.integrations.powerdns.secondaries import (
-    SECONDARIES,
-    awaited_zones,
+    is_awaited,
     plan_release,
     plan_secondary,
     read_entries,
@@ -89,7 +89,7 @@ from dns_node.service.requests.compose import serial_floor, zone_template
 from dns_node.service.requests.name_servers import choose_name_servers, is_local
 from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.service.requests.resources import Resource
-from dns_node.service.slices import Slices
+from dns_node.service.slices import Slices, in_slices
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import type_text
@@ -128,11 +128,10 @@ class ZoneQuery(msgspec.Struct):
 
 async def list_zones(call: Call[ListQuery]) -> HttpReply:
     """List the zones and their variants without their records."""
-    slices, file = Slices(call.api.reactor), _open()
+    file = _open()
     with call.api.store.snapshot() as snapshot:
         separator, sees_all, entries = "[", call.may(Need("read")), read_entries(call, snapshot)
-        for variant in _listed(call, snapshot):
-            await slices.rest()
+        async for variant in in_slices(_listed(call, snapshot), call.api.reactor):
             if sees_all or may_see(call, variant.apex):
                 shown = summarize(call, snapshot, entries, variant)
                 if not call.query.dnssec:
@@ -143,9 +142,9 @@ async def list_zones(call: Call[ListQuery]) -> HttpReply:
     return _finish(file, JSON)
 
 
-def _listed(call: Call[ListQuery], snapshot: LmdbReader) -> Iterable[Variant]:
+def _listed(call: Call[ListQuery], snapshot: LmdbReader) -> Iterable[Variant | None]:
     if not call.query.zone:
-        return search_variants(call, snapshot)
+        return search_variants(call, snapshot, snapshot.zones())
     try:
         return [find_variant(call, snapshot, call.query.zone)]
     except ActionError as error:
@@ -218,13 +217,10 @@ def _selected(
 
 async def export_zone(call: Call) -> HttpReply:
     """Return a zone as a zone file."""
-    file, slices = _open(), Slices(call.api.reactor)
+    file = _open()
     with call.api.store.snapshot() as snapshot:
-        for found in search_rrsets(call, snapshot, find_variant(call, snapshot)):
-            await slices.rest()
-            if found is None:
-                continue
-            owner, rrtype, rrset, _ = found
+        rrsets = search_rrsets(call, snapshot, find_variant(call, snapshot))
+        async for owner, rrtype, rrset, _ in in_slices(rrsets, call.api.reactor):
             if rrset is None:
                 continue
             for rdata in rrset.written_rdatas:
@@ -247,17 +243,15 @@ async def change_records(call: Call) -> HttpReply:
 
     async def plan(snapshot: LmdbReader) -> Edits:
         nonlocal header
-        variant, slices = find_variant(call, snapshot), Slices(call.api.reactor)
+        variant = find_variant(call, snapshot)
         header = variant.header
         require_records(variant)
         planned, operations = with_default_servers(call, snapshot, variant, edits)
         if not view_name:
             planned, suspension = with_suspension(snapshot, apex, planned)
             operations += suspension
-        for operation in operations_for(snapshot, apex, planned, view_name):
-            await slices.rest()
-            if operation is not None:
-                operations.append(operation)
+        made = in_slices(operations_for(snapshot, apex, planned, view_name), call.api.reactor)
+        operations += [each async for each in made]
         if operations and view_name and call.may(need_of(key := zone_key(apex, view_name))):
             # Keep the variant even if it no longer differs from its zone.
             note = replace(read_zone_note(snapshot, apex, view_name), in_view="variant")
@@ -305,7 +299,7 @@ async def create_zone(files: ManagedFiles, call: Call[ZoneQuery]) -> HttpReply:
 
 def _check_new(call: Call, snapshot: LmdbReader, apex: WireName) -> None:
     call.require(Need("create", plain(apex)))
-    if snapshot.zone(apex) is not None or apex in awaited_zones(call, snapshot):
+    if snapshot.zone(apex) or is_awaited(call, snapshot, apex):
         raise ActionError.of(Code.ALREADY_EXISTS, "Conflict")
 
 
@@ -474,7 +468,8 @@ async def retrieve_zone(features: Features, call: Call) -> HttpReply:
         apex, header, _ = find_variant(call, snapshot)
         owner, entries = owner_of(header), read_entries(call, snapshot)
     name = name_text(apex)
-    if not isinstance(owner, Secondary) or not (entry := entries.get(owner.catalog or apex)):
+    entry = isinstance(owner, Secondary) and entries.get(name_text(owner.catalog or apex))
+    if not entry:
         what = f"Domain '{name}' is not a slave domain (or has no master defined)"
         raise ActionError.of(Code.INVALID, what)
     for verb in ("apex", "update"):

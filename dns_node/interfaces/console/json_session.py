@@ -102,7 +102,7 @@ async def _compose(document: msgspec.Struct, reactor: Any) -> tuple[str, ...]:
 
 
 def _text(value: Any) -> str:
-    return json.dumps(msgspec.to_builtins(value))
+    return json.dumps(msgspec.to_builtins(value, enc_hook=msgspec.json.decode))  # For `Raw` values.
 
 
 def _quote(reply: VerbReply) -> msgspec.Struct | None:

@@ -15,7 +15,8 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Replace
 from dns_node.cluster.operations.zones import DropZone
-from dns_node.config.cluster_settings import LARGE_TEXT_MAX
+from dns_node.config.cluster_settings import large_text_max
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.printable import counted
@@ -59,7 +60,7 @@ from dns_node.system.out_of_memory import is_out_of_memory
 from dns_node.wire.names import name_text
 
 LINE_SIZE_OCTETS_MAX = 64 * 1024
-LONG_LINE_OCTETS_MAX = LARGE_TEXT_MAX
+LONG_LINE_OCTETS_MAX = large_text_max(SECONDARIES)
 """Maximum length of a SETTINGS or ROUTE line. It is higher than for other verbs, because settings
 and domain sets may be large."""
 _MAY_BE_LONG = re.compile(r"\s*(settings|route)\b", re.IGNORECASE)

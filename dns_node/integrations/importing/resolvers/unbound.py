@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from ipaddress import ip_address, ip_network
 from typing import Final, NamedTuple
 
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.answer.closest_zone import may_be_public_copy
 from dns_node.integrations.importing.model.clients import Addresses
@@ -36,7 +37,7 @@ from dns_node.integrations.importing.resolvers.unbound_options import (
     SERVER,
     SWITCHES,
 )
-from dns_node.integrations.importing.secondaries import SECONDARIES, list_secondaries
+from dns_node.integrations.importing.secondaries import list_secondaries
 from dns_node.wire.names import ROOT, ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
