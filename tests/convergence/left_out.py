@@ -18,7 +18,7 @@ LEFT_OUT = {
     "It needs zones of DirectAdmin, which the model does not have.": ("hand_over_zones",),
     "They are other forms of actions that take part.": (
         "search_everywhere",
-        "list_wanted", "show", "list_shown", "export", "export_settings",
+        "GET /v1/dnssec", "list_wanted", "show", "list_shown", "export", "export_settings",
         "PUT /v1/accounts/{name}",
     ),
     "They change nothing, and return fixed content, defaults, or the caller's own input.": (

@@ -4,7 +4,8 @@ import base64
 import binascii
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from typing import Literal
+from itertools import islice
+from typing import Final, Literal
 
 from cryptography.exceptions import UnsupportedAlgorithm
 from msgspec import UNSET, Struct, UnsetType
@@ -25,6 +26,7 @@ from dns_node.dns.dnssec.signing import (
 from dns_node.features.dnssec.commands import KEY_ORDERS, change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.features.dnssec.key_schedule import ScheduledRollover
+from dns_node.features.dnssec.many_zones import BulkSigning, match_zones
 from dns_node.features.dnssec.signing_state import (
     SigningState,
     describe_signing,
@@ -37,18 +39,22 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.actions.messages import Changed, ChangeOptions
+from dns_node.service.actions.messages import Changed, ChangeOptions, Limit
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.paging import read_name
 from dns_node.service.actions.results import Result, options_of
+from dns_node.service.actions.rights import in_some_zone
 from dns_node.service.keys.zone_keys import LIFETIME_S_MAX, LIFETIME_S_MIN
 from dns_node.service.reports.answer import Answer, Refused
 from dns_node.service.signing.zone_signing import find_keys
 from dns_node.service.status import find_outdated
-from dns_node.wire.names import ParseError
+from dns_node.store.reader import LmdbReader
+from dns_node.wire.names import ParseError, name_text
 from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DNSKEY
+
+LISTED_AT_ONCE: Final = 200
 
 
 class Signing(Struct):
@@ -140,6 +146,22 @@ class SigningOrder(Struct, forbid_unknown_fields=True):
     lifetime_s: int | None = None
 
 
+class SignedZonesQuery(Struct, forbid_unknown_fields=True):
+    """In the pattern *zones*, `*` stands for any characters. *after* is the `next` value of the
+    previous page."""
+
+    zones: str = "*"
+    after: str | None = None
+    limit: Limit = 100
+
+
+class SignedZones(Struct):
+    """The DNSSEC status of each zone, by name. It lacks what only the leader has found out."""
+
+    zones: dict[str, Signing]
+    next: str | None = None
+
+
 @dataclass(frozen=True, slots=True)
 class SigningReport(Result):
     """The signing *state* of a zone. If *has_zone* is false, keys exist but the zone does not yet.
@@ -195,7 +217,13 @@ def _right_to_read(call: Call) -> list[Need]:
 
 
 def _right_to_sign(call: Call) -> list[Need]:
-    return [Need("apex", plain(_read_apex(call)))]
+    apex = _read_apex(call)
+    return in_some_zone("apex")(call) if is_pattern(apex) else [Need("apex", plain(apex))]
+
+
+def is_pattern(zone: WireName) -> bool:
+    """Return whether the name *zone* stands for many zones."""
+    return "*" in name_text(zone)
 
 
 class SigningActions:
@@ -216,6 +244,24 @@ class SigningActions:
         except InputError as error:
             raise ActionError.of(Code.NOT_FOUND, str(error)) from error
 
+    @action("GET /v1/dnssec", SignedZones, right=in_some_zone("read"), query=SignedZonesQuery)
+    async def list_signing(self, call: Call[SignedZonesQuery]) -> SignedZones:
+        """List whether the zones that the account may read are signed, and their DS records."""
+        query, store, found = call.query, call.api.store, dict[str, Signing]()
+        keys, now_ms, after = store.keys(), store.now_ms(), read_name(query.after)
+
+        def read_some(snapshot: LmdbReader) -> bool:
+            nonlocal after
+            count, zones = len(found), match_zones(snapshot, call, query.zones, now_ms, after)
+            for after in islice(zones, min(LISTED_AT_ONCE, query.limit - count)):
+                state = describe_signing(snapshot, after, keys, now_ms // 1000)
+                found[name_text(after)] = SigningReport(state, True, "").document()
+            return len(found) - count == LISTED_AT_ONCE
+
+        while await store.plan(call.actor.name, read_some):
+            pass  # Changes that need the same thread get their turn.
+        return SignedZones(found, next(reversed(found)) if len(found) == query.limit else None)
+
     @action(
         "POST /v1/zones/{zone}/dnssec",
         Changed,
@@ -225,11 +271,22 @@ class SigningActions:
         is_long=True,
     )
     async def order_signing(self, call: Call[ChangeOptions, SigningOrder]) -> Answer:
-        """Sign a zone, roll over its keys, change its signing options, or unsign it."""
+        """Sign a zone, roll over its keys, change its signing options, or unsign it.
+
+        For `on`, the zone may be a pattern in which `*` stands for any characters. Zones that are
+        signed already, or that can't be signed, are then skipped, so it is safe to repeat this.
+        """
         asked = call.body
         apex = _read_apex(call)
         options = options_of(call, call.query)
         wish = key_options_of(asked)
+        if is_pattern(apex):
+            is_single = wish.given or options.is_forced or options.if_revision is not None
+            if asked.order != "on" or is_single:
+                raise bad_line(
+                    "a pattern takes only on, without private keys, force or a revision."
+                )
+            return await BulkSigning(call, wish, options).sign(plain(apex))
         is_checked = asked.order == "step" and not options.is_forced
         if is_checked and (obstacle := _find_obstacle(call, await self._find(call))):
             return Refused.because(Code.CONFLICT, f"the next step is not safe yet; {obstacle}")

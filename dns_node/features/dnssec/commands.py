@@ -130,7 +130,7 @@ async def change_signing(
         answer = answer.with_notes(*map(store.message_filter(actor).filter, removed))
     if order == "on" and isinstance(answer, Done):
         with suppress(StoreError):
-            warnings = await store.plan(actor.name, partial(_warn_of_children, apex=apex))
+            warnings = await store.plan(actor.name, partial(warn_of_children, apex=apex))
             answer = answer.with_notes(*map(store.message_filter(actor).filter, warnings))
     return answer
 
@@ -190,7 +190,7 @@ def with_due_ds(snapshot: LmdbReader, api: NodeApi, apex: WireName, found: Paren
     return found
 
 
-def _warn_of_children(snapshot: LmdbReader, apex: WireName) -> list[Message]:
+def warn_of_children(snapshot: LmdbReader, apex: WireName) -> list[Message]:
     """Return a warning for each hosted child zone that the zone at *apex* does not delegate. Once
     signed, the parent would prove that the child does not exist."""
     header = snapshot.zone(apex)

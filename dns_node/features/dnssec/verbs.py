@@ -1,5 +1,6 @@
 """The DNSSEC console command: signs a zone, or shows its signing status."""
 
+import sys
 from collections.abc import Sequence
 from typing import Annotated, Final, Literal
 
@@ -13,15 +14,17 @@ from dns_node.features.dnssec import actions
 from dns_node.features.dnssec.signing_state import SigningState
 from dns_node.service.actions.arguments import Zone
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Kind, Remainder, form
 from dns_node.service.actions.options import NAMES, bad_line
-from dns_node.service.actions.replies import VerbReply, parse_error, reply_to
+from dns_node.service.actions.replies import REFUSED, VerbReply, parse_error, reply_to
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.verb import Invocation, Topic, Verb, as_parse_error
 from dns_node.service.keys.zone_keys import ENDING, LIFETIME_S_MIN, time_text
 from dns_node.service.reports.answer import Answer, Done
 from dns_node.service.requests.request import FORCE
 from dns_node.service.signing.zone_signing import find_keys
+from dns_node.service.slices import Slices
 from dns_node.wire.names import name_text
 
 DNSSEC: Final = Verb(
@@ -30,6 +33,8 @@ DNSSEC: Final = Verb(
     "After on, every change is signed as it is made. Give the DS record that it prints to the "
     "registrar, but not before the time that it names: until then, resolvers may have cached "
     "answers without signatures.\n\n"
+    "With on, or alone, ZONE may be a pattern in which * stands for any characters. DNSSEC * on "
+    "signs all zones, except secondary zones, and DNSSEC * lists their DS records.\n\n"
     "A CHOICE is an algorithm, combined (one key, the default) or separate (a KSK and a ZSK). "
     "For roll, it may also be ksk or zsk, to replace only that key. The algorithms are "
     f"{', '.join(ALGORITHMS)}; the first is the default.\n\n"
@@ -93,9 +98,24 @@ _EXAMPLE_KEY: Final = "256 3 15 l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4="
 )
 def show_signing(zone: Zone) -> Invocation:
     path = {"zone": name_text(zone)}
+    if actions.is_pattern(zone):
+        query = actions.SignedZonesQuery(path["zone"], limit=sys.maxsize)
+        return Invocation(actions.SigningActions.list_signing, query=query, render=_render_list)
     return Invocation(
         actions.SigningActions.show_signing, path, render=_render_status, explain=_explain_missing
     )
+
+
+async def _render_list(found: actions.SignedZones, call: Call) -> VerbReply:
+    lines, slices = [], Slices(call.api.reactor)
+    for name, zone in found.zones.items():
+        await slices.rest()
+        if zone.ds and zone.ds_early:
+            when = f", not before {time_text(zone.ds_from_ms + 59_999)}" if zone.ds_from_ms else ""
+            lines.append(f"; too early{when}: {zone.ds}")
+        else:
+            lines.append(zone.ds or f"; {name} needs no DS record from this cluster")
+    return VerbReply(tuple(lines) or ("; no zone matches",))
 
 
 def _explain_missing(error: Exception, call: Call) -> VerbReply | None:
@@ -269,7 +289,17 @@ def _order(
         "private_keys": [each for each in choices if ":" in each],
     }
     path, body = {"zone": name_text(zone)}, msgspec.convert(fields, actions.SigningOrder)
-    return Invocation(actions.SigningActions.order_signing, path, body=body, render=_render_order)
+    run = actions.SigningActions.order_signing
+    if actions.is_pattern(zone):
+        return Invocation(run, path, body=body, explain=_explain_stop)
+    return Invocation(run, path, body=body, render=_render_order)
+
+
+def _explain_stop(error: Exception, call: Call) -> VerbReply | None:
+    """Leave out the usual "nothing changed", because some zones may have been signed."""
+    if not isinstance(error, ActionError):
+        return None
+    return VerbReply((f"REFUSED DNSSEC {call.path['zone']}: {error.summary}",), REFUSED)
 
 
 def _render_order(answer: Answer, call: Call[object, actions.SigningOrder]) -> VerbReply:
