@@ -9,7 +9,7 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import lru_cache
-from itertools import islice, takewhile
+from itertools import chain, islice, takewhile
 from pathlib import Path
 from typing import Any
 
@@ -553,6 +553,15 @@ class LmdbSnapshot:
         value = self._get(b"keys", self._tables.meta)
         return KeyHistory() if value is None else parse_key_history(value)
 
+    def renewals_horizon(self) -> int:
+        """Return the revision before which renewals of signatures may have been deleted."""
+        value = self._get(b"renewals", self._tables.meta)
+        return 0 if value is None else rows.parse_u64(value)
+
+    def gapless_from(self) -> int:
+        """Return the revision from which the history lacks neither key changes nor renewals."""
+        return max(self.key_history().kept_from, self.renewals_horizon())
+
     def histories(self, before: int | None = None) -> Iterator[HistoryRow]:
         """Yield the history rows, newest first; only those *before* a revision, if one is given."""
         return map(parse_history, self.stored_histories(before))
@@ -626,12 +635,14 @@ class LmdbSnapshot:
         value = self._get(b"s" + name.encode(), self._tables.secrets)
         return None if value is None else value.decode()
 
-    def secrets(self, prefix: str = "") -> list[tuple[str, str]]:
-        """Return (name, sealed text) of the secrets whose names have *prefix*, ordered by name."""
-        start = b"s" + prefix.encode()
-        found = takewhile(
-            lambda row: row[0].startswith(start), self._from(self._tables.secrets, start)
-        )
+    def secrets(self, prefix: str = "", skipped: str = "") -> list[tuple[str, str]]:
+        """Return (name, sealed text) of the secrets whose names have *prefix*, ordered by name.
+        Those with the longer prefix *skipped* are not read."""
+        start, gap = b"s" + prefix.encode(), b"s" + skipped.encode()
+        found = self.rows_of("secrets", start, start)
+        if skipped:
+            before = takewhile(lambda row: row[0] < gap, found)
+            found = chain(before, self.rows_of("secrets", gap + b"\xff", start))
         return [(key[1:].decode(), value.decode()) for key, value in found]
 
     def account(self, name: str) -> rows.AccountRow | None:

@@ -41,6 +41,7 @@ class PastZone:
         self.has_lost_signatures = False
         """Whether some RRsets have later signatures in place of those that they had."""
         self._is_past = self._is_expired = False
+        self._gaps_end = snapshot.renewals_horizon()
         self._changes: list[ZoneDiff] = []
         # The history does not list changes of the serial alone: the apex is always looked at.
         self._before: dict[WireName, dict[int, RRset | None]] = {apex: {}}
@@ -50,7 +51,8 @@ class PastZone:
         for change in row.zones:
             self._undo_change(change)
             self._is_expired |= row.is_expired
-            if SIGNATURES_EXPIRED in row.others and change.zone_id_after == self.zone_id:
+            is_lost = SIGNATURES_EXPIRED in row.others or row.revision < self._gaps_end
+            if is_lost and change.zone_id_after == self.zone_id:
                 self.has_lost_signatures = True
 
     def _undo_change(self, change: ZoneDiff) -> None:

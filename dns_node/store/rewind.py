@@ -80,10 +80,10 @@ def search_revision_at(snapshot: LmdbSnapshot, at_ms: int) -> Iterator[int | Non
     Raises the same errors."""
     meta = snapshot.meta()
     horizon = revision = max(meta.history_horizon, 1)
-    keys_from, is_first = snapshot.key_history().kept_from, True
+    gapless_from, is_first = snapshot.gapless_from(), True
     for _, value in snapshot.rows_of("history", compose_u64(horizon)):
         row = parse_outline(value)
-        if row.revision != revision and row.revision > keys_from:
+        if row.revision != revision and row.revision > gapless_from:
             raise _gap(revision)
         revision = row.revision
         if row.at_ms > at_ms and is_first:
@@ -109,18 +109,18 @@ def rewind(
     the apex of a zone before each change to it is undone.
 
     Changes that the history records only as text are not undone: members, tokens, imports of zone
-    files. Neither are key-value changes whose history rows have been deleted.
+    files. Neither are key-value changes and renewals whose history rows have been deleted.
 
     The serials are wrong until `reseed` raises them. Raises InputError as `check_history_covers`
     does, and StoreError when history and contents don't match.
     """
     check_history_covers(transaction, revision)
-    keys_from = transaction.key_history().kept_from
+    gapless_from = transaction.gapless_from()
     number, rewound = transaction.revision(), set[WireName]()
     has_old_blocks = False
     while number > revision:
         row = transaction.history(number)
-        if row is None and number < keys_from:
+        if row is None and number < gapless_from:
             number -= 1
             continue
         if row is None:

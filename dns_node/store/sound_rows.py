@@ -295,6 +295,7 @@ _META: Final[_Parsers] = {
     b"state": layout.parse_state,
     b"cluster": bytes.decode,
     b"keys": parse_key_history,
+    b"renewals": rows.parse_u64,
     b"counted": lambda value: len(value) == 8,
 }
 _SECRETS: Final[_Parsers] = {b"k": rows.parse_keyring, b"a": rows.parse_account, b"s": bytes.decode}

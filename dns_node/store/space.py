@@ -115,7 +115,8 @@ def find_history_within(
         for number, (key, value) in enumerate(transaction.cursor(tables.history)):
             if max(excess_octets, excess_rows) <= 0 or number == rows_max:
                 break
-            if keys.rows and holds_key_change(bytes(value)):
+            # A large row takes long to decode. Mistaking it only leaves some work to the next call.
+            if keys.rows and len(value) < 16 << 10 and holds_key_change(bytes(value)):
                 continue
             revision = parse_u64(bytes(key))
             excess_octets -= len(value) + dropped.get(revision, 0)

@@ -479,6 +479,12 @@ class WriteTransaction(BufferedSnapshot):
             self._key_history = self._key_history.with_row(compose_history(old), -1)
         self.put_history(new)
 
+    def drop_renewal(self, revision: int) -> None:
+        """Delete the history row of *revision*, which has only renewed signatures."""
+        self._put(rows.compose_u64(revision), None, self._tables.history)
+        horizon = max(revision + 1, self.renewals_horizon())
+        self._put(b"renewals", rows.compose_u64(horizon), self._tables.meta)
+
     def put_key_history(self, numbers: KeyHistory) -> None:
         """Record the size and number of the history rows that change only the key-value store."""
         self._key_history = numbers

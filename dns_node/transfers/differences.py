@@ -62,7 +62,7 @@ def find_difference(
     horizon = snapshot.meta().history_horizon
     if revisions_max is not None:
         horizon = max(horizon, snapshot.meta().revision + 1 - revisions_max)
-    past = _client_version(snapshot, apex, serial, view_name, records_max, horizon)
+    past = _client_version(snapshot, apex, serial, header.serial, view_name, records_max, horizon)
     if past is None or _may_be_of_other_view(snapshot, apex, header, past, horizon):
         return None
     zone_id, before = past.zone_id, past.before
@@ -151,6 +151,7 @@ def _client_version(
     snapshot: LmdbSnapshot,
     apex: WireName,
     serial: int,
+    latest_serial: int,
     view_name: str,
     rrsets_max: int,
     horizon: int,
@@ -160,7 +161,7 @@ def _client_version(
     # Always include the apex, because the history omits serial-only changes. Changes are tracked
     # per zone id, because UNDO can republish earlier contents under their old id.
     before_of: defaultdict[int, _Before] = defaultdict(lambda: {apex: {}})
-    past, rrsets = _ClientVersion(), 0
+    past, rrsets, gaps_end = _ClientVersion(), 0, snapshot.renewals_horizon()
     end, octets_max = snapshot.meta().revision + 1, rrsets_max * SEARCHED_PER_RECORD
     for row in _search_back(snapshot, apex, horizon, end, octets_max):
         if row.settings or row.interface == INTERFACE:
@@ -168,8 +169,9 @@ def _client_version(
         for change in (zone for zone in reversed(row.zones) if zone.apex == apex):
             if not change.zone_id_before or not change.zone_id_after or change.has_other_overlays:
                 return None  # There was no zone for a while, or its views were exchanged.
-            if row.expiry_lines:
-                return None
+            later = past.changes[-1].serial_before if past.changes else latest_serial
+            if row.expiry_lines or (row.revision < gaps_end and change.serial_after != later):
+                return None  # Signatures have expired, alone or with their whole revision.
             past.changes.append(msgspec.structs.replace(change, diff=()))
             rrsets += _record_old_values(before_of[change.zone_id_after], change.diff)
             for overlay in (each for each in change.overlays if each.name == view_name):

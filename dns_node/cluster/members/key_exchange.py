@@ -16,7 +16,7 @@ from pathlib import Path
 from twisted.internet.defer import Deferred, DeferredLock, execute
 
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
-from dns_node.cluster.operations.keyring import may_have, voters_keys
+from dns_node.cluster.operations.keyring import may_have, open_keyring, voters_keys
 from dns_node.cluster.operations.sealing import (
     KEY_ID_SIZE_OCTETS,
     KEY_SIZE_OCTETS,
@@ -80,10 +80,10 @@ class StoredKeys:
         """Whether the node started without the file."""
         self.keys = read_keys(directory)
 
-    def add(self, keys: Collection[bytes], in_force: Collection[str]) -> None:
+    def add(self, keys: Mapping[str, bytes], in_force: Collection[str]) -> None:
         """Save *keys*, and drop the oldest keys except those with the ids *in_force*."""
         with self._lock:
-            every = self.keys | {key_id(key): key for key in keys}
+            every = {**keys, **self.keys}
             wanted = {*list(every)[-KEPT_MAX:], *in_force}
             kept = {name: key for name, key in every.items() if name in wanted}
             write_keys(self._path.parent, kept)
@@ -148,12 +148,14 @@ class KeyExchange:
         return tuple((found or {}).values())[::-1]
 
     async def keep(self, *keys: bytes) -> None:
-        """Save *keys* durably; raises InputError when they can't be written."""
-        if all(key_id(key) in self.keys for key in keys):
+        """Save *keys* durably and, on a voter, those in the keyring, which secrets may still need.
+        Raises InputError when they can't be written."""
+        keyring, known = self._keyring(), self.keys | {key_id(key): key for key in keys}
+        opened = (keyring and open_keyring(keyring, known)) or {}
+        if (opened | known).keys() <= self.keys.keys():
             return
-        keyring = self._keyring()
-        in_force = () if keyring is None else (keyring.voters, keyring.members)
-        await self._run(partial(self.file.add, keys, in_force))
+        in_force = () if keyring is None else (keyring.voters, keyring.members, *opened)
+        await self._run(partial(self.file.add, opened | known, in_force))
 
     async def fetch(self, wanted: str) -> bool | None:
         """Fetch the key with the id *wanted* from other members.

@@ -24,7 +24,7 @@ import msgspec
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.derived import Derived, MarkDerived
-from dns_node.cluster.operations.expiry import Expire
+from dns_node.cluster.operations.expiry import DropRenewals, Expire
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.members import (
     DropMember,
@@ -38,7 +38,13 @@ from dns_node.cluster.operations.members import (
 from dns_node.cluster.operations.operation import UnknownSchemaError
 from dns_node.cluster.operations.overlays import Hide, InView, PutInOverlay, PutPublished
 from dns_node.cluster.operations.records import Add, Remove, Replace
-from dns_node.cluster.operations.secrets import NoteExport, PutAccount, PutKeyring, PutSecret
+from dns_node.cluster.operations.secrets import (
+    NoteExport,
+    PutAccount,
+    PutKeyring,
+    PutSecret,
+    Reseal,
+)
 from dns_node.cluster.operations.settings import PutEntries, PutSetting
 from dns_node.cluster.operations.staging import PublishRows, RunStaged, StageRows, StageSlice
 from dns_node.cluster.operations.well_formed import (
@@ -75,9 +81,9 @@ Operation = (
     | PutSetting
     | PutEntries
     | FormCluster | PutMember | DropMember | PutToken | DropTokens
-    | PutSecret | PutKeyring | PutAccount | NoteExport
+    | PutSecret | PutKeyring | Reseal | PutAccount | NoteExport
     | PutSigned | InView | Hide | PutInOverlay | PutPublished
-    | StageSlice | RunStaged | StageRows | PublishRows | Trim | Expire | RaiseSchema
+    | StageSlice | RunStaged | StageRows | PublishRows | Trim | Expire | DropRenewals | RaiseSchema
 )  # fmt: skip
 
 

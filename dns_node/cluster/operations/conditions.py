@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from hashlib import sha256
-from typing import ClassVar, Self
+from typing import ClassVar, Final, Self
 
 import msgspec
 
@@ -30,6 +30,12 @@ from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import SOA_OCTETS_MIN, with_serial
 from dns_node.wire.spelling import without_spelling
+
+SIGNING: Final = "dnssec "
+"""Prefix of two names, each completed by a zone name: the secret that holds the zone's DNSSEC keys,
+and the key-value entry with instructions for signing the zone (`note_keys.signing_key`)."""
+RESEAL_SINCE: Final = 18
+"""The first schema in which DNSSEC keys are encrypted again after a renewal, instead of in it."""
 
 
 class Condition(msgspec.Struct, frozen=True, array_like=True):
@@ -256,8 +262,14 @@ class SecretIs(Condition, frozen=True, tag="secret"):
         return "" if is_same else f"the secret {self.name} has changed meanwhile"
 
 
+def renewed_at_once(snapshot: StoreSnapshot) -> Iterable[tuple[str, str]]:
+    """Return the secrets that `PutKeyring` must not leave with an earlier key."""
+    skipped = SIGNING if snapshot.meta().schema >= RESEAL_SINCE else ""
+    return snapshot.secrets("", skipped)  # type: ignore[call-arg]
+
+
 class SecretsAre(Condition, frozen=True, tag="secrets"):
-    """Holds when no secret was set or deleted since *digest* was computed.
+    """Holds when none of `renewed_at_once` was set or deleted since *digest* was computed.
 
     A `SecretIs` for each secret would copy them into the log once more, encrypted with a key that
     may have leaked.
@@ -273,7 +285,8 @@ class SecretsAre(Condition, frozen=True, tag="secrets"):
         return cls(sha256(msgspec.msgpack.encode(sorted(secrets))).digest())
 
     def rejection_reason(self, snapshot: StoreSnapshot) -> str:
-        return "" if self == self.of(snapshot.secrets()) else "a secret has changed meanwhile"
+        is_same = self == self.of(renewed_at_once(snapshot))
+        return "" if is_same else "a secret has changed meanwhile"
 
 
 class AccountIs(Condition, frozen=True, tag="account"):

@@ -69,6 +69,7 @@ class Expiry(Struct):
     signatures: Sequence[int]
     details: Sequence[int]
     outcomes_index: int
+    drops_rows: bool = False
 
 
 class Effects(Struct):

@@ -5,7 +5,7 @@ says so in `HistoryRow.others`.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final
+from typing import ClassVar, Final
 
 from msgspec.structs import replace
 
@@ -27,6 +27,7 @@ from dns_node.store.history import (
 from dns_node.store.layout import EXPIRY_SINCE
 from dns_node.store.rows import parse_dead
 from dns_node.store.transaction import WriteTransaction
+from dns_node.wire.rrtypes import ZONEMD
 
 ITEMS_MAX: Final = 500
 """Maximum length of each list in `Expire`."""
@@ -48,6 +49,7 @@ class Expire(LogOperation, frozen=True, tag="expire"):
     since = EXPIRY_SINCE
     is_alone = True
     is_essential = True
+    drops_rows: ClassVar[bool] = False
 
     def validation_error(self) -> str:
         if max(len(self.signatures), len(self.details), len(self.files)) > ITEMS_MAX:
@@ -57,7 +59,7 @@ class Expire(LogOperation, frozen=True, tag="expire"):
 
     def execute(self, draft: Draft) -> None:
         index = min(self.outcomes_index, draft.meta.applied_index)
-        draft.effects.expiry = Expiry(self.signatures, self.details, index)
+        draft.effects.expiry = Expiry(self.signatures, self.details, index, self.drops_rows)
         for key in self.files:
             known = draft.snapshot.source(key)
             if known is not None and draft.snapshot.zone(key.origin) is None:
@@ -66,10 +68,21 @@ class Expire(LogOperation, frozen=True, tag="expire"):
                 draft.effects.sources.append(SourceChange(key, emptied, {}))
 
 
+class DropRenewals(Expire, frozen=True, tag="renewals"):
+    """Like `Expire`, but also delete those rows in *signatures* of which nothing else is left."""
+
+    since = 18
+    drops_rows = True
+
+
 def expire_history(transaction: WriteTransaction, expiry: Expiry) -> None:
     """Delete the parts of the history that *expiry* names."""
     for row in filter(None, map(transaction.history, expiry.signatures)):
-        transaction.replace_history(row, _without_renewals(row))
+        rest = _without_renewals(row)
+        if expiry.drops_rows and row.revision < transaction.revision() and _is_empty(rest):
+            transaction.drop_renewal(row.revision)
+        else:
+            transaction.replace_history(row, rest)
     withdrawn = {}
     for row in filter(None, map(transaction.history, sorted(expiry.details))):
         transaction.replace_history(row, _without_details(row))
@@ -92,6 +105,18 @@ def _without_renewals(row: HistoryRow) -> HistoryRow:
         overlays = (replace(each, published=kept(each.published)) for each in zone.overlays)
         zones.append(replace(zone, diff=kept(zone.diff), overlays=tuple(overlays)))
     return replace(row, zones=tuple(zones), others=_with_line(row, SIGNATURES_EXPIRED))
+
+
+def _is_empty(row: HistoryRow) -> bool:
+    """Return whether *row*, without its renewals, changes only serials."""
+    for zone in row.zones:
+        in_overlays = any(each.edited or each.published for each in zone.overlays)
+        is_digest_only = all(
+            each.rrtype == ZONEMD and each.before and each.after for each in zone.diff
+        )
+        if not is_digest_only or in_overlays or zone.zone_id_before != zone.zone_id_after:
+            return False
+    return not row.keys and not row.settings and row.others == (SIGNATURES_EXPIRED,)
 
 
 def _without_details(row: HistoryRow) -> HistoryRow:

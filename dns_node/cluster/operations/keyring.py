@@ -3,7 +3,7 @@
 The *voters' key* seals secrets that only voters need, and authenticates backups.  The *members'
 key* seals secrets that learners and edges need too; it is stored in the keyring row, sealed with
 the voters' key.  So the voters' key and the store together open every secret.  The keyring row also
-holds earlier voters' keys, because older backups can't be opened without them.
+holds earlier voters' keys, for older backups and for the DNSSEC keys that await `Reseal`.
 """
 
 from collections.abc import Callable, Mapping
@@ -82,7 +82,7 @@ def renew_keyring(
     fresh: FreshKeys,
     rewrites: Mapping[str, Rewrite] | None = None,
 ) -> PutKeyring:
-    """Return the operation that rotates the cluster keys and re-encrypts every secret.
+    """Return the operation that rotates the cluster keys and re-encrypts *secrets*.
 
     *keys* are the available keys; secrets that none of them opens are lost.  *rewrites* maps secret
     names to functions that return the new plain value, for secrets that should change because a

@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.cluster.operations.conditions import SIGNING as SIGNING
 from dns_node.cluster.operations.conditions import IsInZone
 from dns_node.dns.zone.pool import adds_checks, parse_pool
 from dns_node.dns.zone.pool_choices import POOL, POOLS
@@ -16,10 +17,6 @@ from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ROOT, name_text, parent
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import ANY, DS
-
-SIGNING: Final = "dnssec "
-"""Prefix of two names, each completed by a zone name: the secret that holds the zone's DNSSEC keys,
-and the key-value entry with instructions for signing the zone (`note_keys.signing_key`)."""
 
 CHECKS: Final = "checks"
 """The right to set up health checks, which make the nodes connect to a pool's members."""

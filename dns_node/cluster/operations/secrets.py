@@ -3,10 +3,11 @@
 The history says that a secret has changed but never holds its value, so UNDO can't restore one.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 import msgspec
 
+from dns_node.cluster.operations.conditions import RESEAL_SINCE, renewed_at_once
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.needs import (
     DENIALS_SINCE,
@@ -55,7 +56,7 @@ class PutSecret(LogOperation, frozen=True, tag="secret"):
         return _schema_for_secret(self.name)
 
     def execute(self, draft: Draft) -> None:
-        if not _is_in_force(_keyring(draft), self.sealed):
+        if not is_in_force(_keyring(draft), self.sealed):
             draft.refuse(
                 f"the keys were renewed while the secret {self.name} was written; try again"
             )
@@ -75,8 +76,8 @@ class PutKeyring(LogOperation, frozen=True, tag="keyring"):
 
     *secrets* holds (name, value encrypted with the new keys); the value is None for a secret that
     was lost because no key could decrypt it. The command is refused if the keyring has changed
-    meanwhile, or if a secret would keep an earlier key. The precondition `SecretsAre` keeps it from
-    overwriting a secret that has changed meanwhile.
+    meanwhile, or if one of `renewed_at_once` would keep an earlier key. The precondition
+    `SecretsAre` keeps it from overwriting a secret that has changed meanwhile.
     """
 
     before: Keyring | None
@@ -95,21 +96,47 @@ class PutKeyring(LogOperation, frozen=True, tag="keyring"):
         if _keyring(draft) != self.before:
             draft.refuse("the cluster's keys have changed meanwhile; try again")
             return
-        secrets = dict(draft.snapshot.secrets()) | draft.effects.secrets | dict(self.secrets)
-        if not all(_is_in_force(self.after, each) for each in secrets.values() if each is not None):
+        secrets = dict(renewed_at_once(draft.snapshot)) | draft.effects.secrets | dict(self.secrets)
+        if not all(is_in_force(self.after, each) for each in secrets.values() if each is not None):
             draft.refuse("a secret has changed while the keys were renewed; try again")
             return
         draft.effects.keyring = self.after
-        draft.effects.secrets.update(self.secrets)
         removed = ", ".join(node for node, _ in self.before.stale) if self.before else ""
         is_replaced = self.before is not None and draft.meta.schema >= 8
         why = "replaced" if is_replaced else "created"
         if removed:
             why = f"renewed after the removal of {removed}"
         draft.others.append(f"cluster keys {why}")
-        lost = [name for name, sealed in self.secrets if sealed is None]
-        if lost:
-            draft.others.append(f"secrets lost with their key: {', '.join(lost)}")
+        _put_secrets(draft, self.secrets)
+
+
+class Reseal(LogOperation, frozen=True, tag="reseal"):
+    """Replace those of *secrets* (as in `PutKeyring`) that still have an earlier key; the others
+    have been written meanwhile. It has no effect unless *key* is the id of the voters' key."""
+
+    key: str
+    secrets: tuple[tuple[str, str | None], ...]
+
+    since = RESEAL_SINCE
+    is_alone = True
+
+    def validation_error(self) -> str:
+        is_right = all(_is_secret(*each) for each in self.secrets)
+        keys = {sealing_key_id(sealed) for _, sealed in self.secrets if sealed}
+        return "" if is_right and keys <= {self.key} else "a secret is malformed"
+
+    def execute(self, draft: Draft) -> None:
+        keyring, stored = _keyring(draft), draft.snapshot.secret
+        if keyring is None or keyring.voters != self.key:
+            return
+        old = {n for n, _ in self.secrets if (text := stored(n)) and not is_in_force(keyring, text)}
+        _put_secrets(draft, [each for each in self.secrets if each[0] in old])
+
+
+def _put_secrets(draft: Draft, secrets: Sequence[tuple[str, str | None]]) -> None:
+    draft.effects.secrets.update(secrets)
+    if lost := [name for name, sealed in secrets if sealed is None]:
+        draft.others.append(f"secrets lost with their key: {', '.join(lost)}")
 
 
 class PutAccount(LogOperation, frozen=True, tag="account"):
@@ -206,7 +233,8 @@ def _keyring(draft: Draft) -> Keyring | None:
     return draft.effects.keyring or draft.snapshot.keyring()
 
 
-def _is_in_force(keyring: Keyring | None, sealed: str) -> bool:
+def is_in_force(keyring: Keyring | None, sealed: str) -> bool:
+    """Return whether *sealed* was encrypted with a current key."""
     return keyring is not None and sealing_key_id(sealed) in (keyring.voters, keyring.members)
 
 

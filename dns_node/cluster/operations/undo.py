@@ -485,7 +485,7 @@ def _why_missing(snapshot: StoreSnapshot, revision: int) -> str:
             "node has just made it, try again."
         )
     if revision >= meta.history_horizon:
-        return f"revision {revision} changed only keys; only recent key changes are kept."
+        return f"revision {revision} changed only keys or signatures, and is not kept any more."
     return f"that change is not kept any more; history begins at revision {meta.history_horizon}."
 
 

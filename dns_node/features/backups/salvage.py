@@ -191,7 +191,7 @@ def _describe_other_losses(losses: RowLosses) -> Iterator[str]:
 
 def _trim_history(transaction: WriteTransaction) -> Iterator[str]:
     """Let the history begin after its last gap."""
-    first = max(1, transaction.meta().history_horizon, transaction.key_history().kept_from)
+    first = max(1, transaction.meta().history_horizon, transaction.gapless_from())
     for revision in range(transaction.revision(), first - 1, -1):
         if transaction.history(revision) is None:
             transaction.put_history_horizon(revision + 1)

@@ -34,6 +34,7 @@ class _Saved(msgspec.Struct, frozen=True):
     running_s: float
     latest_ms: int
     marks: list[Mark]
+    examined: dict[str, int] = {}
 
 
 class Ages:
@@ -50,6 +51,8 @@ class Ages:
         downtime_s = min(max(0.0, (now_ms - saved.latest_ms) / 1000), DOWNTIME_S_MAX)
         self._started_s = seconds() - saved.running_s - downtime_s
         self._marks = saved.marks
+        self.examined = saved.examined
+        """The last revision that each search of the history has dealt with."""
         self._latest_ms = max(now_ms, saved.latest_ms)
         """The latest Unix time seen, so that a clock that goes back and forth gains nothing."""
 
@@ -61,6 +64,7 @@ class Ages:
         marks, now_s = self._marks, self._running_s()
         while marks and (marks[-1].index > index or marks[-1].revision > revision):
             marks.pop()  # An earlier store has replaced this one.
+            self.examined.clear()
         if marks and marks[-1].at_s // STEP_S == now_s // STEP_S:
             marks.pop()
         marks.append(Mark(now_s, index, revision))
@@ -78,6 +82,6 @@ class Ages:
                 marks.pop()
             marks.append(mark)
         self._marks, self._latest_ms = marks, max(now_ms, self._latest_ms)
-        octets = msgspec.msgpack.encode(_Saved(now_s, self._latest_ms, marks))
+        octets = msgspec.msgpack.encode(_Saved(now_s, self._latest_ms, marks, self.examined))
         with suppress(OSError):  # An outdated file only delays the expiry.
             write_behind.replace(self._path, zlib.crc32(octets).to_bytes(4) + octets, self._world)

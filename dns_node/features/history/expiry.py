@@ -6,7 +6,8 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, Final
 
-from dns_node.cluster.operations.expiry import ITEMS_MAX, Expire
+from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.expiry import ITEMS_MAX, DropRenewals, Expire
 from dns_node.cluster.replication.replica import Replica
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.snapshot import SourceKey
@@ -34,6 +35,8 @@ from dns_node.store.rows import compose_u64, parse_recorded, parse_u64
 
 SIGNATURES_S: Final = 14 * 86_400
 """Renewed signatures are kept this long, for incremental transfers."""
+FOLLOWED_REVISIONS: Final = 100
+"""The newest revisions are never deleted, because they tell tasks which zones have changed."""
 OUTCOMES_S_MIN: Final = 7 * 86_400
 """Outcomes are kept as long as the history, but at least this long."""
 FILES_EVERY_S: Final = 86_400
@@ -47,11 +50,15 @@ OUTCOMES_MIN, OUTCOMES_PER_STEP = 100, 2000
 """Limits on the outcomes that expire together. Each expiry has an outcome of its own."""
 
 
-def _has_signatures(snapshot: LmdbSnapshot, value: bytes) -> bool:
-    """Return whether the encoded history row *value* still has signatures from the signer."""
+def _is_of_signer(snapshot: LmdbSnapshot, value: bytes) -> bool:
+    """Return whether the encoded history row *value* is an edit by the signer."""
     row = parse_outline(value)
     is_edit = any(zone.zone_id_before == zone.zone_id_after for zone in row.zones)
-    return row.interface == "signer" and is_edit and not has_line(value, SIGNATURES_EXPIRED)
+    return row.interface == "signer" and is_edit
+
+
+def _has_signatures(snapshot: LmdbSnapshot, value: bytes) -> bool:
+    return _is_of_signer(snapshot, value) and not has_line(value, SIGNATURES_EXPIRED)
 
 
 def _is_large(snapshot: LmdbSnapshot, value: bytes) -> bool:
@@ -83,9 +90,11 @@ def _search(
     if after >= last:
         return (), after
     start = compose_u64(max(after + 1, snapshot.meta().history_horizon))
-    found, octets = [], 0
+    found, octets = list[int](), 0
     for key, value in islice(snapshot.rows_of("history", start), ITEMS_MAX):
-        if parse_u64(key) > last or octets > STEP_OCTETS:
+        if parse_u64(key) > last:
+            return tuple(found), last
+        if octets > STEP_OCTETS:
             break
         after, octets = parse_u64(key), octets + len(value)
         if is_due(snapshot, value):
@@ -119,6 +128,15 @@ async def _find_unused_files(snapshot: LmdbReader, reactor: Any) -> tuple[Source
     return tuple(found)
 
 
+async def maintain(api: NodeApi, operation: Operation) -> bool:
+    """Propose *operation*, and return whether it is known to be done. Raises StoreError."""
+    answer = await api.store.change(Actor.of_node("upkeep", api.node_id), Edits((operation,)))
+    # An unknown outcome indicates a cluster problem, which raises its own alarms.
+    if isinstance(answer, Refused):
+        raise StoreError(refusal_text(answer))
+    return isinstance(answer, Done)
+
+
 class HistoryExpirer:
     """Measures ages on every node, and proposes `Expire` on the leader."""
 
@@ -126,8 +144,6 @@ class HistoryExpirer:
         self._api, self._read_ms = api, replica.progress.clocks.read_ms
         self._seconds, self._files_due_s = seconds, seconds()
         self._ages = Ages(api.world, Path(data_dir), seconds, self._read_ms())
-        self._examined = 0, 0
-        """The last revisions that were examined for signatures and for their size."""
         replica.applied.add_listener(self._ages.note)
 
     @on(NodeEvent.STOP)
@@ -136,32 +152,47 @@ class HistoryExpirer:
         """Save the ages for the next start."""
         self._ages.save(self._read_ms())
 
-    def _forget(self) -> None:
-        self._examined = 0, 0
+    async def make_room(self, *, is_too_large: bool) -> bool:
+        """Delete a batch of the oldest renewals, and return whether there may be more. The newest
+        revisions only lose their signatures, and only if the history *is_too_large*."""
+        with self._api.store.snapshot() as snapshot:
+            if snapshot.meta().schema < DropRenewals.since:
+                return False
+            kind: type[Expire] = DropRenewals
+            newest, name = snapshot.revision(), "renewals"
+            last = newest - FOLLOWED_REVISIONS
+            after = max(self._ages.examined.get(name, 0), snapshot.renewals_horizon() - 1)
+            found, reached = _search(snapshot, after, last, _is_of_signer)
+            if not found and reached >= last and is_too_large:
+                self._ages.examined[name] = reached
+                last, kind, name = newest, Expire, "signatures"
+                after = max(self._ages.examined.get(name, 0), reached)
+                found, reached = _search(snapshot, after, last, _has_signatures)
+        if not found or await maintain(self._api, kind(found)):
+            self._ages.examined[name] = reached
+        return bool(found) or reached < last
 
-    @task("expiring old changes", interval_s=10.0, is_leader_only=True, on_step_down=_forget)
+    @task("expiring old changes", interval_s=10.0, is_leader_only=True)
     async def expire(self) -> bool:
         """Expire one batch, and return whether there may be more."""
         age_s, older_than = self._api.settings.history.age_max_h * 3600, self._ages.older_than
+        examined = self._ages.examined
+        before = examined.get("signatures", 0), examined.get("details", 0)
         with self._api.store.snapshot() as snapshot:
             if snapshot.meta().schema < Expire.since:
                 return False
             last = older_than(min(age_s, SIGNATURES_S)).revision
-            signatures, signed = _search(snapshot, self._examined[0], last, _has_signatures)
+            signatures, signed = _search(snapshot, before[0], last, _has_signatures)
             # A renewal is measured only once it has lost its signatures.
-            last = min(older_than(age_s).revision, self._examined[0])
-            details, measured = _search(snapshot, self._examined[1], last, _is_large)
+            last = min(older_than(age_s).revision, before[0])
+            details, measured = _search(snapshot, before[1], last, _is_large)
             index = _outcomes_index(snapshot, older_than(max(age_s, OUTCOMES_S_MIN)).index)
             seeks_files = not details and self._seconds() >= self._files_due_s
             files = await _find_unused_files(snapshot, self._api.reactor) if seeks_files else ()
-        if signatures or details or index or files:
-            edits = Edits((Expire(signatures, details, index, files),))
-            answer = await self._api.store.change(Actor.of_node("upkeep", self._api.node_id), edits)
-            if isinstance(answer, Refused):
-                raise StoreError(refusal_text(answer))
-            if not isinstance(answer, Done):
-                return False  # The cluster has a problem, which raises its own alarms.
+        is_due = signatures or details or index or files
+        if is_due and not await maintain(self._api, Expire(signatures, details, index, files)):
+            return False
         if details or seeks_files:
             self._files_due_s = self._seconds() + (0 if details or files else FILES_EVERY_S)
-        before, self._examined = self._examined, (signed, measured)
-        return bool(index or files) or self._examined != before
+        examined.update(signatures=signed, details=measured)
+        return bool(index or files) or (signed, measured) != before

@@ -1,18 +1,17 @@
 """The leader's background task that deletes old history, expired join tokens and abandoned stages
 (partial uploads of large changes)."""
 
+import sys
 from collections.abc import Callable, Iterable
 from typing import Final
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.members import NEWEST_KEPT, Trim
 from dns_node.config.schema import History
-from dns_node.diagnostics.errors import StoreError
-from dns_node.service.alarms import refusal_text
+from dns_node.features.history.expiry import HistoryExpirer, maintain
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Refused
-from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
+from dns_node.store.history import parse_outline
 from dns_node.store.key_history import SHARE
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import StageHeader
@@ -24,6 +23,7 @@ REVISIONS_KEPT: Final = 1000
 """Number of recent revisions kept regardless of age (size permitting), in case a clock is wrong."""
 ROWS_PER_STEP: Final = 500
 """Maximum number of history rows examined per step, which must fit between Raft heartbeats."""
+OCTETS_PER_STEP: Final = 8 << 20
 FUTURE_MS_MAX: Final = 3_600_000
 """A row dated further in the future than this is assumed to come from a wrong clock."""
 SIZES_PER_STEP: Final = 5000
@@ -77,6 +77,12 @@ class StageWatch:
         return [name for (name, _), at_s in self._since_s.items() if now_s - at_s > STAGE_S]
 
 
+def _find_within(snapshot: LmdbReader, octets_max: int, rows_max: int) -> int:
+    return snapshot.find_history_within(
+        (octets_max - octets_max // SHARE, rows_max), SIZES_PER_STEP
+    )
+
+
 def find_trim(
     snapshot: LmdbReader,
     limits: History,
@@ -89,14 +95,18 @@ def find_trim(
     meta = snapshot.meta()
     first, last = max(meta.history_horizon, 1), meta.revision
 
+    octets = 0
+
     def at_ms_of(revision: int) -> int | None:
-        row = snapshot.history(revision)
-        return None if row is None else row.at_ms
+        nonlocal octets
+        if (value := snapshot.stored_history(revision)) is None:
+            return None
+        is_enough, octets = octets > OCTETS_PER_STEP, octets + len(value)
+        return now_ms if is_enough else parse_outline(value).at_ms
 
     kept_from = find_kept_from(at_ms_of, first, last, now_ms - limits.age_max_h * 3_600_000, now_ms)
     kept_from = min(kept_from, last + 1 - REVISIONS_KEPT)
-    within = size_octets_max - size_octets_max // SHARE, limits.rows_max
-    kept_from = max(kept_from, snapshot.find_history_within(within, SIZES_PER_STEP))
+    kept_from = max(kept_from, _find_within(snapshot, size_octets_max, limits.rows_max))
     kept_from = max(first, min(kept_from, last + 1 - NEWEST_KEPT))
     tokens = tuple(token for token, row in snapshot.tokens() if 0 < row.expires_at_ms <= now_ms)
     stages = tuple(abandoned)
@@ -106,10 +116,17 @@ def find_trim(
 
 
 class HistoryTrimmer:
-    """Keeps the history within the limits of the settings and of the disk."""
+    """Keeps the history within the limits of the settings and of the disk. Renewals of signatures
+    go before any other change."""
 
-    def __init__(self, seconds: Callable[[], float], api: NodeApi, member: LocalMember):
-        self._seconds, self._api, self._member = seconds, api, member
+    def __init__(
+        self,
+        seconds: Callable[[], float],
+        api: NodeApi,
+        member: LocalMember,
+        expirer: HistoryExpirer,
+    ):
+        self._seconds, self._api, self._member, self._expirer = seconds, api, member, expirer
         self._stages = StageWatch()
 
     @task("looking for old history", interval_s=10.0)
@@ -124,11 +141,13 @@ class HistoryTrimmer:
         """Delete a batch of the history beyond the limits, and return whether it was a full one."""
         if not self._member.log.is_formed() or (operation := self._find_trim()) is None:
             return False
-        before, actor = self._horizon(), Actor.of_node("upkeep", self._api.node_id)
-        answer = await self._api.store.change(actor, Edits((operation,)))
-        # An unknown outcome indicates a cluster problem, which raises its own alarms.
-        if isinstance(answer, Refused):
-            raise StoreError(refusal_text(answer))
+        before, limits, size_max = self._horizon(), self._api.settings.history, self._octets_max()
+        with self._api.store.snapshot() as snapshot:
+            is_too_large = _find_within(snapshot, size_max, sys.maxsize) > before
+            is_full = _find_within(snapshot, size_max, limits.rows_max) > before
+        if is_full and await self._expirer.make_room(is_too_large=is_too_large):
+            return True
+        await maintain(self._api, operation)
         return self._horizon() - before >= ROWS_PER_STEP
 
     def _horizon(self) -> int:

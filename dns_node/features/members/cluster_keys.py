@@ -1,7 +1,7 @@
 """Background task that creates the first cluster keys and renews them after a member is removed.
 
-The replicated keyring row records the pending work, and a renewal is a single command, so a new
-leader continues where the old one stopped.
+The keyring row and the secrets themselves show the pending work, so a new leader continues where
+the old one stopped.
 """
 
 import logging
@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from random import Random
 
 from dns_node.cluster.members.key_exchange import KeyExchange
-from dns_node.cluster.operations.keyring import Rewrite, key_for, open_keyring, was_voter_removed
+from dns_node.cluster.operations.keyring import Rewrite, key_for, was_voter_removed
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.members.key_renewal import KeyRenewal
 from dns_node.service.changes.replicated_store import ReplicatedStore
@@ -50,7 +50,7 @@ class ClusterKeyManager:
     ):
         self._node, self._store = node, store
         self._exchange, self._is_leading = exchange, is_leading
-        self._renewal = KeyRenewal(rng, store, exchange, rewrites)
+        self.renewal = KeyRenewal(rng, store, exchange, rewrites)
         self._renewable = set(rewrites)
         self._failed_fetches = 0
         self.alarm = ""
@@ -82,10 +82,7 @@ class ClusterKeyManager:
             if not self._exchange.file.was_missing:
                 _log.info("this node lacked the cluster key %s, and has it now", wanted)
         self.alarm, self._failed_fetches = "", 0
-        if keyring.members not in self._exchange.keys:
-            opened = open_keyring(keyring, self._exchange.keys)
-            assert opened is not None, "the voters' key is here"
-            await self._exchange.keep(opened[keyring.members])
+        await self._exchange.keep()
         if keyring.stale and is_deciding:
             return await self._renew(keyring)
         return True
@@ -100,7 +97,7 @@ class ClusterKeyManager:
     async def _renew(self, keyring: Keyring | None) -> bool:
         has_key = keyring is not None and keyring.voters in self._exchange.keys
         is_new = keyring is None or not has_key or was_voter_removed(keyring)
-        prepared = await self._renewal.prepare(keyring, has_new_voters_key=is_new)
+        prepared = await self.renewal.prepare(keyring, has_new_voters_key=is_new)
         if prepared is None:
             self._log_once(
                 "the cluster keys are renewed once a majority of the voters is connected"

@@ -8,9 +8,12 @@ from msgspec import structs
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.conditions import Precondition, SecretsAre
+from dns_node.cluster.operations.keyring import open_keyring
 from dns_node.cluster.operations.members import DropTokens
+from dns_node.cluster.operations.needs import SIGNING
+from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.secrets import PutKeyring
-from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.stored_messages import Reason
@@ -22,9 +25,11 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import options_of
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
 from dns_node.service.requests.request import Edits
 from dns_node.service.shell_commands import export_command
+from dns_node.service.slices import Slices
+from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import Keyring
 
 _PREVIEW = Message.note(
@@ -66,9 +71,10 @@ class KeyRotation:
         rewrites = cookie_secrets.rewrites(store.now_ms, rng=self._api.rng)
         renewal = KeyRenewal(self._api.rng, store, self._member.keys, rewrites)
         notes: tuple[Message, ...] = ()
+        total = 0
 
         async def plan() -> Edits | Answer:
-            nonlocal notes
+            nonlocal notes, total
             keyring = await self._read_keyring(is_forced=options_of(call).is_forced)
             if isinstance(keyring, Refused):
                 return keyring
@@ -76,15 +82,39 @@ class KeyRotation:
                 has_key = keyring.voters in self._member.keys.keys
                 notes = (_PREVIEW,) if has_key else (_PREVIEW, _LOSS_PREVIEW)
                 return Done(store.shared_snapshot().revision(), has_changed=True)
+            kinds, lost = await store.plan(call.actor.name, self._survey)
             if isinstance(prepared := await self._prepare(renewal, keyring), Refused):
                 return prepared
             change, conditions = prepared
-            notes = tuple(self._describe(change))
+            notes, total = tuple(self._describe(change, kinds, lost)), kinds[SIGNING.strip()]
             # Join tokens are derived from the voters' key.
             return Edits((change, DropTokens()), conditions)
 
         answer = await store.change_as_planned(call.actor, (), plan, options_of(call))
-        return structs.replace(answer, notes=notes) if isinstance(answer, Done) else answer
+        if not isinstance(answer, Done):
+            return answer
+        done, slices = 0, Slices(self._api.reactor)
+        try:
+            while not options_of(call).is_dry_run and (count := await renewal.reseal(call.actor)):
+                done += count
+                call.progress(done, max(done, total))
+                await slices.rest()
+        except StoreError as error:
+            return Unknown(store.new_id(), f"the old key may still open DNSSEC keys ({error})")
+        return structs.replace(answer, notes=notes)
+
+    def _survey(self, snapshot: LmdbReader) -> tuple[Counter[str], list[str]]:
+        """Return the number of readable secrets of each kind, and the names of the others."""
+        keyring, keys = snapshot.keyring(), self._member.keys.keys
+        keys = keys | ((keyring and open_keyring(keyring, keys)) or {})
+        kinds, lost = Counter[str](), []
+        for key, sealed in snapshot.rows_of("secrets", b"s", b"s"):
+            name = key[1:].decode()
+            if unseal(sealed.decode(), name, keys) is None:
+                lost.append(name)
+            elif name != cookie_secrets.NAME:
+                kinds[name.partition(" ")[0]] += 1
+        return kinds, lost
 
     async def _read_keyring(self, *, is_forced: bool) -> Keyring | Refused:
         await self._api.store.begin()
@@ -110,7 +140,9 @@ class KeyRotation:
             return Refused(Code.UNAVAILABLE, error.problems)
         return prepared or Refused.because(Code.UNAVAILABLE, _NO_MAJORITY)
 
-    def _describe(self, change: PutKeyring) -> Iterator[Message]:
+    def _describe(
+        self, change: PutKeyring, kinds: Counter[str], lost: list[str]
+    ) -> Iterator[Message]:
         """Yield what the rotation *change* does, and what it leaves to the operator."""
         with self._api.store.snapshot() as snapshot:
             has_tokens, members = any(snapshot.tokens()), snapshot.members()
@@ -129,17 +161,12 @@ class KeyRotation:
                     ),
                     node=member.node,
                 )
-        if lost := [name for name, sealed in change.secrets if sealed is None]:
+        if lost:
             yield Message.warning(
                 "secrets_lost",
                 "unreadable secrets were deleted: {secrets:public}",
                 secrets=", ".join(lost),
             )
-        kinds = Counter(
-            name.partition(" ")[0]
-            for name, sealed in change.secrets
-            if sealed is not None and name != cookie_secrets.NAME
-        )
         if kinds:
             counts = ", ".join(f"{count} {kind}" for kind, count in kinds.items())
             yield Message.note(

@@ -18,7 +18,7 @@ from dns_node.service.alarms import (
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer
-from dns_node.service.requests.request import Options
+from dns_node.service.requests.request import Actor, Options
 from dns_node.service.scheduler import Scheduler, task
 
 _log = logging.getLogger("dns_node.protection")
@@ -86,6 +86,12 @@ class Protection:
         if self._member.log.is_formed():
             self._is_settled = False
             self._is_settled = await self._keys.step() and await self._keeper.step()
+
+    @task("encrypting DNSSEC keys again", interval_s=10.0, is_leader_only=True)
+    async def reseal(self) -> bool:
+        """Give a batch of DNSSEC keys the new voters' key, and return whether there may be more."""
+        actor = Actor.of_node("keys", self._api.node_id)
+        return self._is_settled and await self._keys.renewal.reseal(actor) > 0
 
     @alarm_check(may_begin=has_work)
     def problems(self) -> dict[Subject, str]:

@@ -16,12 +16,18 @@ from dns_node.cluster.operations.command import (
     compose_entry,
     parse_entry,
 )
-from dns_node.cluster.operations.expiry import Expire
+from dns_node.cluster.operations.expiry import DropRenewals, Expire
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.members import DropMember, FormCluster, PutMember, PutToken, Trim
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.sealing import key_id, seal
-from dns_node.cluster.operations.secrets import NoteExport, PutAccount, PutKeyring, PutSecret
+from dns_node.cluster.operations.secrets import (
+    NoteExport,
+    PutAccount,
+    PutKeyring,
+    PutSecret,
+    Reseal,
+)
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.staging import PublishRows, RunStaged, StageRows, StageSlice
 from dns_node.cluster.operations.zone_files import Import
@@ -81,6 +87,8 @@ OPERATION = st.one_of(
     st.builds(PutAccount, TEXT, st.none() | ACCOUNT),
     st.builds(PutKeyring, st.one_of(st.none(), RING), RING, SECRETS),
     st.builds(NoteExport, TEXT),
+    st.builds(Reseal, TEXT, SECRETS),
+    st.builds(DropRenewals, st.tuples(st.integers(-1, 9))),
     st.builds(Expire, *[st.tuples(st.integers(-1, 9))] * 2, st.integers(-1, 9)),
     st.builds(StageSlice, STAGE, NUMBER, OCTETS),
     st.builds(RunStaged, STAGE, NUMBER, OCTETS),

@@ -64,7 +64,7 @@ def test_trimming_goes_on_while_a_backlog_remains(tmp_path):
         node.machine.apply([(index, 1, entry) for index, entry in enumerate(entries, first)])
         node.replica.progress.now_ms = lambda: NOW_MS + 9 * YEAR_MS
         member = SimpleNamespace(log=SimpleNamespace(is_formed=lambda: True))
-        trimmer = HistoryTrimmer(float, node, member)
+        trimmer = HistoryTrimmer(float, node, member, expirer=None)
         assert [asyncio.run(trimmer.trim()) for _ in range(2)] == [True, False]
 
 

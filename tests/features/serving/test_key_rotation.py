@@ -14,6 +14,7 @@ from dns_node.cluster.operations.keyring import open_keyring, voters_keys
 from dns_node.cluster.operations.members import PutMember
 from dns_node.cluster.operations.sealing import seal, unseal
 from dns_node.cluster.operations.secrets import PutKeyring, PutSecret
+from dns_node.features.members.key_renewal import RESEALED_AT_ONCE
 from dns_node.service.actions.replies import DONE, REFUSED, UNKNOWN
 from dns_node.store.rows import Member
 from dns_node.wire.names import parse_name
@@ -109,11 +110,21 @@ def test_every_secret_keeps_its_value_and_the_old_keys_open_none(node):
     assert signs_new_records(node)
 
 
+def test_the_answer_comes_only_after_the_last_batch_of_zone_keys(node):
+    node.put(*(secret(f"dnssec z{number}.", b"keys") for number in range(2 * RESEALED_AT_ONCE)))
+    before, first = node.opened(), len(node.replica.commands)
+    node.do("ROTATE-KEY")
+    assert node.opened() == before and set(node.opened(KEYS).values()) == {None}
+    sizes = [len(each.operations[0].secrets) for each in node.replica.commands[first:]]
+    assert max(sizes) == RESEALED_AT_ONCE
+
+
 def test_the_log_has_neither_the_new_keys_nor_another_copy_of_the_old_secrets(node):
     with node.store.snapshot() as snapshot:
         old = [text.encode() for _, text in snapshot.secrets()]
+    first = len(node.replica.commands)
     node.do("ROTATE-KEY")
-    logged = compose_command(node.replica.commands[-1])
+    logged = b"".join(map(compose_command, node.replica.commands[first:]))
     new = [key for name, key in node.store.keys().items() if name not in KEYS]
     forms = [form for key in new for form in (key, key.hex().encode(), base64.b64encode(key))]
     assert len(new) == 2 and not any(each in logged for each in (*old, *forms))
