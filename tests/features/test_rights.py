@@ -133,7 +133,6 @@ REFUSED = {
     "PUT /v1/zones/{zone}/check/acknowledged/{id}": Case([READ, UPDATE]),
     "DELETE /v1/zones/{zone}/check/acknowledged/{id}": Case([READ, UPDATE]),
     "GET /v1/zones/{zone}/dnssec": Case([READ]),
-    "GET /v1/dnssec": Case([READ]),
     "PUT /v1/zones/{zone}/suspension": Case([APEX]),
     "DELETE /v1/zones/{zone}/suspension": Case([APEX]),
     "PUT /v1/zones/{zone}/lowered-ttls": Case([READ, UPDATE, APEX], {}),
@@ -237,6 +236,7 @@ REFUSED = {
 FILTERED = {
     "GET /v1/zones": Case([READ]),
     "GET /v1/records": Case([READ]),
+    "GET /v1/dnssec": Case([READ]),
     "GET /v1/history": Case([READ]),
     "GET /v1/deleted-zones": Case([READ]),
     "GET /v1/pools": Case([READ]),

@@ -36,7 +36,7 @@ from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings, StepFi
 from dns_node.features.dnssec.validity_faults import describe_wrong_ds
 from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.service.access.rules import Need
-from dns_node.service.actions.action import action
+from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions, Limit
@@ -244,7 +244,7 @@ class SigningActions:
         except InputError as error:
             raise ActionError.of(Code.NOT_FOUND, str(error)) from error
 
-    @action("GET /v1/dnssec", SignedZones, right=in_some_zone("read"), query=SignedZonesQuery)
+    @action("GET /v1/dnssec", SignedZones, right=Access.FILTERED, query=SignedZonesQuery)
     async def list_signing(self, call: Call[SignedZonesQuery]) -> SignedZones:
         """List whether the zones that the account may read are signed, and their DS records."""
         query, store, found = call.query, call.api.store, dict[str, Signing]()
