@@ -9,10 +9,12 @@ import pytest
 from dns_node.cluster.members.key_exchange import KEPT_MAX
 from dns_node.cluster.operations.command import Rejected
 from dns_node.cluster.operations.conditions import RESEAL_SINCE
+from dns_node.cluster.operations.members import DropMember, PutMember
 from dns_node.cluster.operations.sealing import seal, unseal
 from dns_node.cluster.operations.secrets import PutSecret, Reseal
 from dns_node.features.members.key_renewal import RESEALED_AT_ONCE
 from dns_node.service.requests.request import Actor
+from dns_node.store.rows import Member
 from tests.features.members.test_cluster_keys import remove, ring
 from tests.service.key_cluster import Cluster
 from tests.work import count_calls
@@ -83,10 +85,13 @@ def test_a_new_voter_reads_all_zone_keys_and_finishes_the_work_as_leader(cluster
 
 def test_zone_keys_stay_readable_through_many_renewals_without_a_batch(cluster):
     remove(cluster, "2")
-    for _ in range(KEPT_MAX + 1):
-        cluster.step(1)
-        cluster.set_role("4", "edge")
-        remove(cluster, "4")
+    for number in range(KEPT_MAX + 1):
+        cluster.do(
+            PutMember(Member(f"e{number}", f"key {number}", "edge", f"192.0.2.1:{number + 1}"))
+        )
+        cluster.do(DropMember(f"e{number}"))
+        assert ring(cluster).stale
+        cluster.step()
     assert opened(cluster, cluster.nodes["1"].exchange.keys) == [b"keys"] * MANY
 
 
