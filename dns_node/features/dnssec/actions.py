@@ -23,10 +23,10 @@ from dns_node.dns.dnssec.signing import (
     SigningKey,
     read_key,
 )
+from dns_node.features.dnssec.bulk_signing import BulkSigning, match_zones
 from dns_node.features.dnssec.commands import KEY_ORDERS, change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.features.dnssec.key_schedule import ScheduledRollover
-from dns_node.features.dnssec.many_zones import BulkSigning, match_zones
 from dns_node.features.dnssec.signing_state import (
     SigningState,
     describe_signing,

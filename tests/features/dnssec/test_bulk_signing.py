@@ -9,7 +9,7 @@ from dns_node.cluster.operations.zones import PutSigned
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.dnssec.actions import SigningActions, SigningOrder
-from dns_node.features.dnssec.many_zones import ZONES_AT_ONCE
+from dns_node.features.dnssec.bulk_signing import ZONES_AT_ONCE
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import ChangeOptions
 from dns_node.service.actions.replies import REFUSED
