@@ -116,10 +116,12 @@ class ChangedZones:
     def _read_history(self, snapshot: LmdbSnapshot) -> None:
         meta = snapshot.meta()
         self._latest = meta.revision
-        if not max(meta.history_horizon - 1, 0) <= self.revision <= meta.revision:
+        if self.revision == meta.revision:
+            return
+        first = max(meta.history_horizon, snapshot.gapless_from(), 1)
+        if not first - 1 <= self.revision < meta.revision:
             self.compare_all()
             self.revision = meta.revision
-        if self.revision == meta.revision:
             return
         octets, rows = 0, snapshot.rows_of("history", compose_u64(self.revision + 1))
         for number, (_, value) in enumerate(rows, 1):

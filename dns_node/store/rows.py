@@ -263,7 +263,7 @@ class StoreSnapshot(ZoneSnapshot, Protocol):
         secret."""
         ...
 
-    def secrets(self) -> Iterable[tuple[str, str]]:
+    def secrets(self, prefix: str = "", skipped: str = "") -> Iterable[tuple[str, str]]:
         """Return (name, sealed text) of all secrets, ordered by name."""
         ...
 

@@ -265,7 +265,7 @@ class SecretIs(Condition, frozen=True, tag="secret"):
 def renewed_at_once(snapshot: StoreSnapshot) -> Iterable[tuple[str, str]]:
     """Return the secrets that `PutKeyring` must not leave with an earlier key."""
     skipped = SIGNING if snapshot.meta().schema >= RESEAL_SINCE else ""
-    return snapshot.secrets("", skipped)  # type: ignore[call-arg]
+    return snapshot.secrets("", skipped)
 
 
 class SecretsAre(Condition, frozen=True, tag="secrets"):

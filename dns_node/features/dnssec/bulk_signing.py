@@ -86,7 +86,7 @@ class BulkSigning:
         plan = partial(self._plan, keys=store.keys(), now=store.signing_time())
         try:
             if not self._options.is_dry_run:
-                return await change_zones(api, api.clock.monotonic, zones, plan)
+                return await change_zones(api, api.clock.monotonic, zones, plan, self._call.actor)
             await store.plan(self._call.actor.name, lambda found: [plan(found, z) for z in zones])
         except StoreError as error:
             return dict.fromkeys(zones, error)
@@ -103,8 +103,7 @@ class BulkSigning:
         if self._options.is_dry_run:
             return None
         edits = plan_signing(snapshot, apex, self._wish, keys, now, self._call.api.rng)
-        reason = self._options.reason or f"signed by order of {self._call.actor}"
-        return edits and replace(edits, reason=reason)
+        return edits and replace(edits, reason=self._options.reason or "signed with other zones")
 
     def _why_skipped(self, snapshot: LmdbReader, apex: WireName, now_ms: int) -> str:
         if (header := snapshot.zone(apex)) is None:

@@ -135,12 +135,16 @@ class ZoneQueue:
 
 
 async def change_zones(
-    api: NodeApi, seconds: Callable[[], float], apexes: Sequence[WireName], plan: ZonePlan
+    api: NodeApi,
+    seconds: Callable[[], float],
+    apexes: Sequence[WireName],
+    plan: ZonePlan,
+    actor: Actor | None = None,
 ) -> Outcomes:
     """Apply the edits that *plan* returns for as many of *apexes* as fit into one change, and at
     least for the first. A refused change is split until the zone at fault is found. Raises
-    StoreError if the cluster has no leader."""
-    store, actor = api.store, Actor.of_node("signer", api.node_id)
+    StoreError if the cluster has no leader. The default *actor* is the signer."""
+    store, actor = api.store, actor or Actor.of_node("signer", api.node_id)
     outcomes: Outcomes = {}
 
     def work(snapshot: LmdbReader) -> Edits | Done:
@@ -155,8 +159,8 @@ async def change_zones(
         await store.catch_up()
         if len(tried := list(outcomes or apexes)) == 1:
             return {tried[0]: error}
-        first = await change_zones(api, seconds, tried[: len(tried) // 2], plan)
-        return first | await change_zones(api, seconds, tried[len(tried) // 2 :], plan)
+        first = await change_zones(api, seconds, tried[: len(tried) // 2], plan, actor)
+        return first | await change_zones(api, seconds, tried[len(tried) // 2 :], plan, actor)
     return outcomes
 
 

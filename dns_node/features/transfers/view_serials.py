@@ -14,9 +14,10 @@ from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
+from dns_node.service.requests.view_zones import search_view_zones
 from dns_node.service.scheduler import task
 from dns_node.service.signing.zone_signing import next_soa
-from dns_node.service.slices import Slices
+from dns_node.service.slices import Slices, in_slices
 from dns_node.store.history import parse_history, parse_outline
 from dns_node.store.reader import LmdbReader
 from dns_node.transfers.client_views import INTERFACE, find_clients, has_views, moves_clients
@@ -59,7 +60,8 @@ class ViewSerials:
             is_local = has_moved and (is_in_file(before, VIEWS) or is_in_file(settings, VIEWS))
             with self._api.store.snapshot() as snapshot:
                 slices = Slices(self._api.reactor)
-                apexes = await _zones_with_views(snapshot, slices)
+                zones = in_slices(search_view_zones(snapshot), self._api.reactor)
+                apexes = {apex async for apex, header in zones if has_views(header)}
                 if self._pending is None and not is_local:
                     apexes = await _unchanged_since_move(snapshot, apexes, slices)
             self._pending = sorted(apexes)
@@ -85,15 +87,6 @@ class ViewSerials:
         answer = await self._api.store.change(Actor.of_node(INTERFACE, self._api.node_id), edits)
         if not isinstance(answer, Done):
             raise StoreError(refusal_text(answer))
-
-
-async def _zones_with_views(snapshot: LmdbReader, slices: Slices) -> set[WireName]:
-    apexes = set()
-    for apex, header in snapshot.zones():
-        await slices.rest()
-        if has_views(header):
-            apexes.add(apex)
-    return apexes
 
 
 async def _unchanged_since_move(

@@ -125,8 +125,9 @@ class Notifier:
             self._follow_views(snapshot)
             if self._changes.revision < 0:
                 meta = snapshot.meta()
-                since = max(meta.revision - REVISIONS_AT_ONCE, meta.history_horizon - 1, 0)
-                for apex in ChangedZones(revision=since).next_zones(snapshot, RECENT_ZONES_MAX):
+                first = max(meta.history_horizon, snapshot.gapless_from(), 1)
+                recent = ChangedZones(revision=max(meta.revision - REVISIONS_AT_ONCE, first - 1))
+                for apex in recent.next_zones(snapshot, RECENT_ZONES_MAX):
                     self._look_at(snapshot, apex, "comparison")
             for apex, is_changed in self._changes.next_zones(snapshot).items():
                 self._look_at(snapshot, apex, "change" if is_changed else "comparison")
