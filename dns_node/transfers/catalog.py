@@ -1,11 +1,11 @@
 """Catalog zones (RFC 9432): lists of zones in the form of a zone."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from hashlib import sha256
 from typing import Final
 
-from dns_node.wire.names import ROOT, labels, parent
+from dns_node.wire.names import ROOT, parent
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import PTR, TXT
 
@@ -14,6 +14,7 @@ ZONES: Final = b"\x05zones"
 COO: Final = b"\x03coo"
 VERSION_2: Final = b"\x012"
 LABEL_DIGITS: Final = 32
+TWICE: Final = "it lists a zone twice"
 
 
 class CatalogError(ValueError):
@@ -31,34 +32,46 @@ class Member:
 
 Catalogs = Mapping[WireName, Mapping[WireName, Member]]
 """The members of each catalog, by their zones."""
+ReadNode = Callable[[WireName], Node | None]
 
 
 def read_members(
     catalog: WireName, nodes: Iterable[tuple[WireName, Node]]
 ) -> dict[WireName, Member]:
     """Return the zones that the *catalog* with these *nodes* lists; raises CatalogError."""
-    version: RRset | None = None
-    owners: dict[WireName, WireName] = {}
-    properties: dict[WireName, RRset] = {}
-    zones = ZONES + catalog
-    for owner, node in nodes:
-        if owner == VERSION + catalog:
-            version = node.get(TXT)
-        elif PTR not in node or owner == catalog:
-            continue
-        elif parent(owner) == zones:
-            if owners.setdefault(_only_name(node[PTR], "a member"), owner) != owner:
-                raise CatalogError("it lists a zone twice")
-        elif owner.startswith(COO):
-            properties[parent(owner)] = node[PTR]
+    by_owner, members = dict(nodes), dict[WireName, Member]()
+    for label in dict.fromkeys(member_label(catalog, owner) for owner in by_owner):
+        if found := label and read_member(catalog, label, by_owner.get):
+            if found[0] in members:
+                raise CatalogError(TWICE)
+            members[found[0]] = found[1]
+    check_version(catalog, by_owner.get)
+    return members
+
+
+def check_version(catalog: WireName, read: ReadNode) -> None:
+    """Raise CatalogError unless the *catalog* has the supported schema version."""
+    version = (read(VERSION + catalog) or {}).get(TXT)
     if version is None or version.rdatas != (VERSION_2,):
         raise CatalogError("it does not declare schema version 2")
-    members = {}
-    for zone, owner in owners.items():
-        coo = _only_name(properties[owner], "a coo property") if owner in properties else None
-        if zone not in (catalog, ROOT):
-            members[zone] = Member(labels(owner)[0], coo)
-    return members
+
+
+def member_label(catalog: WireName, owner: WireName) -> bytes:
+    """Return the label of the member that the name *owner* in *catalog* describes, or b''."""
+    for name in (owner, owner.removeprefix(COO)):
+        if name != ROOT and parent(name) == ZONES + catalog:
+            return name[1 : 1 + name[0]]
+    return b""
+
+
+def read_member(catalog: WireName, label: bytes, read: ReadNode) -> tuple[WireName, Member] | None:
+    """Return the zone that *catalog* lists under *label*, if any; raises CatalogError."""
+    owner = bytes((len(label),)) + label + ZONES + catalog
+    if (pointer := (read(owner) or {}).get(PTR)) is None:
+        return None
+    zone, coo = _only_name(pointer, "a member"), (read(COO + owner) or {}).get(PTR)
+    member = Member(label, None if coo is None else _only_name(coo, "a coo property"))
+    return None if zone in (catalog, ROOT) else (zone, member)
 
 
 def _only_name(rrset: RRset, what: str) -> WireName:

@@ -6,7 +6,9 @@ else.
 """
 
 import ssl
+import threading
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import chain
@@ -77,6 +79,32 @@ class TransferLimits:
     records: int = 50_000_000
 
 
+class IdleStreams:
+    """Connections that can take another request. With a new connection for each of many zones, the
+    machine would run out of ports. Any thread may use this object."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._streams: dict[Primary, list[Stream]] = {}
+
+    def take(self, primary: Primary) -> Stream | None:
+        """Remove and return a connection to *primary*, if there is one."""
+        with self._lock:
+            return self._streams[primary].pop() if self._streams.get(primary) else None
+
+    def keep(self, primary: Primary, stream: Stream) -> None:
+        """Keep *stream* until it is taken or closed."""
+        with self._lock:
+            self._streams.setdefault(primary, []).append(stream)
+
+    def close(self) -> None:
+        """Close the connections that are idle now."""
+        with self._lock:
+            streams, self._streams = self._streams, {}
+        for stream in chain.from_iterable(streams.values()):
+            stream.close()
+
+
 def fetch_soa(
     apex: WireName,
     primary: Primary,
@@ -84,6 +112,7 @@ def fetch_soa(
     limits: TransferLimits = TransferLimits(),  # noqa: B008 (it is immutable)
     *,
     world: World,
+    idle: IdleStreams | None = None,
 ) -> SoaReply:
     """Query *primary* for the SOA record of the zone at *apex*. Raises TransferError if the query
     fails or the reply has no such record."""
@@ -91,9 +120,9 @@ def fetch_soa(
     edns = Edns(UDP_SIZE_OCTETS, 0, False, {EXPIRE: b""})
     try:
         try:
-            connection = _connect(primary, replace(query, edns=edns), key, limits, world)
+            connection = _connect(primary, replace(query, edns=edns), key, limits, world, idle)
         except _NotUnderstood:
-            connection = _connect(primary, query, key, limits, world)
+            connection = _connect(primary, query, key, limits, world, idle)
         with connection:
             connection.check_last_signature()
     except (WireError, OSError, ValueError) as error:
@@ -115,6 +144,7 @@ def transfer(
     limits: TransferLimits = TransferLimits(),  # noqa: B008 (it is immutable)
     *,
     world: World,
+    idle: IdleStreams | None = None,
 ) -> Iterator[Part]:
     """Transfer the zone from *primary*, yielding parts as they arrive (see `parts.read_parts`).
 
@@ -128,7 +158,7 @@ def transfer(
         query = replace(_query(apex, IXFR, world.rng), authority=(soa,))
         serial = int.from_bytes(soa.rdata[-20:-16], "big")
     try:
-        with _connect(primary, query, key, limits, world) as connection:
+        with _connect(primary, query, key, limits, world, idle) as connection:
             messages = chain([connection.first_message], iter(connection.read_message, None))
             yield from read_parts(apex, serial, map(_answers, messages))
             connection.check_last_signature()
@@ -145,24 +175,44 @@ def _answers(message: Message) -> list[Record]:
 
 
 def _connect(
-    primary: Primary, query: Message, key: TsigKey | None, limits: TransferLimits, world: World
+    primary: Primary,
+    query: Message,
+    key: TsigKey | None,
+    limits: TransferLimits,
+    world: World,
+    idle: IdleStreams | None,
 ) -> "_Connection":
     """Send *query* to *primary* and return the connection. The source addresses are tried in turn
     until the primary accepts the query from one of them."""
+    ask = partial(_Connection, primary, query, key, limits, world, idle)
+    if idle is not None and (stream := idle.take(primary)):
+        with suppress(WireError, OSError, ValueError):  # The primary may have closed it.
+            return ask(stream)
     return primary.sources.attempt(
         primary.host,
-        lambda source: _Connection(primary, source, query, key, limits, world),
+        lambda source: ask(_open(primary, source, limits, world)),
         (OSError, BadTransfer),
     )
 
 
+def _open(primary: Primary, source: str, limits: TransferLimits, world: World) -> Stream:
+    certificate = primary.certificate
+    return Stream(
+        (primary.host, primary.port),
+        limits.silence_s,
+        source=bind_address(source, primary.host),
+        start_tls=None if certificate is None else partial(start_tls, certificate=certificate),
+        world=world,
+    )
+
+
 class _Connection:
-    """A connection from *source* on which *query* was sent, signed with *key*.  *first_message* is
+    """A *stream* on which *query* was sent, signed with *key*.  *first_message* is
     the start of the response."""
 
     def __init__(
-        self, primary: Primary, source: str, query: Message, key: TsigKey | None,
-        limits: TransferLimits, world: World,
+        self, primary: Primary, query: Message, key: TsigKey | None, limits: TransferLimits,
+        world: World, idle: IdleStreams | None, stream: Stream,
     ):  # fmt: skip
         self._query, self._key, self._limits = query, key, limits
         self._clock = world.clock
@@ -172,14 +222,7 @@ class _Connection:
         octets = compose(query)
         if key is not None:
             octets, self._mac = tsig.sign(octets, key, int(self._clock.time()))
-        certificate = primary.certificate
-        self._stream = Stream(
-            (primary.host, primary.port),
-            limits.silence_s,
-            source=bind_address(source, primary.host),
-            start_tls=None if certificate is None else partial(start_tls, certificate=certificate),
-            world=world,
-        )
+        self._primary, self._idle, self._stream = primary, idle, stream
         try:
             self._stream.send(octets)
             self.first_message = self.read_message()
@@ -190,8 +233,11 @@ class _Connection:
     def __enter__(self) -> "_Connection":
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self._stream.close()
+    def __exit__(self, error: object, *_: object) -> None:
+        if error is None and self._idle is not None:
+            self._idle.keep(self._primary, self._stream)
+        else:
+            self._stream.close()
 
     def read_message(self) -> Message:
         """Return the next message of the response."""

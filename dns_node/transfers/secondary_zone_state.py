@@ -1,16 +1,19 @@
 """The refresh state of secondary zones, saved for status output and for use after a restart."""
 
 import logging
-from collections.abc import Iterable
 from pathlib import Path
-from typing import Final
+from typing import Annotated, Final
 
 import msgspec
 
 from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
-from dns_node.store.private_files import new_file
 
 FILE: Final = "state.json"
+"""The file in which releases up to 1.3 saved all states."""
+STALE_MAX: Final = 1000
+BUCKETS: Final = 4096
+"""The leader reports at most `STALE_MAX` stale zones at once. For that, the zones are divided into
+buckets, and each report covers a range of buckets."""
 
 _log = logging.getLogger("dns_node.exchange")
 
@@ -35,26 +38,30 @@ class CopyState(msgspec.Struct, frozen=True, omit_defaults=True):
     is_expired: bool = False
 
 
-def write_states(directory: Path, states: Iterable[CopyState]) -> None:
-    """Atomically replace the state file in *directory* with *states*. Raises OSError if it can't be
-    written."""
-    path = directory / FILE
-    fresh = path.with_suffix(".new")
-    with new_file(fresh) as file:
-        file.write(add_checksum(msgspec.json.encode(list(states))))
-    fresh.replace(path)
+class StalePage(msgspec.Struct, frozen=True):
+    """The zones in the buckets from *start* to before *end* that the leader could not check, with
+    the seconds since each was last known to be current."""
+
+    ages_s: dict[str, Annotated[float, msgspec.Meta(ge=0)]]
+    start: Annotated[int, msgspec.Meta(ge=0, le=BUCKETS)] = 0
+    end: Annotated[int, msgspec.Meta(ge=0, le=BUCKETS)] = BUCKETS
 
 
-def stamp_of(directory: Path) -> int | None:
-    """Return the state file's modification time, for change detection; None if there is no file."""
+def compose_state(state: CopyState) -> bytes:
+    """Return *state* as it is saved."""
+    return add_checksum(msgspec.json.encode(state))
+
+
+def parse_state(octets: bytes) -> CopyState | None:
+    """Undo `compose_state`; return None if *octets* are damaged."""
     try:
-        return (directory / FILE).stat().st_mtime_ns
-    except OSError:
+        return msgspec.json.decode(strip_checksum(octets), type=CopyState)
+    except (ValueError, msgspec.MsgspecError):
         return None
 
 
 def read_states(directory: Path) -> list[CopyState]:
-    """Return the saved states; [] if the file is missing or damaged."""
+    """Return the states in `FILE`; [] if the file is missing or damaged."""
     path = directory / FILE
     try:
         return msgspec.json.decode(strip_checksum(path.read_bytes()), type=list[CopyState])

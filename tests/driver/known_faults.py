@@ -20,17 +20,11 @@ class KnownFault:
     trigger: str = "^$"
 
 
-KNOWN_FAULTS = {
-    "the last of many secondary zones are never refreshed": KnownFault(
-        "copies are complete",
-        Plan([["follow_primary", 0, 0, 1200, 10]]),
-        r'"follow_primary".* 10\]',
-    ),
-}
+KNOWN_FAULTS: dict[str, KnownFault] = {}
 
 
 def avoid_known_faults(plan: Plan) -> Plan:
     """Return *plan* without what leads to a known fault."""
-    trigger = re.compile("|".join(each.trigger for each in KNOWN_FAULTS.values()))
-    steps = [each for each in plan.steps if not trigger.search(json.dumps(each))]
+    triggers = [re.compile(each.trigger) for each in KNOWN_FAULTS.values()]
+    steps = [step for step in plan.steps if not any(t.search(json.dumps(step)) for t in triggers)]
     return replace(plan, steps=steps)

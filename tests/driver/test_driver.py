@@ -37,6 +37,7 @@ DISABLED = {
     "records": [{"content": "192.0.2.9", "disabled": True}],
 }
 FIXED = {
+    "many secondary zones are due all the time": Plan([["follow_primary", 0, 0, 1200, 10]]),
     "a zone file is uploaded to a full disk": Plan(
         [
             ["fill_disk", 0, 0],

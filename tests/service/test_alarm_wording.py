@@ -103,13 +103,14 @@ def test_the_refusal_of_a_zone_file_keeps_the_hint_for_the_page():
 
 
 def test_both_wordings_come_back_from_the_transfer_process():
-    schedule = RefreshSchedule({b"\0": (zone := ZoneProgress(None, (), 0.0))})
+    schedule = RefreshSchedule()
+    schedule.follow(zone := ZoneProgress(b"\0", (), 0.0), 0.0)
     for _ in range(FAILURES_MIN):
         schedule.end(zone, CheckResult("primary", AlarmText.of(PROBLEM)), 1.0, 0.0)
-    sent = RefreshStatus({name: text.as_hint() for name, text in schedule.alarms(2.0)}, None)
+    sent = RefreshStatus({name: text.as_hint() for name, text in schedule.alarms(2.0)})
     text = AlarmText.of(parse_message(msgspec.to_builtins(sent), CopyReport).alarms["."])
     assert text.endswith(HINT.console) and text.summary.endswith(HINT.page)
-    assert msgspec.json.encode(list(schedule.states(2.0, 0)))
+    assert msgspec.json.encode(schedule.state(zone.apex, 2.0, 0))
 
 
 def test_the_summary_of_a_refused_transfer_keeps_the_remedy():

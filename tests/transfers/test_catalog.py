@@ -68,27 +68,23 @@ def test_a_zone_stays_with_the_catalog_that_has_it():
     assert dict(assign_catalogs([], {CATALOG: members(A)}, {A: OTHER})) == {A: CATALOG}
 
 
-def test_the_zones_of_a_catalog_go_with_their_entries_but_never_most_of_them():
+def test_the_zones_of_a_catalog_go_with_their_entries():
     names, mine = frozenset([CATALOG]), Secondary(CATALOG, b"x")
     owned = {CATALOG: Secondary(), A: mine, B: mine, C: mine, D: mine}
-    found = plan(names, {CATALOG: members(A, B, C)}, owned, 50)
-    assert (list(found.remove), found.give, found.problems) == ([D], {}, {})
+    found = plan(names, {CATALOG: members(A, B, C)}, owned)
+    assert (list(found.remove), found.give) == ([D], {})
     assert found.listed == {CATALOG: Secondary()} | dict.fromkeys([A, B, C], mine)
-    found = plan(names, {CATALOG: members(A)}, owned, 50)
-    assert not found.remove and "3 of the 4" in found.problems["catalog."]
-    assert found.listed[D] == mine, "it is still kept up to date"
-    assert set(plan(names, {CATALOG: members(A)}, owned, 100).remove) == {B, C, D}
 
 
 def test_a_zone_that_is_signed_here_keeps_the_serial_of_its_primary_with_another_listing():
     signed = {A: Secondary(primary_serial=7), B: Secondary(primary_serial=8)}
-    found = plan(frozenset([A, CATALOG]), {CATALOG: members(B)}, signed, 50)
+    found = plan(frozenset([A, CATALOG]), {CATALOG: members(B)}, signed)
     assert found.give == {B: (signed[B], Secondary(CATALOG, b"x", 8))}
 
 
 def test_zones_that_are_listed_nowhere_become_the_clusters_own():
     owned = {A: Secondary(), B: Secondary(CATALOG), C: Secondary(CATALOG)}
-    found = plan(frozenset([C]), {}, owned, 50)
+    found = plan(frozenset([C]), {}, owned)
     assert not found.remove
     assert found.give == {
         A: (Secondary(), RELEASED),
@@ -105,7 +101,7 @@ def test_a_member_has_its_label_and_its_coo():
 
 def outcome(catalogs, origin=Secondary(CATALOG, b"x"), **options):  # noqa: B008 (frozen)
     """Return whether the zone A with *origin* loses its contents, and its origin afterwards."""
-    found = plan(frozenset(), catalogs, {A: origin}, 50, **options)
+    found = plan(frozenset(), catalogs, {A: origin}, **options)
     if A not in found.remove:
         assert found.give.get(A, (origin, origin))[1] == found.listed[A]
     return A in found.remove, found.listed[A]
@@ -120,12 +116,6 @@ def test_a_member_that_an_earlier_release_copied_stays_and_gets_its_label_with_t
     catalogs, origin = {CATALOG: members(A)}, Secondary(CATALOG)
     assert outcome(catalogs, origin, has_labels=False) == (False, origin)
     assert outcome(catalogs, origin) == (False, Secondary(CATALOG, b"x"))
-
-
-def test_the_labels_of_most_members_do_not_change_at_once():
-    owned = dict.fromkeys([A, B, C], Secondary(CATALOG, b"x"))
-    found = plan(frozenset(), {CATALOG: members(A, B, C, label=b"y")}, owned, 50)
-    assert (found.listed, found.remove, list(found.problems)) == (owned, {}, ["catalog."])
 
 
 @pytest.mark.parametrize(
@@ -155,4 +145,4 @@ def test_a_zone_that_is_not_copied_yet_comes_from_the_catalog_that_it_was_handed
 
 def test_rfc9432_5_2_a_clash_is_reported():
     catalogs = {CATALOG: members(A, B) | members(C, coo=OTHER), OTHER: members(A, C)}
-    assert plan(frozenset([B]), catalogs, {}, 50).ignored == {(A, OTHER), (B, CATALOG)}
+    assert plan(frozenset([B]), catalogs, {}).ignored == {(A, OTHER), (B, CATALOG)}

@@ -23,6 +23,7 @@ from dns_node.system.memory_use import MemoryUse
 from dns_node.system.world import Clock
 from dns_node.transfers.backend_state import BackendState
 from dns_node.transfers.secondary_state import SERVERS_SHOWN, SecondaryState
+from dns_node.transfers.secondary_zone_state import StalePage
 
 RECENT_S: Final = 10
 """Length of the window over which rates and latencies are computed."""
@@ -73,6 +74,9 @@ class Readings(Struct, frozen=True):
     """Set by the leader: the secondary zones that it could not refresh, with the seconds since each
     was last known to be current. None if unknown."""
 
+    stale_page: StalePage | None = None
+    """Takes the place of `stale_copies` while there are too many. Older releases send none."""
+
     alarms: Annotated[dict[_Subject, _Text], Meta(max_length=64)] = {}
     """Alarms about tasks that this node performs for the whole cluster, by subject."""
 
@@ -104,6 +108,7 @@ def parse_readings(octets: bytes) -> Readings:
         return msgspec.structs.replace(
             add_readings((found,)),
             stale_copies=found.stale_copies,
+            stale_page=found.stale_page,
             alarms=found.alarms,
             summaries=found.summaries,
             alarm_details=found.alarm_details,

@@ -1,6 +1,8 @@
 """Commits transferred secondary zones to the Raft log, and releases or removes secondary zones."""
 
 from collections.abc import Iterator
+from itertools import chain
+from operator import attrgetter
 from pathlib import Path
 from typing import Any, Final
 
@@ -23,13 +25,14 @@ from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
+from dns_node.store.entry_lists import MARK
 from dns_node.system.threads import run_in_pool
-from dns_node.wire.names import parse_name
+from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 INTERFACE: Final = "transfer"
 SECONDARIES: Final = "transfers.secondaries"
-TOGETHER_MAX: Final = 500
+TOGETHER_MAX: Final = 100
 """Maximum number of zones reassigned or removed in one change."""
 
 
@@ -57,14 +60,17 @@ class SecondaryZoneWriter:
         self._api = api
 
     async def take(self, path: Path) -> str:
-        """Commit the transferred zone version in the file *path*; return an error message or ''."""
-        handover, slices = await run_in_pool(self._api.reactor, read_handover, path)
+        """Commit the transferred zones in the file *path* together; return an error message or ''.
+        `OUTDATED` refers to the first zone."""
+        handovers, slices = await run_in_pool(self._api.reactor, read_handover, path)
+        handover = handovers[0]
         apex, base = handover.apex, handover.base
-        change, conditions = change_of(handover)
+        changes, each_conditions = zip(*map(change_of, handovers), strict=True)
+        conditions = tuple(chain.from_iterable(each_conditions))
         if handover.names:
             answer = await self._publish(handover, slices, conditions)
         else:
-            answer = await self._commit(handover, change, conditions)
+            answer = await self._commit(handovers, changes, conditions)
         if isinstance(answer, Refused):
             with self._api.store.snapshot() as snapshot:
                 zone = snapshot.zone(apex)
@@ -88,31 +94,34 @@ class SecondaryZoneWriter:
             publish = PublishRows(
                 stage, handover.apex, "copy", handover.digest, "", handover.origin, True
             )
-            answer = await self._commit(handover, publish, conditions)
+            answer = await self._commit([handover], (publish,), conditions)
         if isinstance(answer, Refused):
             await self._change((Trim(0, (), (stage,)),))
         return answer
 
     async def _commit(
-        self, handover: Handover, change: Import | PublishRows, conditions: tuple[Precondition, ...]
+        self, zones: list[Handover], changes: tuple[Any, ...], conditions: tuple[Precondition, ...]
     ) -> Answer:
-        """Make *change*. A new zone is created only if the settings still list it or its catalog,
+        """Make *changes*. A new zone is created only if the settings still list it or its catalog,
         because it may have been deleted during its first transfer."""
-        if handover.base is not None:
-            return await self._change((change,), conditions)
-        listed = _listing(handover).catalog or handover.apex
+        listed = {_listing(each).catalog or each.apex for each in zones if each.base is None}
+        if not listed:
+            return await self._change(changes, conditions)
+        names = {name_text(apex) for apex in listed}
         while True:
-            text = self._read_setting()
+            text, is_same = self._read_setting()
             entries = effective_value(self._api.settings, SECONDARIES, text)
-            if all(parse_name(each.zone) != listed for each in entries):
+            if names.difference(map(attrgetter("zone"), entries)):
                 return Refused.because(Code.CONFLICT, f"it is no longer in {SECONDARIES}")
-            answer = await self._change((change,), (*conditions, SettingIs(SECONDARIES, text)))
-            if not isinstance(answer, Refused) or self._read_setting() == text:
+            answer = await self._change(changes, (*conditions, is_same))
+            if not isinstance(answer, Refused) or self._read_setting()[1] == is_same:
                 return answer
 
-    def _read_setting(self) -> str | None:
+    def _read_setting(self) -> tuple[str | None, SettingIs]:
+        """Return the list, and the condition that it is unchanged. A long one has a version."""
         with self._api.store.snapshot() as snapshot:
-            return snapshot.setting(SECONDARIES)
+            row = SECONDARIES + MARK if snapshot.has_entry_rows(SECONDARIES) else SECONDARIES
+            return snapshot.setting(SECONDARIES), SettingIs(row, snapshot.setting(row))
 
     async def give(self, zones: dict[WireName, tuple[Secondary, Owner]]) -> None:
         """Change which source (settings, catalog or none) manages *zones*, given as {apex: (old

@@ -7,23 +7,35 @@ a new zone (RFC 9432 section 5.4).
 """
 
 import logging
-from collections.abc import Collection, Mapping
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import chain, islice
+from pathlib import Path
 from typing import Any, Final
 
+from dns_node.config.list_changes import changed_parts
 from dns_node.config.secondary_section import SecondarySection
 from dns_node.diagnostics.printable import counted
-from dns_node.dns.zone.owner import RELEASED, SECONDARY, Owner, Secondary, compose_owner, owner_of
-from dns_node.features.transfers.catalog_zone import has_same_zones
-from dns_node.features.transfers.processes.copy_list import ListedSecondaryZone
+from dns_node.dns.zone.owner import (
+    RELEASED,
+    Owner,
+    Secondary,
+    compose_owner,
+    is_secondary,
+    owner_of,
+)
+from dns_node.features.transfers.catalog_index import CatalogIndex
+from dns_node.features.transfers.processes.copy_list import ListedSecondaryZone, compose_listed
+from dns_node.features.transfers.processes.zone_tables import LISTED, ZoneTable
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject
+from dns_node.service.changed_zones import ZONES_AT_ONCE, ChangedZones
 from dns_node.service.node import NodeApi
 from dns_node.service.requests.mass_removal import Loss, check_mass_removal
 from dns_node.service.slices import Slices
-from dns_node.store.layout import parse_zone, parse_zone_key
 from dns_node.store.reader import LmdbReader
-from dns_node.transfers.catalog import CatalogError, Catalogs, Member, assign_catalogs, read_members
+from dns_node.transfers.catalog import Catalogs, Member, assign_catalogs
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -35,10 +47,7 @@ TLS_PORT: Final = 853
 LABELS_SCHEMA: Final = 2
 """The first store schema in which a secondary zone's owner records its member label in the catalog.
 Earlier releases refuse to update a zone that has such a label."""
-RECHECK_S: Final = 5.0
-"""Interval for comparing catalogs with the store while zones are being created or deleted."""
 NAMES_MAX: Final = 20
-_MARK: Final = SECONDARY.encode()
 
 _log = logging.getLogger("dns_node.copies")
 
@@ -49,14 +58,13 @@ class ReconcilePlan:
 
     *listed* maps the zones to transfer to their intended owners. *give* and *remove* hold the zones
     to reassign and to delete, with (old owner, new owner); a deleted zone that is also in *listed*
-    is transferred afresh. *problems* are by catalog. *ignored* holds the (zone, catalog) of members
+    is transferred afresh. *ignored* holds the (zone, catalog) of members
     that the settings or another catalog already list.
     """
 
     listed: dict[WireName, Secondary] = field(default_factory=dict)
     give: dict[WireName, tuple[Secondary, Owner]] = field(default_factory=dict)
     remove: dict[WireName, tuple[Secondary, Owner]] = field(default_factory=dict)
-    problems: dict[str, str] = field(default_factory=dict)
     ignored: set[tuple[WireName, WireName]] = field(default_factory=set)
 
 
@@ -64,17 +72,13 @@ def plan(
     names: frozenset[WireName],
     catalogs: Catalogs,
     owned: Mapping[WireName, Secondary],
-    percent: int,
     *,
-    is_quiet: bool = False,
     has_labels: bool = True,
 ) -> ReconcilePlan:
     """Reconcile the existing secondary zones (*owned*, with their owners) with the zone *names* in
     the settings and the members of *catalogs*.
 
-    A catalog may remove at most *percent* of its zones at once. No zone is removed if *is_quiet*,
-    which means that the node may not contact servers outside the cluster. *has_labels* says whether
-    the store can record each zone's member label (`LABELS_SCHEMA`).
+    *has_labels* says whether the store can record each zone's member label (`LABELS_SCHEMA`).
     """
     found = ReconcilePlan(dict.fromkeys(names, Secondary()))
     present = {apex: owner.catalog for apex, owner in owned.items() if owner.catalog}
@@ -88,26 +92,16 @@ def plan(
         for apex, member in members.items()
         if chosen.get(apex) != catalog and member.coo is None
     }
-    gone: dict[WireName, list[WireName]] = {}
     for apex, owner in owned.items():
         if apex not in names and owner.catalog is not None and owner.catalog in catalogs:
             now = catalogs[chosen[apex]][apex] if apex in chosen else None
             if not _is_same_member(owner.label, catalogs[owner.catalog].get(apex), now):
-                gone.setdefault(owner.catalog, []).append(apex)
+                found.remove[apex] = owner, RELEASED
                 continue
         if apex not in found.listed:
             found.give[apex] = owner, RELEASED
         elif (new := found.listed[apex].with_primary_serial(owner.primary_serial)) != owner:
             found.give[apex] = owner, new
-    for catalog, members in gone.items():
-        loss = Loss(len(members), sum(each == catalog for each in present.values()))
-        problem = None if is_quiet else check_mass_removal(loss, percent)
-        if problem is not None:
-            found.problems[name_text(catalog)] = str(problem.what).rstrip(".")
-        if is_quiet or problem is not None:
-            found.listed |= {apex: owned[apex].with_primary_serial(None) for apex in members}
-        else:
-            found.remove |= {apex: (owned[apex], RELEASED) for apex in members}
     return found
 
 
@@ -122,135 +116,216 @@ def _is_same_member(label: bytes, before: Member | None, now: Member | None) -> 
 
 
 class SecondaryZoneReconciler:
-    """Keeps the list of secondary zones in sync with settings and catalogs. Call `look` twice a
-    second."""
+    """Keeps the table of secondary zones in line with the settings, the catalogs and the store. It
+    looks only at the zones that have changed in one of them."""
 
     def __init__(self, api: NodeApi, log: SecondaryZoneWriter):
         self._api, self._log = api, log
-        self._seen: Any = None
-        self._revision, self._next_s = 0, 0.0
-        self._ignored: set[tuple[WireName, WireName]] = set()
-        self.listed: tuple[ListedSecondaryZone, ...] | None = None
-        """The secondary zones to transfer; None until the list has been computed once."""
-        self.entries: tuple[SecondarySection, ...] = ()
-        """The settings from which `listed` was computed."""
-        self.problems: dict[Subject, str] = {}
+        self._directory = Path(api.launch.node.data_dir)
+        self._listed = ZoneTable(self._directory, LISTED)
+        self.is_listed = False
+        """Whether all zones have been compared since the start."""
+        self._reset()
 
-    async def look(self, *, is_leading: bool) -> None:
-        """Recompute the list of secondary zones if the settings or catalogs have changed."""
-        settings = self._api.settings
+    def _reset(self) -> None:
+        self._changed = ChangedZones(self._compare_unstored)
+        self._unstored: Iterator[WireName] | None = None
+        self._index: CatalogIndex | None = None
+        self._entries: dict[WireName, SecondarySection] = {}
+        self._settings: tuple[SecondarySection, ...] = ()
+        self._listed_settings: object = None
+        self.keys = Counter[str | None]()
+        """How many entries of the settings name each TSIG key."""
+        self._catalogs: dict[WireName, str] = {}
+        """The catalogs, each with the reason why it is not usable, or ''."""
+        self._not_given: set[WireName] = set()
+        self._gone: dict[WireName, dict[WireName, tuple[Secondary, Owner]]] = {}
+        """By catalog, the zones that are to be removed."""
+        self._seen: Any = None
+        self._schema = 0
+        self._broken: dict[Subject, str] = {}
+        self._refused: dict[Subject, str] = {}
+
+    @property
+    def problems(self) -> dict[Subject, str]:
+        """The alarms about catalogs."""
+        return self._broken | self._refused
+
+    @property
+    def is_current(self) -> bool:
+        """Whether the table has the current settings."""
+        return self._listed_settings is self._api.settings.transfers.secondaries
+
+    async def look(self, *, is_leading: bool) -> bool:
+        """Deal with some of the changed zones, and return whether more remain."""
+        try:
+            return await self._look(is_leading)
+        except OSError:
+            self._reset()
+            raise
+
+    async def _look(self, is_leading: bool) -> bool:
+        settings, is_quiet = self._api.settings, bool(self._api.quiet_reason())
         secondaries, percent = settings.transfers.secondaries, settings.limits.mass_delete_percent
         with self._api.store.snapshot() as snapshot:
-            catalogs = {
-                apex: None if (zone := snapshot.zone(apex)) is None else (zone.zone_id, zone.serial)
-                for apex in (parse_name(one.zone) for one in secondaries if one.is_list)
-            }
-            schema, now_s = snapshot.meta().schema, self._api.clock.monotonic()
-            if catalogs and now_s >= self._next_s:
-                # A transfer in progress may have created a member that its catalog has since
-                # dropped.
-                if not has_same_zones(snapshot, self._revision, snapshot.revision()):
-                    self._seen = None
-                self._revision, self._next_s = snapshot.revision(), now_s + RECHECK_S
-        is_quiet = bool(self._api.quiet_reason())
-        seen = secondaries, percent, catalogs, is_leading, is_quiet, schema
-        if seen != self._seen:
-            self._seen = None
-            await self._review(secondaries, percent, is_leading, is_quiet)
-            self._seen = seen
-
-    async def _review(
-        self,
-        secondaries: tuple[SecondarySection, ...],
-        percent: int,
-        is_leading: bool,
-        is_quiet: bool = False,
-    ) -> None:
-        entries = {parse_name(one.zone): one for one in secondaries}
-        with self._api.store.snapshot() as snapshot:
-            owned, slices = {}, Slices(self._api.reactor)
-            for key, row in snapshot.rows_of("zones"):
-                await slices.rest()
-                # Parsing takes longer than looking for a word that few rows have.
-                if _MARK in row and isinstance(owner := owner_of(parse_zone(row)), Secondary):
-                    owned[parse_zone_key(key)] = owner
-            catalogs, problems = await _read_catalogs(snapshot, entries, owned, slices)
-            has_labels = snapshot.meta().schema >= LABELS_SCHEMA
-        copied = frozenset(apex for apex, entry in entries.items() if not entry.own_catalog)
-        found = plan(copied, catalogs, owned, percent, is_quiet=is_quiet, has_labels=has_labels)
-        self.problems = {
-            CATALOG.about(name): f"the catalog {name} is not followed: {why}. No zone is removed."
-            for name, why in problems.items()
-        } | {
-            CATALOG.about(name): (
-                f"the catalog {name} has removed zones or changed their labels: {why}. The zones "
-                "are kept; if this is intended, raise limits.mass_delete_percent temporarily."
-            )
-            for name, why in found.problems.items()
-        }
-        try:
+            seen = snapshot.revision(), percent, is_leading, is_quiet
+            if seen == self._seen and secondaries is self._settings:
+                return False
+            self._seen, slices = None, Slices(self._api.reactor)
+            self._index = index = self._index or CatalogIndex(self._directory, self._changed.add)
+            if secondaries is not self._settings:
+                await self._read_settings(secondaries, slices)
+            await self._read_catalogs(snapshot, index, slices)
             if is_leading:
-                await self._apply_plan(found)
-        finally:
-            # Publish the list last; an earlier refresh check would see the zones' former owners.
-            self.listed = tuple(_listed(*each, entries) for each in found.listed.items())
-            self.entries = secondaries
+                self._changed.add(self._not_given)
+                self._not_given.clear()
+            if self._unstored and not self._changed.has_more:
+                some = list(islice(self._unstored, ZONES_AT_ONCE))
+                self._changed.add(apex for apex in some if not snapshot.has_zone(apex))
+                self._unstored = self._unstored if some else None
+            apexes = self._changed.next_zones(snapshot, ZONES_AT_ONCE // 2)
+            found = self._plan(snapshot, index, apexes)
+        await self._apply_plan(apexes, found, is_leading)
+        self._changed.finish()
+        if self._changed.has_more or self._unstored:
+            return True
+        self.is_listed, self._listed_settings = True, secondaries
+        if await self._remove_gone(index, percent, is_leading, is_quiet):
+            return True
+        self._seen = seen
+        return False
 
-    async def _apply_plan(self, found: ReconcilePlan) -> None:
-        """Reassign and remove zones as planned; raises StoreError on failure."""
-        ignored, self._ignored = found.ignored - self._ignored, found.ignored
-        for catalog in {catalog for _, catalog in ignored}:
-            zones = [apex for apex, other in ignored if other == catalog]
-            _warn(zones, f"in the catalog {name_text(catalog)} ignored, as another list has them")
-        _warn(found.remove.keys() - found.listed.keys(), "in no catalog any more")
-        _warn(
-            found.remove.keys() & found.listed.keys(),
-            "with another label or catalog, removed to be copied again",
-        )
-        await self._log.give(found.give)
-        await self._log.remove(found.remove)
+    def _compare_unstored(self) -> tuple[()]:
+        """Extend a comparison of all zones to those that are only listed. There may be too many to
+        return at once."""
+        assert self._index is not None
+        members = chain.from_iterable(map(self._index.entries, list(self._catalogs)))
+        self._unstored = chain((row[1] for row in self._listed.rows()), (row[1] for row in members))
+        return ()
+
+    async def _read_settings(self, new: tuple[SecondarySection, ...], slices: Slices) -> None:
+        removed, added = changed_parts(self._settings, new)
+        before: dict[WireName, SecondarySection] = {}
+        for entry in removed:
+            apex = parse_name(entry.zone)
+            before[apex] = self._entries.pop(apex)
+            self.keys[entry.key] -= 1
+            await slices.rest()
+        for entry in added:
+            apex = parse_name(entry.zone)
+            self._entries[apex] = entry
+            self.keys[entry.key] += 1
+            if before.pop(apex, None) != entry:
+                self._changed.add([apex])
+            await slices.rest()
+        self._changed.add(before)
+        if [each for each in removed if each.is_list] != [each for each in added if each.is_list]:
+            apexes = (parse_name(entry.zone) for entry in new if entry.is_list)
+            self._catalogs = {apex: self._catalogs.get(apex, "") for apex in apexes}
+            self._changed.compare_all()
+        self._settings, self.keys = new, +self.keys
+
+    async def _read_catalogs(
+        self, snapshot: LmdbReader, index: CatalogIndex, slices: Slices
+    ) -> None:
+        broken, schema = {}, snapshot.meta().schema
+        for apex, before in self._catalogs.items():
+            header, is_own = snapshot.zone(apex), self._entries[apex].own_catalog
+            header = header if header and is_own != is_secondary(header) else None
+            self._catalogs[apex] = why = await index.follow(snapshot, apex, header, slices)
+            if before and not why:
+                self._changed.compare_all()
+            if why and (header or is_own):  # Otherwise it may just not be transferred yet.
+                name = name_text(apex)
+                what = f"the catalog {name} is not followed: {why}. No zone is removed."
+                broken[CATALOG.about(name)] = what
+        if self._schema < LABELS_SCHEMA <= schema:
+            self._changed.compare_all()
+        self._broken, self._schema = broken, schema
+
+    def _plan(
+        self, snapshot: LmdbReader, index: CatalogIndex, apexes: Collection[WireName]
+    ) -> ReconcilePlan:
+        owners = {apex: owner_of(header) for apex in apexes if (header := snapshot.zone(apex))}
+        owned = {apex: owner for apex, owner in owners.items() if isinstance(owner, Secondary)}
+        index.note_stored(apexes, {a: owner.catalog for a, owner in owned.items() if owner.catalog})
+        members = index.members(apexes)
+        # A broken catalog keeps the members that it has in the store.
+        catalogs = {
+            catalog: {
+                a: Member(owner.label) for a, owner in owned.items() if owner.catalog == catalog
+            }
+            if why
+            else members.get(catalog, {})
+            for catalog, why in self._catalogs.items()
+        }
+        names = (a for a in apexes if a in self._entries and not self._entries[a].own_catalog)
+        return plan(frozenset(names), catalogs, owned, has_labels=self._schema >= LABELS_SCHEMA)
+
+    async def _apply_plan(
+        self, apexes: Collection[WireName], found: ReconcilePlan, is_leading: bool
+    ) -> None:
+        """Reassign and list *apexes* as planned; raises StoreError on failure."""
+        self._not_given.difference_update(apexes)
+        for gone in self._gone.values():
+            for apex in gone.keys() & apexes:
+                del gone[apex]
+        for apex, (owner, new) in found.remove.items():
+            self._gone.setdefault(owner.catalog or apex, {})[apex] = owner, new
+            found.listed[apex] = owner.with_primary_serial(None)  # It is refreshed while it stays.
+        if is_leading:
+            for catalog in {catalog for _, catalog in found.ignored}:
+                zones = [apex for apex, other in found.ignored if other == catalog]
+                _warn(
+                    zones, f"in the catalog {name_text(catalog)} ignored, as another list has them"
+                )
+            await self._log.give(found.give)
+        else:
+            self._not_given.update(found.give)
+        # The list comes last; an earlier refresh check would see the zones' former owners.
+        old = self._listed.get(apexes)
+        new_rows = {
+            apex: _listed(apex, owner, self._entries) for apex, owner in found.listed.items()
+        }
+        rows = dict.fromkeys(old, b"") | new_rows
+        self._listed.put({apex: row for apex, row in rows.items() if row != old.get(apex)})
+
+    async def _remove_gone(
+        self, index: CatalogIndex, percent: int, is_leading: bool, is_quiet: bool
+    ) -> bool:
+        """Remove the zones that their catalogs have dropped, unless they are more than *percent* of
+        a catalog, or the node *is_quiet*. Return whether any were removed."""
+        refused, is_removed = {}, False
+        for catalog, gone in self._gone.items():
+            if not gone or is_quiet or self._catalogs.get(catalog):
+                continue
+            stored = index.count_stored(catalog, len(gone) * 100 // percent + 1 if percent else -1)
+            name = name_text(catalog)
+            if problem := check_mass_removal(Loss(len(gone), stored), percent):
+                refused[CATALOG.about(name)] = (
+                    f"the catalog {name} has removed zones or changed their labels: "
+                    f"{str(problem.what).rstrip('.')}. The zones are kept; if this is intended, "
+                    "raise limits.mass_delete_percent temporarily."
+                )
+            elif is_leading:
+                _warn(gone, f"no longer in the catalog {name}, or with another label")
+                await self._log.remove(gone)
+                is_removed = True
+        self._refused = refused
+        return is_removed
 
 
 def _warn(zones: Collection[WireName], what: str) -> None:
     if zones:
-        names = ", ".join(sorted(map(name_text, zones))[:NAMES_MAX])
+        names = ", ".join(sorted(map(name_text, islice(zones, NAMES_MAX))))
         _log.warning("%s %s: %s", counted(len(zones), "zone"), what, names)
-
-
-async def _read_catalogs(
-    snapshot: LmdbReader,
-    entries: Mapping[WireName, SecondarySection],
-    owned: Mapping[WireName, Secondary],
-    slices: Slices,
-) -> tuple[Catalogs, dict[str, str]]:
-    """Return the members of each catalog, and errors by catalog. A broken catalog keeps its
-    previous members."""
-    catalogs, problems = {}, {}
-    for apex, entry in entries.items():
-        if not entry.is_list:
-            continue
-        header, nodes = snapshot.zone(apex), []
-        is_there = entry.own_catalog != (apex in owned)
-        for item in snapshot.walk(header.zone_id) if header is not None and is_there else ():
-            await slices.rest()
-            nodes.append(item)
-        try:
-            catalogs[apex] = read_members(apex, nodes)
-        except CatalogError as error:
-            catalogs[apex] = {
-                zone: Member(owner.label) for zone, owner in owned.items() if owner.catalog == apex
-            }
-            if nodes or entry.own_catalog:  # Otherwise it may just not be transferred yet.
-                problems[name_text(apex)] = str(error)
-    return catalogs, problems
 
 
 def _listed(
     apex: WireName, owner: Secondary, entries: Mapping[WireName, SecondarySection]
-) -> ListedSecondaryZone:
+) -> bytes:
     entry = entries[owner.catalog or apex]
     port = DNS_PORT if entry.tls is None else TLS_PORT
     primaries = tuple((each.host, each.port or port, entry.tls) for each in entry.primaries)
-    return ListedSecondaryZone(
-        name_text(apex), compose_owner(owner), primaries, canonical_key_name(entry.key or "")
-    )
+    key = canonical_key_name(entry.key or "")
+    return compose_listed(ListedSecondaryZone(compose_owner(owner), primaries, key))

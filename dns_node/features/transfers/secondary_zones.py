@@ -1,8 +1,9 @@
 """Manages the process that transfers secondary zones from their primaries (`processes.copying`),
 and commits the results to the Raft log."""
 
-from collections.abc import Mapping
-from itertools import count
+from collections.abc import Iterator
+from contextlib import closing
+from itertools import count, islice
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,30 +21,27 @@ from dns_node.features.statistics.cluster_statistics import MemberReadings
 from dns_node.features.statistics.readings import Readings
 from dns_node.features.transfers.processes.copy_list import (
     CheckEnded,
-    CheckZone,
     CopyReport,
     Follow,
-    ListedSecondaryZone,
     RefreshCommand,
     RefreshStatus,
-    SecondaryZoneList,
+    Retransfer,
     StaleZones,
     Taken,
     Transferred,
     plain_keys,
-    write_list,
 )
 from dns_node.features.transfers.processes.expired_zones import forget_expired
-from dns_node.features.transfers.processes.handover import DIRECTORY
+from dns_node.features.transfers.processes.zone_tables import STATES, ZoneTable
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
-from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
+from dns_node.features.transfers.secondary_zone_list import NAMES_MAX, SecondaryZoneReconciler
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check, failure_of
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
 from dns_node.system.typed_messages import parse_message
-from dns_node.transfers.secondary_zone_state import CopyState, read_states, stamp_of
+from dns_node.transfers.secondary_zone_state import BUCKETS, CopyState, StalePage, parse_state
 from dns_node.wire.key_names import canonical_key_name, key_text
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
@@ -53,6 +51,7 @@ SUBJECT: Final = "copies"
 STORING: Final = failure_of("taking copied zones", Audience.CLUSTER).about()
 EXITING: Final = AlarmKind(SUBJECT, place=Place("setting", "transfers.secondaries")).about()
 NOT_REFRESHED: Final = AlarmKind("copy", Audience.CLUSTER, Place("secondary_zone"))
+BACKLOG: Final = AlarmKind("primary", Audience.CLUSTER, Place("setting", "transfers.secondaries"))
 RETRANSFER_TIMEOUT_S: Final = 20.0
 """Timeout for `RETRANSFER`."""
 SETTINGS_TIMEOUT_S: Final = 5.0
@@ -77,15 +76,14 @@ class SecondaryZones:
         self._reactor, self._api, self._member = reactor, api, member
         self._processes = ChannelProcesses(reactor, _MODULE, "copies", self._take, world=api.world)
         self._sent_state: Any = None
-        self._alarms: Mapping[str, Hint] = {}
+        self._status = RefreshStatus({})
+        self._unsent: list[RefreshCommand] = []
         self._polled_s = float("-inf")
         self._is_leading = False
         self._log = SecondaryZoneWriter(api)
         self._lists = SecondaryZoneReconciler(api, self._log)
         self._numbers = count(1)
         self._asked: dict[int, Deferred[str]] = {}
-        self._states: tuple[object, list[CopyState]] = (None, [])
-        self._stale: dict[str, float] | None = None
 
     # ---- the process
 
@@ -94,11 +92,11 @@ class SecondaryZones:
         return bool(self._api.settings.transfers.secondaries)
 
     @task("following catalogs", interval_s=0.5, has_work=has_work, audience=Audience.CLUSTER)
-    async def list_zones(self) -> None:
+    async def list_zones(self) -> bool:
         """Keep the list of secondary zones in line with the settings and the catalogs."""
         log = self._member.log
-        if not self._api.waiting():
-            await self._lists.look(is_leading=log.is_formed() and log.is_leading())
+        is_leading = log.is_formed() and log.is_leading()
+        return not self._api.waiting() and await self._lists.look(is_leading=is_leading)
 
     @task("copying zones", interval_s=0.5, has_work=has_work)
     def look(self) -> None:
@@ -121,36 +119,37 @@ class SecondaryZones:
         self._processes.look(wanted)
         is_leading = self._member.log.is_formed() and self._member.log.is_leading()
         if wanted and (pids, self._is_leading) != (self._processes.pids, is_leading):
-            self._api.alarms.doubt(lambda subject: subject.kind in (NOT_REFRESHED, STORING.kind))
+            self._api.alarms.doubt(
+                lambda subject: subject.kind in (NOT_REFRESHED, BACKLOG, STORING.kind)
+            )
         self._is_leading = is_leading
         if not wanted or not is_leading:
             self._api.alarms.note_failure(STORING, None)
-        pid, listed = self._processes.pids.get(SUBJECT), self._lists.listed
-        if pid is not None and listed is not None:
-            self._send_zone_list(pid, listed, is_leading)
+        if (pid := self._processes.pids.get(SUBJECT)) is not None:
+            self._configure(pid, is_leading)
         elif not wanted:
-            self._alarms = {}
+            self._status = RefreshStatus({})
             forget_expired(Path(node.data_dir))
 
-    def _send_zone_list(
-        self, pid: int, listed: tuple[ListedSecondaryZone, ...], is_leading: bool
-    ) -> None:
+    def _configure(self, pid: int, is_leading: bool) -> None:
         keys, limits = self._find_keys(), self._api.settings.limits
-        sources = self._api.sources.addresses
-        copies = SecondaryZoneList(
-            listed, limits.zone_file_records, limits.zone_file_mib << 20, sources
+        orders = Follow(
+            plain_keys(keys),
+            is_leading,
+            self._lists.is_listed,
+            limits.zone_file_records,
+            limits.zone_file_mib << 20,
+            self._api.sources.addresses,
         )
-        if (state := (pid, copies, keys, is_leading)) != self._sent_state:
+        if self._sent_state is None or pid != self._sent_state[0]:
+            self._unsent.clear()
+        if (state := (pid, orders, keys)) != self._sent_state:
             self._sent_state = state
-            write_list(Path(self._api.launch.node.data_dir) / DIRECTORY, copies)
-            self._send(Follow(plain_keys(keys), is_leading))
+            self._unsent.append(orders)
+        self._send()
 
     def _find_keys(self) -> list[TsigKey]:
-        names = {
-            canonical_key_name(one.key)
-            for one in self._api.settings.transfers.secondaries
-            if one.key
-        }
+        names = {canonical_key_name(key) for key in self._lists.keys if key}
         if not names:
             return []
         with self._api.store.snapshot() as snapshot:
@@ -168,9 +167,8 @@ class SecondaryZones:
                 done = ensureDeferred(self._api.alarms.watch(STORING, self._log.take(Path(path))))
                 done.addErrback(lambda failure: AlarmText.of(failure.value) or "internal error")
                 done.addCallback(lambda why: self._answer(number, why))
-            case RefreshStatus(alarms, stale):
-                self._alarms = alarms
-                self._stale = stale if self._is_leading else None
+            case RefreshStatus() as status:
+                self._status = status
             case CheckEnded(number, why):
                 if (asked := self._asked.pop(number, None)) is not None:
                     asked.callback(why)
@@ -178,35 +176,37 @@ class SecondaryZones:
     def _answer(self, number: int, why: str) -> None:
         self._send(Taken(number, Hint(why[:1000], AlarmText.of(why).summary[:1000])))
 
-    def _send(self, command: RefreshCommand) -> None:
-        self._processes.tell(SUBJECT, msgspec.to_builtins(command))
-
-    def check(self, zone: str, address: str, number: int = 0) -> None:
-        """Trigger an immediate refresh check, trying *address* first. A nonzero request *number*
-        forces a full transfer regardless of the serial."""
-        self._send(CheckZone(zone, address, number))
+    def _send(self, *commands: RefreshCommand) -> None:
+        """Send *commands*. Those that don't fit into the channel wait for the next call."""
+        self._unsent += commands
+        while self._unsent and self._processes.tell(SUBJECT, msgspec.to_builtins(self._unsent[0])):
+            del self._unsent[0]
 
     async def wait_for(self, *entries: SecondarySection) -> None:
-        """Wait until the process has been sent *entries*, for at most `SETTINGS_TIMEOUT_S`."""
+        """Wait until the process has been sent the settings, and they have *entries*, for at most
+        `SETTINGS_TIMEOUT_S`."""
         end_s = self._reactor.seconds() + SETTINGS_TIMEOUT_S
-        while self._reactor.seconds() < end_s and not all(map(self._has_sent, entries)):
+        while self._reactor.seconds() < end_s and not self._has_sent(entries):
             await deferLater(self._reactor, 0.1)
 
-    def _has_sent(self, entry: SecondarySection) -> bool:
-        if self._sent_state is None or entry not in self._lists.entries:
+    def _has_sent(self, entries: tuple[SecondarySection, ...]) -> bool:
+        listed = self._api.settings.transfers.secondaries
+        if not listed or not all(entry in listed for entry in entries):
+            return not entries
+        if self._sent_state is None or not self._lists.is_current:
             return False
-        pid, sent, *_ = self._sent_state
-        return (pid, sent.zones) == (self._processes.pids.get(SUBJECT), self._lists.listed)
+        pid, _, keys = self._sent_state
+        return (pid, keys) == (self._processes.pids.get(SUBJECT), self._find_keys())
 
     async def retransfer(self, apex: WireName) -> str:
         """Transfer a zone again in full; return an error message or ''."""
-        await self.wait_for(*self._api.settings.transfers.secondaries)
+        await self.wait_for()
         if SUBJECT not in self._processes.pids:
             return "this node has no secondary zones"
         number = next(self._numbers)
         asked: Deferred[str] = Deferred()
         self._asked[number] = asked
-        self.check(name_text(apex), "", number)
+        self._send(Retransfer(name_text(apex), number))
         timer = self._reactor.callLater(RETRANSFER_TIMEOUT_S, self._give_up, number)
         why = await asked
         if timer.active():
@@ -218,21 +218,28 @@ class SecondaryZones:
             asked.callback("the transfer is still running; STATUS will report it if it fails")
 
     @reports(NodeStatus, "copies")
-    def states(self) -> list[CopyState]:
-        """Return the state of each secondary zone, as known to this node."""
-        if SUBJECT not in self._processes.pids:
-            return []
-        directory = Path(self._api.launch.node.data_dir) / DIRECTORY
-        if (stamp := stamp_of(directory)) != self._states[0]:
-            self._states = stamp, read_states(directory)
-        return self._states[1]
+    def summary(self) -> str:
+        """Return the number of secondary zones, and how many have each problem."""
+        return ", ".join(f"{n} {what}".strip() for what, n in self._status.counts.items() if n)
+
+    def states(self) -> Iterator[CopyState]:
+        """Yield the state of each secondary zone, as known to this node."""
+        if SUBJECT in self._processes.pids:
+            with closing(ZoneTable(Path(self._api.launch.node.data_dir), STATES)) as table:
+                yield from filter(None, (parse_state(value) for _, _, value in table.rows()))
 
     # ---- other nodes
 
     @reports(Readings, "stale_copies")
     def stale(self) -> dict[str, float] | None:
         """Return the zones that the leader could not check; see `Readings.stale_copies`."""
-        return self._stale
+        page = self._status.page if self._is_leading else None
+        return page.ages_s if page and page.end - page.start == BUCKETS else None
+
+    @reports(Readings, "stale_page")
+    def stale_page(self) -> StalePage | None:
+        """Return a part of those zones, if they are too many; see `Readings.stale_page`."""
+        return self._status.page if self._is_leading and self.stale() is None else None
 
     @task("hearing of copied zones", interval_s=0.5, has_work=has_work)
     async def poll_leader(self) -> None:
@@ -249,14 +256,19 @@ class SecondaryZones:
     async def _ask(self, leader: str) -> None:
         answer = (await self._readings.ask([leader])).get(leader)
         stale = getattr(answer, "stale_copies", None)
-        if stale is not None:
-            self._send(StaleZones(stale))
+        if page := getattr(answer, "stale_page", None) if stale is None else StalePage(stale):
+            self._send(StaleZones(page))
 
     @alarm_check(may_begin=has_work)
     def problems(self) -> dict[Subject, str]:
         """Return the alarms about secondary zones, by subject."""
         found: dict[Subject, str] = {
-            NOT_REFRESHED.about(name): AlarmText.of(text) for name, text in self._alarms.items()
+            kind.about(name): AlarmText.of(text)
+            for kind, texts in (
+                (BACKLOG, self._status.backlogs),
+                (NOT_REFRESHED, self._status.alarms),
+            )
+            for name, text in texts.items()
         }
         found |= self._find_missing_keys() | self._lists.problems
         if self._processes.failing():
@@ -268,6 +280,8 @@ class SecondaryZones:
         if self._sent_state is None or not self._is_leading or not self._processes.pids:
             return {}  # Edges never have keys.
         names = {key_text(key.name) for key in self._sent_state[2]}
+        missing = {key for key in self._lists.keys if key and canonical_key_name(key) not in names}
+        entries = self._api.settings.transfers.secondaries if missing else ()
         return {
             NOT_REFRESHED.about(one.zone): AlarmText.with_hints(
                 f"the zone {one.zone} is not copied by this node: it can't read the TSIG key "
@@ -275,8 +289,7 @@ class SecondaryZones:
                 console="ACCOUNT lists the keys; only voters can read them.",
                 page="Check that an account has this key; only voters can read keys.",
             )
-            for one in self._api.settings.transfers.secondaries
-            if one.key and canonical_key_name(one.key) not in names
+            for one in islice((each for each in entries if each.key in missing), NAMES_MAX)
         }
 
     @on(NodeEvent.STOP)

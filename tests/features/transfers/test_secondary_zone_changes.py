@@ -51,9 +51,9 @@ def take(log, path, rows, *, is_staged=False):
     if is_staged:
         nodes = [(o, tuple(r for _, r in own)) for o, own in groupby(rows, lambda row: row[0])]
         handover = Handover(APEX, compose_owner(Secondary()), 1, None, "copy", names=len(nodes))
-        write_handover(path, handover, [encode_rows(nodes)])
+        write_handover(path, [handover], [encode_rows(nodes)])
     else:
-        write_handover(path, Handover(APEX, compose_owner(Secondary()), 1, None, "copy", rows))
+        write_handover(path, [Handover(APEX, compose_owner(Secondary()), 1, None, "copy", rows)])
     return asyncio.run(log.take(path))
 
 

@@ -1,59 +1,250 @@
-"""What the leader does with copied zones that nobody lists any more."""
+"""Which zones the settings and the catalogs make secondary zones, and what happens to the rest."""
 
 import asyncio
+import json
+from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
+from dns_node.cluster.operations.members import Trim
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.secondary_section import secondaries
 from dns_node.config.typed_values import ParseContext
 from dns_node.dns.zone.node_row import rows_digest
 from dns_node.dns.zone.owner import RELEASED, Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.features.transfers.processes.copy_list import parse_listed
+from dns_node.features.transfers.processes.zone_tables import LISTED, ZoneTable
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherServer
 from dns_node.integrations.importing.secondaries import ENTRIES_MAX, list_secondaries
+from dns_node.transfers.catalog import COO, VERSION, VERSION_2, ZONES
 from dns_node.wire.names import parse_name
+from dns_node.wire.rdata import make_rrset
+from dns_node.wire.rrtypes import PTR, TXT
+from dns_node.wire.soa import with_serial
 from tests.cluster.operations.test_zone_files import whole, zone_file
+from tests.features.transfers.test_secondary_zone_changes import BASE
 from tests.interfaces.fake_node import FakeNode
+from tests.work import count_calls
 
 APEX = parse_name("example.com.")
+CATALOG, OTHER = parse_name("catalog.invalid."), parse_name("other.invalid.")
+(_, SOA_RRSET), (_, NS_RRSET) = BASE
+
+
+def zone(number):
+    return parse_name(f"z{number}.example.")
+
+
+def member(number, label=None, catalog=CATALOG):
+    label = label or b"m%d" % number
+    return bytes([len(label)]) + label + ZONES + catalog, make_rrset(PTR, 0, [zone(number)])
+
+
+def entry(name, address="192.0.2.1", **more):
+    return {"zone": name, "primaries": [address], **more}
+
+
+CATALOG_ENTRY = entry("catalog.invalid", catalog=True)
+
+
+class Site:
+    """A node whose transfers the test makes."""
+
+    def __init__(self, folder):
+        self.node, self._serial = FakeNode(folder), 0
+        self.restart()
+
+    def restart(self):
+        self.lists = SecondaryZoneReconciler(self.node, SecondaryZoneWriter(self.node))
+
+    def configure(self, entries=None, percent=50):
+        settings = self.node.settings
+        if entries is not None:
+            read = secondaries().read(json.loads(json.dumps(entries)), "", ParseContext("/"))
+            settings = replace(settings, transfers=replace(settings.transfers, secondaries=read))
+        limits = replace(settings.limits, mass_delete_percent=percent)
+        self.node.settings = replace(settings, limits=limits)
+
+    def transfer(self, apex, adds=(), removes=(), mode="follow", owner=Secondary()):  # noqa: B008
+        self._serial += 1
+        adds = (apex, with_serial(SOA_RRSET, self._serial)), (apex, NS_RRSET), *adds
+        key = SourceKey("", compose_owner(owner), apex)
+        change = Import(key, mode, adds, tuple(removes), b"", True)
+        assert asyncio.run(self.node.apply(change)).changed
+
+    def copy_catalog(self, members, apex=CATALOG):
+        version = VERSION + apex, make_rrset(TXT, 0, [VERSION_2])
+        self.transfer(apex, [version, *members], mode="copy")
+
+    def follow(self, count):
+        """Follow a catalog, and copy its *count* members."""
+        self.configure([CATALOG_ENTRY])
+        self.copy_catalog(map(member, range(count)))
+        for apex, listed in self.look().items():
+            if apex != CATALOG:
+                self.transfer(apex, mode="copy", owner=listed.owner)
+        self.look()
+
+    def settle(self, *, is_leading=True):
+        async def look():
+            while await self.lists.look(is_leading=is_leading):
+                pass
+
+        asyncio.run(look())
+
+    def look(self, **options):
+        """Let the node finish its work, and return the listed zones."""
+        self.settle(**options)
+        rows = ZoneTable(Path(self.node.launch.node.data_dir), LISTED).rows()
+        return {apex: parse_listed(value) for _, apex, value in rows if value}
+
+    def stored(self):
+        with self.node.store.snapshot() as snapshot:
+            return {apex: header.origin for apex, header in snapshot.zones() if apex != CATALOG}
+
+
+@pytest.fixture
+def site(tmp_path):
+    made = Site(tmp_path)
+    yield made
+    made.node.close()
 
 
 @pytest.mark.parametrize("origin", [compose_owner(Secondary()), "/secondary/example.com.zone"])
-def test_only_a_copied_zone_becomes_the_clusters_own(tmp_path, origin):
-    node = FakeNode(tmp_path)
+def test_only_a_copied_zone_becomes_the_clusters_own(site, origin):
     is_copy = origin == compose_owner(Secondary())
     key = SourceKey("" if is_copy else "0", origin, APEX)
     change = whole(zone_file(9, "www A 192.0.2.1"), "copy" if is_copy else "new", key)
-    asyncio.run(node.apply(change))
-    lists = SecondaryZoneReconciler(node, SecondaryZoneWriter(node))
-    asyncio.run(lists._review((), 50, is_leading=True))
-    with node.store.snapshot() as snapshot:
-        assert snapshot.zone(APEX).origin == (compose_owner(RELEASED) if is_copy else origin)
-    assert lists.listed == ()
-    node.close()
+    asyncio.run(site.node.apply(change))
+    assert not site.look(is_leading=False) and site.stored() == {APEX: origin}
+    assert not site.look()
+    assert site.stored() == {APEX: compose_owner(RELEASED) if is_copy else origin}
 
 
-def test_the_zones_in_a_catalog_of_the_cluster_itself_are_copied(tmp_path):
+def test_the_zones_in_a_catalog_of_the_cluster_itself_are_copied(site):
     zones = [
         ConfiguredZone(parse_name(f"c{n}.example."), "", primaries=(OtherServer("192.0.2.1"),))
         for n in range(ENTRIES_MAX + 1)
     ]
     entries, (catalog,) = list_secondaries(zones)
-    node = FakeNode(tmp_path)
-    reading = ParseContext("/")
-    section = secondaries().read(entries, "", reading)
-    assert not reading.problems and len(section) == 1
-    rows = tuple(
-        (owner, rrset) for owner, each in catalog.nodes.items() for rrset in each.values()
-    )  # fmt: skip
+    assert len(entries) == 1
+    site.configure(entries)
+    rows = tuple((owner, rrset) for owner, each in catalog.nodes.items() for rrset in each.values())
     key = SourceKey("0", "/catalog", catalog.origin)
-    asyncio.run(node.apply(Import(key, "new", rows, (), rows_digest(catalog.nodes))))
-    lists = SecondaryZoneReconciler(node, SecondaryZoneWriter(node))
-    asyncio.run(lists._review(section, 50, is_leading=True))
-    assert {parse_name(one.zone) for one in lists.listed} == {zone.apex for zone in zones}
-    assert {one.primaries for one in lists.listed} == {(("192.0.2.1", 53, None),)}
-    assert not lists.problems
-    node.close()
+    asyncio.run(site.node.apply(Import(key, "new", rows, (), rows_digest(catalog.nodes))))
+    assert site.look().keys() == {each.apex for each in zones}
+    assert {one.primaries for one in site.look().values()} == {(("192.0.2.1", 53, None),)}
+    assert not site.lists.problems
+
+
+@pytest.mark.parametrize("way", ["difference", "whole", "while stopped", "without history"])
+def test_members_come_and_go_with_their_entries(site, way):
+    site.follow(4)
+    if way == "whole":
+        site.copy_catalog(map(member, range(1, 5)))
+    else:
+        site.transfer(CATALOG, [member(4)], [member(0)])
+    if way == "while stopped":
+        site.restart()
+    if way == "without history":
+        site.transfer(CATALOG)
+        site.transfer(CATALOG)
+        with site.node.store.snapshot() as snapshot:
+            trim = Trim(snapshot.revision(), (), ())
+        asyncio.run(site.node.apply(trim))
+    assert site.look().keys() == {CATALOG, *map(zone, range(1, 5))}
+    assert site.stored().keys() == set(map(zone, range(1, 4)))
+
+
+def test_a_member_that_was_never_copied_leaves_the_list_while_the_node_is_stopped(site):
+    site.configure([CATALOG_ENTRY])
+    site.copy_catalog([member(0)])
+    site.look()
+    site.transfer(CATALOG, [], [member(0)])
+    site.restart()
+    assert site.look().keys() == {CATALOG}
+
+
+@pytest.mark.parametrize("is_relabelled", [False, True])
+def test_most_members_do_not_go_at_once_even_if_more_are_new(site, is_relabelled):
+    site.follow(250)
+    before = site.stored()
+    new = [member(n if is_relabelled else n + 1000, b"new%d" % n) for n in range(600)]
+    site.transfer(
+        CATALOG, new, map(member, range(150)) if not is_relabelled else map(member, range(250))
+    )
+    listed = site.look()
+    assert site.stored() == before and site.lists.problems
+    assert all(listed[apex].origin == before[apex] for apex in before), "they are still refreshed"
+    site.configure(percent=100)
+    listed = site.look()
+    assert len(site.stored()) == (0 if is_relabelled else 100) and not site.lists.problems
+    assert (zone(0) in listed) == is_relabelled
+
+
+def test_no_member_is_removed_while_the_cluster_is_quiet_or_by_a_follower(site):
+    site.follow(4)
+    site.transfer(CATALOG, [], [member(0)])
+    assert zone(0) in site.look(is_leading=False)
+    site.node.quiet_reason = lambda: "it was restored"
+    assert zone(0) in site.look() and zone(0) in site.stored() and not site.lists.problems
+    site.node.quiet_reason = lambda: ""
+    assert zone(0) not in site.look() and zone(0) not in site.stored()
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [member(1, b"twice"), (member(9)[0], make_rrset(PTR, 0, [zone(8), zone(9)]))],
+    ids=["a zone twice", "two zones in one"],
+)
+def test_rfc9432_5_1_changes_take_effect_only_when_the_catalog_is_repaired(site, fault):
+    site.follow(4)
+    before = site.look()
+    site.transfer(CATALOG, [fault, member(4)], [member(0)])
+    assert site.look() == before and site.lists.problems
+    site.transfer(CATALOG, [], [fault])
+    assert site.look().keys() == {CATALOG, *map(zone, range(1, 5))} and not site.lists.problems
+
+
+def test_rfc9432_4_3_1_a_later_coo_property_hands_a_member_over(site):
+    site.follow(4)
+    site.configure([CATALOG_ENTRY, entry("other.invalid", "192.0.2.2", catalog=True)])
+    site.copy_catalog([member(0, catalog=OTHER)], OTHER)
+    assert site.look()[zone(0)].owner.catalog == CATALOG
+    site.transfer(CATALOG, [(COO + member(0)[0], make_rrset(PTR, 0, [OTHER]))])
+    assert site.look()[zone(0)].primaries == (("192.0.2.2", 53, None),)
+    assert site.stored()[zone(0)] == compose_owner(Secondary(OTHER, b"m0"))
+
+
+def test_all_members_follow_the_entry_of_their_catalog(site):
+    site.follow(4)
+    site.transfer(CATALOG, [member(4)])
+    site.look()
+    site.configure([entry("catalog.invalid", "192.0.2.2", catalog=True)])
+    assert {each.primaries[0][0] for each in site.look().values()} == {"192.0.2.2"}
+    site.configure([])
+    assert not site.look() and set(site.stored().values()) == {compose_owner(RELEASED)}
+
+
+@pytest.mark.parametrize("change", ["new member", "removed member", "new entry"])
+def test_a_change_costs_the_same_with_ten_times_the_zones(tmp_path, change):
+    def cost(count):
+        (folder := tmp_path / str(count)).mkdir()
+        site = Site(folder)
+        site.follow(count)
+        if change == "new entry":
+            site.configure([CATALOG_ENTRY, entry("single.example")])
+        elif change == "new member":
+            site.transfer(CATALOG, [member(count)])
+        else:
+            site.transfer(CATALOG, [], [member(0)])
+        calls = count_calls(site.settle)
+        assert len(site.look()) == count + (0 if change == "removed member" else 2)
+        site.node.close()
+        return calls
+
+    assert cost(30) * 1.2 >= cost(300)

@@ -6,13 +6,10 @@ import pytest
 from twisted.internet.task import Clock
 
 from dns_node.cluster.operations.records import Add
-from dns_node.dns.zone.owner import Secondary
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS
-from dns_node.features.transfers.secondary_zone_list import plan
 from dns_node.integrations.directadmin.comparison import PanelComparison
 from dns_node.service.requests.request import NO_OPTIONS, Edits
-from dns_node.transfers.catalog import Member
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, A
 from tests.cluster.operations.keyrings import first_keyring
@@ -60,15 +57,6 @@ def test_no_directadmin_server_is_asked(node):
     set_quiet(node, "false")
     run_tasks(node, task)
     assert asked == ["da1.test"]
-
-
-def test_a_catalog_that_lists_zones_no_more_removes_none():
-    catalog, *zones = (parse_name(name) for name in ("catalog.", "a.example.", "b.example."))
-    owned = dict.fromkeys(zones, Secondary(catalog))
-    members = {catalog: {zones[0]: Member(b"a")}}
-    assert set(plan(frozenset([catalog]), members, owned, 100).remove) == {zones[1]}
-    found = plan(frozenset([catalog]), members, owned, 100, is_quiet=True)
-    assert not found.remove and not found.problems and set(zones) <= set(found.listed)
 
 
 def test_no_key_is_replaced_since_nobody_would_learn_the_new_one(node):

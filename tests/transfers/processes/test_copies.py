@@ -4,43 +4,74 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.dns.zone.owner import Secondary
-from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone
+from dns_node.features.transfers.processes.refresh_queues import BACKLOG_S, CHECKS_MAX
 from dns_node.features.transfers.processes.refresh_schedule import (
     FAILURES_MIN,
-    STALE_MAX,
     CheckResult,
     RefreshSchedule,
+    ZoneProgress,
 )
 from dns_node.transfers.client import Primary
 from dns_node.transfers.refresh import WAIT_S_MAX, WAIT_S_MIN, Version, compare_serials, wait_s
+from dns_node.transfers.secondary_zone_state import BUCKETS, STALE_MAX
 from dns_node.wire.names import parse_name
 from dns_node.wire.soa import SoaTimers
 from tests.system_clock import YEAR_S
+from tests.work import count_calls
 
 ZONE = parse_name("example.")
 TIMERS = SoaTimers(refresh_s=100, retry_s=10, expire_s=1000)
 ONE, OTHER = Primary("192.0.2.1"), Primary("192.0.2.2")
-ENTRY = ConfiguredSecondaryZone(ZONE, Secondary(), None), (ONE, OTHER)
 
 
-def copying(*, is_leading=True, now_s=0.0, ages_s=None):
+def copying(*, is_leading=True, age_s=0.0, saved_ms=0):
     copies = RefreshSchedule()
-    copies.lead(is_leading, now_s)
-    copies.follow([ENTRY], ages_s or {}, now_s)
-    copies.see(copies.zones[ZONE], 1, TIMERS, now_s)
+    copies.lead(is_leading, 0)
+    copies.follow(ZoneProgress(ZONE, (ONE, OTHER), -age_s, saved_ms, serial=1, timers=TIMERS), 0)
     return copies
+
+
+def add_zones(copies, name, count, primary=ONE, *, is_missing=False):
+    version = {} if is_missing else {"serial": 1, "timers": TIMERS}
+    zones = [
+        ZoneProgress(parse_name(f"{name}{n}."), (primary,), 0, **version) for n in range(count)
+    ]
+    for each in zones:
+        copies.follow(each, 0)
+    return zones
+
+
+def advance(copies, now_s):
+    while copies.advance(now_s):
+        pass
+
+
+def begin(copies, now_s):
+    advance(copies, now_s)
+    return list(copies.begin(now_s))
 
 
 def check(copies, now_s, problem=""):
     """Let the check that is due end."""
-    (copy,) = copies.due(now_s)
+    (copy,) = [each for each in copies.zones.values() if each.is_busy] or begin(copies, now_s)
     copies.end(copy, CheckResult(str(ONE), problem), now_s, 0.0)
     return copy
 
 
+def check_all(copies, now_s, failing=()):
+    while started := begin(copies, now_s):
+        for copy in started:
+            copies.end(copy, CheckResult("", "refused" * (copy.apex in failing)), now_s, 0.0)
+
+
 def is_due(copies, now_s):
-    return bool(list(copies.due(now_s)))
+    """Return whether a check begins, which `check` then ends."""
+    return bool(begin(copies, now_s))
+
+
+def expired(copies, now_s):
+    advance(copies, now_s)
+    return list(copies.expired)
 
 
 def test_the_leader_asks_at_once_and_then_as_the_soa_says():
@@ -52,13 +83,13 @@ def test_the_leader_asks_at_once_and_then_as_the_soa_says():
 
 
 def test_a_zone_that_expired_at_a_start_with_the_clock_ahead_returns_with_the_true_time():
-    copies, saved_ms = copying(ages_s={ZONE: YEAR_S}), {ZONE: 10**12}
+    copies = copying(age_s=YEAR_S, saved_ms=10**12)
     check(copies, 0, "no reply")
-    copies.recall(saved_ms, 0, 10**12 + YEAR_S * 1000)
-    copies.recall(saved_ms, 0, 0)
-    assert copies.expired(0) == [ZONE]
-    copies.recall(saved_ms, 50, 10**12 + 200_000)
-    assert not copies.expired(849) and copies.expired(850) == [ZONE]
+    copies.recall(0, 10**12 + YEAR_S * 1000)
+    copies.recall(0, 0)
+    assert expired(copies, 0) == [ZONE]
+    copies.recall(50, 10**12 + 200_000)
+    assert not expired(copies, 849) and expired(copies, 850) == [ZONE]
 
 
 def test_a_version_that_another_node_brought_sets_the_next_check():
@@ -83,19 +114,17 @@ def test_a_new_leader_asks_at_once():
 
 def test_others_ask_when_they_are_told_and_first_who_told_them():
     copies = copying(is_leading=False)
-    assert copies.tell(ZONE, OTHER.host, 5)
-    (copy,) = copies.due(5)
+    copies.tell(copies.zones[ZONE], OTHER.host, 5)
+    (copy,) = begin(copies, 5)
     assert copy.in_order() == [OTHER, ONE]
     check(copies, 5)
     assert not is_due(copies, 50)
-    assert not copies.tell(parse_name("other."), OTHER.host, 5)
 
 
 def test_a_notice_during_a_check_leads_to_another():
     copies = copying()
-    (copy,) = copies.due(0)
-    copy.is_busy = True
-    copies.tell(ZONE, OTHER.host, 1)
+    (copy,) = begin(copies, 0)
+    copies.tell(copy, OTHER.host, 1)
     assert not is_due(copies, 1)
     copies.end(copy, CheckResult(str(ONE), ""), 2, 0.0)
     assert is_due(copies, 2)
@@ -103,9 +132,8 @@ def test_a_notice_during_a_check_leads_to_another():
 
 def test_other_primaries_are_asked_after_a_check_of_the_old_ones():
     copies = copying()
-    (copy,) = copies.due(0)
-    copy.is_busy = True
-    copies.follow([(ENTRY[0], (OTHER,))], {}, 1)
+    (copy,) = begin(copies, 0)
+    copies.follow(ZoneProgress(ZONE, (OTHER,), 1, serial=1, timers=TIMERS), 1)
     copies.end(copy, CheckResult(str(ONE), "no reply"), 2, 0.0)
     assert is_due(copies, 2)
 
@@ -116,37 +144,43 @@ def test_others_ask_too_when_the_leader_reaches_nobody_for_long():
     assert not is_due(copies, 290)
     copies.hear({ZONE: 301.0}, 301)
     assert is_due(copies, 301)
+
+
+def test_others_do_not_ask_once_the_leader_has_reached_a_primary_again():
+    copies = copying(is_leading=False)
+    copies.hear({ZONE: 301.0}, 301)
+    advance(copies, 301)
     copies.hear({}, 302)
     assert not is_due(copies, 302)
 
 
 def test_a_zone_expires_after_the_last_good_check_that_this_node_has_heard_of():
     copies = copying(is_leading=False)
-    assert not copies.expired(999)
-    assert copies.expired(1000) == [ZONE]
+    assert not expired(copies, 999)
+    assert expired(copies, 1000) == [ZONE]
     copies.hear({ZONE: 400.0}, 1000)
-    assert not copies.expired(1000)
+    assert not expired(copies, 1000)
     copies.see(copies.zones[ZONE], 2, TIMERS, 1500)
-    assert not copies.expired(2499), "a new version was good when it came"
-    assert copying(ages_s={ZONE: 1001.0}).expired(0) == [ZONE], "a restart changes nothing"
+    assert not expired(copies, 2499), "a new version was good when it came"
+    assert expired(copying(age_s=1001), 0) == [ZONE], "a restart changes nothing"
 
 
 def test_a_lower_serial_raises_an_alarm_and_does_not_delay_expiry():
     copies = copying()
     for now_s in (0, 500, 999):
-        (copy,) = copies.due(now_s)
+        (copy,) = begin(copies, now_s)
         copies.end(copy, CheckResult(str(ONE), "serial 1 is lower", is_lower=True), now_s, 0.0)
-        assert not copies.expired(now_s)
+        assert not expired(copies, now_s)
         assert "RETRANSFER example." in dict(copies.alarms(now_s))["example."]
-    assert copies.expired(1000) and is_due(copies, 1000)
+    assert expired(copies, 1000) and is_due(copies, 1000)
 
 
 @pytest.mark.parametrize("is_leading", [True, False])
 def test_an_old_zone_at_the_primary_is_reported_and_checked_at_the_usual_rate(is_leading):
     copies = copying(is_leading=is_leading)
-    (copy,) = copies.due(500)
+    (copy,) = begin(copies, 500)
     copies.end(copy, CheckResult(str(ONE), age_s=400), 500, 0.0)
-    assert copies.stale(500) == {ZONE: 400}
+    assert copies.stale(500)[0] == {ZONE: 400}
     assert not is_due(copies, 599) and is_due(copies, 600)
 
 
@@ -164,15 +198,101 @@ def test_an_alarm_begins_after_some_failures_and_ends_with_a_good_check():
 
 def test_the_leader_tells_which_checks_were_not_good():
     copies = copying()
-    assert copies.stale(5) == {ZONE: 5.0}, "it has not asked yet"
+    assert copies.stale(5)[0] == {ZONE: 5.0}, "it has not asked yet"
     check(copies, 5)
-    assert copies.stale(6) == {}
-    many = [
-        (ConfiguredSecondaryZone(parse_name(f"z{n}."), Secondary(), None), (ONE,))
-        for n in range(STALE_MAX + 1)
-    ]
-    copies.follow(many, {}, 6)
-    assert copies.stale(6) is None
+    assert copies.stale(6) == ({}, range(BUCKETS))
+
+
+def test_others_learn_which_zones_are_fresh_however_many_are_stale():
+    leader, follower = copying(), copying(is_leading=False)
+    for copies in (leader, follower):
+        add_zones(copies, "fresh", 500)
+        failing = {each.apex for each in add_zones(copies, "failing", 3 * STALE_MAX)}
+    check_all(leader, 1000, failing)
+    assert len(expired(follower, 1000)) == len(follower.zones)
+    start = 0
+    while start < BUCKETS:
+        ages_s, buckets = leader.stale(1000, start)
+        assert len(ages_s) <= STALE_MAX
+        follower.hear(ages_s, 1000, buckets)
+        start = buckets.stop
+    assert set(expired(follower, 1001)) == failing
+
+
+@pytest.mark.parametrize("is_leading", [True, False])
+def test_an_idle_second_costs_the_same_with_ten_times_the_zones(is_leading):
+    def cost(count):
+        copies = copying(is_leading=is_leading)
+        add_zones(copies, "z", count)
+        check_all(copies, 0)
+
+        def idle():
+            copies.hear({}, 1)
+            begin(copies, 1), copies.stale(1), [*copies.alarms(1), *copies.queues.backlogs(1)]
+
+        return count_calls(idle)
+
+    assert cost(2000) <= 1.1 * cost(200)
+
+
+def test_dead_primaries_delay_only_their_own_zones():
+    copies = copying()
+    check(copies, 0)
+    for n in range(50):
+        add_zones(copies, f"dead{n}-", 20, Primary(f"198.51.100.{n}"))
+    assert len(begin(copies, 0)) == 50 * CHECKS_MAX
+    assert [each.apex for each in begin(copies, 100)] == [ZONE]
+
+
+def test_a_notified_zone_passes_the_missing_ones_even_if_their_transfers_hang():
+    copies = copying()
+    check(copies, 0)
+    *_, last = add_zones(copies, "z", 1000, is_missing=True)
+    assert last not in begin(copies, 0)
+    copies.tell(last, ONE.host, 1)
+    assert begin(copies, 1) == [last]
+
+
+def test_notified_and_missing_zones_come_first_but_nobody_starves():
+    copies = copying()
+    check(copies, 0)
+    regular, notified = add_zones(copies, "regular", 100), add_zones(copies, "notified", 100)
+    missing = add_zones(copies, "missing", 100, is_missing=True)
+    for each in notified:
+        copies.tell(each, ONE.host, 0)
+    running, order = [], []
+    while not all(each.is_checked for each in regular + missing):
+        assert len(order) < 1000
+        running += begin(copies, 0)
+        order.append(copy := running.pop(0))
+        copies.end(copy, CheckResult(""), 0, 0.0)
+        if copy in notified:
+            copies.tell(copy, ONE.host, 0)
+    shares = [sum(each in kind for each in order[:100]) for kind in (notified, missing, regular)]
+    assert shares[0] > shares[1] > shares[2] > 0
+
+
+def test_a_backlog_is_an_alarm_that_names_the_primary_and_the_cause_until_it_ends():
+    copies = copying()
+    check(copies, 0)
+    add_zones(copies, "z", 100, OTHER)
+    for copy in begin(copies, 0):
+        copies.end(copy, CheckResult(str(OTHER), "no reply"), 5, 0.0)
+    assert not list(copies.queues.backlogs(5))
+    ((name, text),) = copies.queues.backlogs(BACKLOG_S + 1)
+    assert OTHER.host in name and OTHER.host in text and "no reply" in text
+    check_all(copies, BACKLOG_S + 1)
+    assert not list(copies.queues.backlogs(BACKLOG_S + 2))
+
+
+def test_zones_that_are_dropped_during_their_checks_free_their_places():
+    copies = copying()
+    check(copies, 0)
+    add_zones(copies, "z", CHECKS_MAX)
+    for copy in begin(copies, 0):
+        copies.drop(copy.apex)
+    add_zones(copies, "z", CHECKS_MAX)
+    assert len(begin(copies, 0)) == CHECKS_MAX
 
 
 @pytest.mark.parametrize(

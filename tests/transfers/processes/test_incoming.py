@@ -16,7 +16,6 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.owner import Secondary
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.features.transfers.processes.handover import read_handover
 from dns_node.features.transfers.processes.incoming import (
     ConfiguredSecondaryZone,
     Fetcher,
@@ -77,8 +76,7 @@ class Site:
 
     def __init__(self, path):
         self.store = Store(path)
-        (path / "copies").mkdir()
-        self.fetcher = Fetcher(OwnStore(self.store), path / "copies", WORLD)
+        self.fetcher = Fetcher(OwnStore(self.store), WORLD)
         self.zone = self.difference = ()
 
     def answer(self, octets, _transport):
@@ -92,15 +90,14 @@ class Site:
         """Fetch the zone, and put it into the store; return how it came."""
         with serve(self.answer, closes_at_once=True) as port:
             primary = Primary("127.0.0.1", port)
-            path, serial = self.fetcher.fetch(WANTED, primary, is_forced=is_forced)
-        handover, _ = read_handover(path)
+            handover, _ = self.fetcher.fetch(WANTED, primary, is_forced=is_forced)
         change = Import(
             SourceKey("", handover.origin, APEX), handover.mode, handover.adds, handover.removes,
             b"", True,
         )  # fmt: skip
         conditions = ZoneIsFrom.of(APEX, WANTED.owner), ZoneIs(APEX, *(handover.base or (None,)))
         assert self.store.do(change, preconditions=conditions).changed
-        assert self.store.reader.zone(APEX).serial == serial == handover.serial
+        assert self.store.reader.zone(APEX).serial == handover.serial
         return handover.mode
 
     def check(self):

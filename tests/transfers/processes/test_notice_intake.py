@@ -1,17 +1,11 @@
 """Notices of new versions: from whom they are taken, and what a flood of them comes to."""
 
-import asyncio
-
 import pytest
 
 from dns_node.dns.zone.owner import Secondary, compose_owner
-from dns_node.features.transfers.processes.copy_list import (
-    ListedSecondaryZone,
-    SecondaryZoneList,
-    write_list,
-)
-from dns_node.features.transfers.processes.handover import DIRECTORY
-from dns_node.features.transfers.processes.incoming_notify import GATHER_S, NotifyReceiver
+from dns_node.features.transfers.processes.copy_list import ListedSecondaryZone, compose_listed
+from dns_node.features.transfers.processes.incoming_notify import NotifyReceiver
+from dns_node.features.transfers.processes.zone_tables import LISTED, NOTIFIED, ZoneTable
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.requests.request import Actor
 from dns_node.wire.codes import NOERROR, NOTAUTH, REFUSED
@@ -23,15 +17,21 @@ PRIMARY = "192.0.2.1"
 RULE = parse_rule("allow notify on example from 192.0.2.9")
 
 
+LISTING = compose_listed(
+    ListedSecondaryZone(compose_owner(Secondary()), ((PRIMARY, 53, None),), "ns1")
+)
+FROM_PRIMARY = Actor("dns", PRIMARY, (), PRIMARY)
+
+
 @pytest.fixture
 def intake(tmp_path):
-    """A desk, and the list of what it has told the node."""
-    listed = ListedSecondaryZone(
-        "example.", compose_owner(Secondary()), ((PRIMARY, 53, None),), "ns1"
-    )
-    write_list(tmp_path / DIRECTORY, SecondaryZoneList((listed,), 1, 1))
-    told = []
-    return NotifyReceiver(tmp_path, told.append, WORLD.clock), told
+    ZoneTable(tmp_path, LISTED).put({ZONE: LISTING})
+    return NotifyReceiver(tmp_path, WORLD.clock)
+
+
+def notified(folder):
+    """Return what a new copying process finds."""
+    return [(apex, sender.decode()) for _, apex, sender in ZoneTable(folder, NOTIFIED).rows()]
 
 
 @pytest.mark.parametrize(
@@ -47,22 +47,35 @@ def intake(tmp_path):
     ids=["a primary", "its key", "a rule", "only the name of the key", "a stranger", "no copy"],
 )
 def test_notices_are_taken_from_primaries_and_from_who_may(intake, zone, actor, rcode):
-    desk, _ = intake
-
-    async def take():
-        return desk.take(zone, actor)
-
-    assert asyncio.run(take()).rcode == rcode
+    assert intake.take(zone, actor).rcode == rcode
 
 
-def test_a_flood_of_notices_is_one_message_to_the_node_and_that_of_a_stranger_none(intake):
-    desk, told = intake
+def test_a_flood_of_notices_is_remembered_once_and_that_of_a_stranger_never(intake, tmp_path):
+    for _ in range(1000):
+        intake.take(ZONE, FROM_PRIMARY)
+        intake.take(ZONE, Actor("dns", "192.0.2.7", (), "192.0.2.7"))
+    assert notified(tmp_path) == [(ZONE, PRIMARY)]
 
-    async def flood():
-        for _ in range(10_000):
-            desk.take(ZONE, Actor("dns", PRIMARY, (), PRIMARY))
-            desk.take(ZONE, Actor("dns", "192.0.2.7", (), "192.0.2.7"))
-        await asyncio.sleep(GATHER_S * 2)
 
-    asyncio.run(flood())
-    assert told == [{"example.": PRIMARY}]
+def test_a_burst_is_remembered_although_no_other_process_runs(intake, tmp_path):
+    zones = [parse_name(f"z{n}.example.") for n in range(3000)]
+    ZoneTable(tmp_path, LISTED).put(dict.fromkeys(zones, LISTING))
+    assert {intake.take(zone, FROM_PRIMARY).rcode for zone in zones} == {NOERROR}
+    assert notified(tmp_path) == [(zone, PRIMARY) for zone in zones]
+
+
+def test_a_notice_during_a_check_outlasts_that_check(intake, tmp_path):
+    table = ZoneTable(tmp_path, NOTIFIED)
+    intake.take(ZONE, FROM_PRIMARY)
+    ((number, *_),) = table.rows()
+    intake.take(ZONE, FROM_PRIMARY)
+    table.remove([ZONE], number)
+    assert notified(tmp_path) == [(ZONE, PRIMARY)]
+
+
+def test_a_damaged_table_is_replaced_and_no_notice_is_acknowledged_in_vain(intake, tmp_path):
+    (tmp_path / "copies" / f"{NOTIFIED}.db").write_bytes(b"damaged" * 1000)
+    with pytest.raises(OSError, match=NOTIFIED):
+        intake.take(ZONE, FROM_PRIMARY)
+    assert intake.take(ZONE, FROM_PRIMARY).rcode == NOERROR
+    assert notified(tmp_path) == [(ZONE, PRIMARY)]

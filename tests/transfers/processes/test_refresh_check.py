@@ -4,7 +4,7 @@ import asyncio
 import select
 import socket
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import dns.edns
 import dns.flags
@@ -14,14 +14,18 @@ import dns.rdatatype
 import pytest
 
 from dns_node.features.transfers.processes.copying import ZoneRefresher
-from dns_node.features.transfers.processes.handover import read_handover
 from dns_node.features.transfers.processes.incoming import Offer, Outdated
 from dns_node.features.transfers.processes.refresh_check import RefreshCheck
-from dns_node.features.transfers.processes.refresh_schedule import FAILURES_MIN, RefreshSchedule
+from dns_node.features.transfers.processes.refresh_schedule import (
+    FAILURES_MIN,
+    RefreshSchedule,
+    ZoneProgress,
+)
 from dns_node.features.transfers.secondary_zone_changes import change_of
 from dns_node.service.reports.answer import Done
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.transfers.client import Primary, TransferError
+from dns_node.transfers.refresh import Version
 from dns_node.wire.edns_codes import EXPIRE
 from dns_node.wire.soa import SoaTimers, is_later
 from tests.cli.query.servers import reply_to, serve
@@ -74,17 +78,17 @@ class Secondary(SigningSite):
     def __init__(self, folder):
         super().__init__(folder)
         self.copy()
-        self.schedule = RefreshSchedule(is_leading=True)
-        self.schedule.follow([(WANTED, ())], {}, 0)
-        self.zone = self.schedule.zones[APEX]
-        self.schedule.see(self.zone, 5, SoaTimers(1, 1, 600), 0)
+        self.schedule = RefreshSchedule()
+        self.schedule.lead(True, 0)
+        self.zone = ZoneProgress(APEX, (), 0, serial=5, timers=SoaTimers(1, 1, 600))
+        self.schedule.follow(self.zone, 0)
 
     async def query(self, copy, primary, **options):
-        return self.fetcher.check(copy.wanted, primary, **options)
+        return self.fetcher.check(WANTED, primary, **options)
 
-    async def transfer(self, wanted, primary, **options):
-        if fetched := self.fetcher.fetch(wanted, primary, **options):
-            operation, conditions = change_of(read_handover(fetched[0])[0])
+    async def transfer(self, copy, primary, **options):
+        if fetched := self.fetcher.fetch(WANTED, primary, **options):
+            operation, conditions = change_of(fetched[0])
             edits = Edits((operation,), conditions)
             assert isinstance(
                 await self.node.store.change(Actor.of_node("transfer", "0"), edits), Done
@@ -96,6 +100,7 @@ class Secondary(SigningSite):
             ports = [stack.enter_context(serve(each.answer)) for each in servers]
             self.zone.primaries = tuple(Primary("127.0.0.1", port) for port in ports)
             result = asyncio.run(RefreshCheck(self.schedule, self.zone, self, lambda: now_s).run())
+            self.fetcher.streams.close()
         self.schedule.end(self.zone, result, now_s, 0.0)
         return self.shown()["www"], self.zone.expires_s
 
@@ -187,6 +192,17 @@ def test_a_silent_primary_is_skipped_unless_it_is_needed(site):
         assert server.queries == 1
         server.is_silent = False
         assert site.fetcher.check(WANTED, primary).serial == 6
+        site.fetcher.streams.close()
+
+
+def test_a_missing_zone_needs_no_soa_query_once_its_primary_has_answered(site):
+    server, missing = Server(5), replace(WANTED, apex=b"\7missing\0")
+    with serve(server.answer) as port:
+        primary = Primary("127.0.0.1", port)
+        site.fetcher.check(WANTED, primary)
+        assert site.fetcher.check(missing, primary).version is Version.LATER
+        site.fetcher.streams.close()
+    assert server.queries == 1
 
 
 def test_a_new_process_reports_nothing_before_it_knows_the_zones(tmp_path):

@@ -22,7 +22,6 @@ from dns_node.features.dnssec import signing_plans
 from dns_node.features.dnssec.commands import change_signing
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.features.dnssec.signing_plans import plan_renewal
-from dns_node.features.transfers.processes.handover import read_handover
 from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone, Fetcher
 from dns_node.features.transfers.secondary_zone_changes import change_of
 from dns_node.service.reports.answer import Done, Refused
@@ -52,8 +51,7 @@ class SigningSite:
     def __init__(self, folder):
         self.node = FakeNode(folder)
         self.node.store.keys = lambda: first_keyring()[1]
-        (folder / "copies").mkdir()
-        self.fetcher = Fetcher(OwnStore(self.node.machine), folder / "copies", WORLD)
+        self.fetcher = Fetcher(OwnStore(self.node.machine), WORLD)
         self.serial, self.addresses = 5, {"ns": 1, "www": 1}
         self.before, self.has_ixfr, self.text = (), True, ()
 
@@ -82,8 +80,8 @@ class SigningSite:
         """Copy the zone as the processes of a node do."""
         with serve(self.answer, closes_at_once=True) as port:
             primary = Primary("127.0.0.1", port)
-            path, _ = self.fetcher.fetch(WANTED, primary, is_forced=is_forced)
-        operation, conditions = change_of(read_handover(path)[0])
+            handover, _ = self.fetcher.fetch(WANTED, primary, is_forced=is_forced)
+        operation, conditions = change_of(handover)
         return self.do(operation, conditions=conditions, actor=Actor.of_node("transfer", "0"))
 
     def check(self):

@@ -2,23 +2,16 @@
 them."""
 
 import base64
-from collections.abc import Iterable, Mapping, Sequence
-from pathlib import Path
-from typing import Final
+from collections.abc import Iterable, Sequence
 
 import msgspec
 
 from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.owner import Secondary, parse_owner
-from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone
-from dns_node.store.private_files import make_directory, new_file
-from dns_node.transfers.client import Primary, TransferLimits
-from dns_node.transports.source_addresses import Sources
+from dns_node.transfers.secondary_zone_state import StalePage
 from dns_node.wire.key_names import key_text
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.tsig import TsigKey
-
-FILE: Final = "zones.json"
 
 
 class ListedSecondaryZone(msgspec.Struct, frozen=True, array_like=True):
@@ -26,7 +19,6 @@ class ListedSecondaryZone(msgspec.Struct, frozen=True, array_like=True):
     zone is configured (see `owner`). *primaries* are (address, port, certificate), and *key* is the
     name of the TSIG key, or '' for none."""
 
-    zone: str
     origin: str
     primaries: tuple[tuple[str, int, str | None], ...]
     key: str = ""
@@ -39,43 +31,8 @@ class ListedSecondaryZone(msgspec.Struct, frozen=True, array_like=True):
         return owner
 
 
-class SecondaryZoneList(msgspec.Struct, frozen=True):
-    """All secondary zones, and the per-zone size limits in *records* and *octets*. *sources* are
-    the local addresses from which to contact the primaries (see `Sources.addresses`)."""
-
-    zones: tuple[ListedSecondaryZone, ...]
-    records: int
-    octets: int
-    sources: tuple[tuple[str, ...], ...] = ()
-
-
-def write_list(directory: Path, copies: SecondaryZoneList) -> None:
-    """Atomically write the list of secondary zones to a file in *directory*. Raises OSError."""
-    make_directory(directory)
-    fresh = directory / f"{FILE}.new"
-    with new_file(fresh) as file:
-        file.write(msgspec.json.encode(copies))
-    fresh.replace(directory / FILE)
-
-
-def read_list(
-    directory: Path, keys: Mapping[str, TsigKey]
-) -> tuple[list[tuple[ConfiguredSecondaryZone, tuple[Primary, ...]]], TransferLimits]:
-    """Return the zones, each with its primaries, and the transfer limits.  A zone whose TSIG key is
-    not in *keys* gets no primaries, because this node can't query them.  Raises OSError and
-    ValueError."""
-    found = msgspec.json.decode((directory / FILE).read_bytes(), type=SecondaryZoneList)
-    sources = Sources(*found.sources)
-    wanted = [
-        (
-            ConfiguredSecondaryZone(parse_name(one.zone), one.owner, keys.get(one.key)),
-            tuple(
-                Primary(*each, sources) for each in one.primaries if not one.key or one.key in keys
-            ),
-        )
-        for one in found.zones
-    ]
-    return wanted, TransferLimits(records=found.records, size_octets=found.octets)
+compose_listed = msgspec.msgpack.Encoder().encode
+parse_listed = msgspec.msgpack.Decoder(ListedSecondaryZone).decode
 
 
 def plain_keys(keys: Iterable[TsigKey]) -> list[list[str]]:
@@ -96,27 +53,29 @@ def parse_keys(plain: Iterable[Sequence[str]]) -> dict[str, TsigKey]:
 
 
 class Follow(msgspec.Struct, frozen=True, tag_field="do", tag="follow"):
-    """Tells the transfer process to reread the list of secondary zones, to use the TSIG *keys* (see
-    `plain_keys`), and whether this node is the leader."""
+    """Configures the transfer process with the TSIG *keys* (see `plain_keys`), the size limits of a
+    zone, and the local addresses from which to contact primaries (see `Sources.addresses`).
+    *is_listed* says whether the node has compared the whole list of zones since its start."""
 
     keys: list[list[str]]
     is_leading: bool = msgspec.field(name="leading")
+    is_listed: bool
+    records: int
+    octets: int
+    sources: tuple[tuple[str, ...], ...]
 
 
-class CheckZone(msgspec.Struct, frozen=True, tag_field="do", tag="check"):
-    """Tells the transfer process to refresh *zone* now, trying the primary at *address* first. A
-    nonzero request id *number* forces a full transfer, whose result is reported under that id."""
+class Retransfer(msgspec.Struct, frozen=True, tag_field="do", tag="check"):
+    """Asks for a full transfer of *zone*, whose result is reported under the id *number*."""
 
     zone: str
-    address: str = msgspec.field(name="from")
     number: int = msgspec.field(name="asked")
 
 
 class StaleZones(msgspec.Struct, frozen=True, tag_field="do", tag="hear"):
-    """The zones that the leader could not check, with the time since their last successful
-    check."""
+    """A report of the leader."""
 
-    ages_s: dict[str, float] = msgspec.field(name="stale")
+    page: StalePage
 
 
 class Taken(msgspec.Struct, frozen=True, tag_field="do", tag="taken"):
@@ -127,7 +86,7 @@ class Taken(msgspec.Struct, frozen=True, tag_field="do", tag="taken"):
     why: Hint
 
 
-RefreshCommand = Follow | CheckZone | StaleZones | Taken
+RefreshCommand = Follow | Retransfer | StaleZones | Taken
 
 
 class Transferred(msgspec.Struct, frozen=True):
@@ -138,15 +97,17 @@ class Transferred(msgspec.Struct, frozen=True):
 
 
 class RefreshStatus(msgspec.Struct, frozen=True):
-    """The transfer process's status message to the node: the *alarms* by zone name, and the *stale*
-    zones (as in `StaleZones`), or None if they are unknown."""
+    """The transfer process's status message to the node: the *alarms* by zone name, the *backlogs*
+    by primary, the *counts* for STATUS, and the *page* for other nodes, if there is one."""
 
     alarms: dict[str, Hint]
-    stale: dict[str, float] | None
+    backlogs: dict[str, Hint] = {}
+    counts: dict[str, int] = {}
+    page: StalePage | None = None
 
 
 class CheckEnded(msgspec.Struct, frozen=True):
-    """Tells the node that the zone transfer it requested as *number* (`CheckZone`) has ended. *why*
+    """Tells the node that the transfer it requested as *number* (`Retransfer`) has ended. *why*
     is an error message, or '' on success."""
 
     number: int = msgspec.field(name="ended")

@@ -1,12 +1,12 @@
-"""The file in which the transfer process passes a secondary zone to the node, which then proposes
-it to the Raft log.
+"""The file in which the transfer process passes secondary zones to the node, which then proposes
+them to the Raft log.
 
-The file holds a `Handover` and, for large zones, slices of rows in the encoding of `StageRows`.
-Each part is prefixed with its size in 4 octets.
+The file holds a list of `Handover` and, for one large zone, slices of rows in the encoding of
+`StageRows`. Each part is prefixed with its size in 4 octets.
 """
 
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import IO, Final
 
@@ -46,21 +46,22 @@ class Handover(msgspec.Struct, frozen=True, array_like=True):
     names: int = 0
 
 
-def write_handover(path: Path, handover: Handover, slices: Iterable[msgspec.Raw] = ()) -> None:
-    """Write a transferred zone version to *path*, for the node to commit. Raises OSError."""
+def write_handover(
+    path: Path, handovers: Sequence[Handover], slices: Iterable[msgspec.Raw] = ()
+) -> None:
+    """Write transferred zone versions to *path*, for the node to commit. Raises OSError."""
     with new_file(path) as file:
-        _write(file, msgspec.msgpack.encode(handover))
+        _write(file, msgspec.msgpack.encode(handovers))
         for rows in slices:
             _write(file, bytes(rows))
 
 
-def read_handover(path: Path) -> tuple[Handover, Iterator[msgspec.Raw]]:
-    """Return the `Handover` and a lazy iterator over the row slices, and delete the file.  Raises
+def read_handover(path: Path) -> tuple[list[Handover], Iterator[msgspec.Raw]]:
+    """Return the zones and a lazy iterator over the row slices, and delete the file.  Raises
     OSError, and ValueError if the file is corrupt."""
     file = path.open("rb")
     os.unlink(path)
-    handover = msgspec.msgpack.decode(_read(file), type=Handover)
-    return handover, _slices(file)
+    return msgspec.msgpack.decode(_read(file), type=list[Handover]), _slices(file)
 
 
 def _slices(file: IO[bytes]) -> Iterator[msgspec.Raw]:

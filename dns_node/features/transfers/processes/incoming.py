@@ -1,11 +1,10 @@
-"""Transfers zones from their primaries, compares them with the store, and writes the changes to a
-handover file.  All functions block: call them in threads."""
+"""Transfers zones from their primaries, compares them with the store, and returns the changes as a
+`Handover`.  All functions block: call them in threads."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from hashlib import sha256
+from functools import partial
 from itertools import chain
-from pathlib import Path
 from typing import Final
 
 import msgspec
@@ -25,7 +24,8 @@ from dns_node.dns.zone.owner import (
 )
 from dns_node.dns.zone.packed_builder import PackedBuilder
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.features.transfers.processes.handover import Handover, write_handover
+from dns_node.features.transfers.processes.handover import Handover
+from dns_node.features.transfers.processes.refresh_queues import SLOW_FAILURE_S
 from dns_node.features.transfers.processes.signed_copies import (
     compare_whole,
     is_signed_here,
@@ -39,7 +39,14 @@ from dns_node.store.changed_zone import walk_changed
 from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.world import World
-from dns_node.transfers.client import Primary, TransferError, TransferLimits, fetch_soa, transfer
+from dns_node.transfers.client import (
+    IdleStreams,
+    Primary,
+    TransferError,
+    TransferLimits,
+    fetch_soa,
+    transfer,
+)
 from dns_node.transfers.parts import BadTransfer, Difference, Part, ZonePart
 from dns_node.transfers.refresh import Version, compare_serials
 from dns_node.transfers.zone_copy import Rows, compare, find_changes
@@ -52,7 +59,6 @@ from dns_node.wire.soa import soa_serial, soa_timers, with_serial
 from dns_node.wire.tsig import TsigKey
 
 CHECK_LIMITS: Final = TransferLimits(silence_s=5.0, time_s=10.0, size_octets=1 << 17)
-SLOW_FAILURE_S: Final = 1.0
 UNREACHABLE_S: Final = 60.0
 """A primary whose SOA query took `SLOW_FAILURE_S` to fail gets no optional queries for this long.
 Otherwise the check of every zone would wait for it."""
@@ -65,6 +71,9 @@ SLICE_OCTETS: Final = 128 * 1024
 _ROWS_AT_ONCE: Final = 2000
 _WIDEST_LIMITS: Final = ZoneLimits(types_per_name=0xFFFF, is_lenient=True)
 """Permissive limits for parsing; the cluster's configured limits are checked during apply."""
+
+Fetched = tuple[Handover, Iterable[msgspec.Raw]]
+"""A new version of a zone, and the slices of its rows if it is large."""
 
 
 class Outdated(Exception):
@@ -134,12 +143,15 @@ def find_known(snapshot: LmdbReader, wanted: ConfiguredSecondaryZone) -> Known |
 
 
 class Fetcher:
-    """Checks and transfers zones, writing handover files to *directory*."""
+    """Checks and transfers zones."""
 
-    def __init__(self, store: SharedStore, directory: Path, world: World):
-        self._store, self._directory, self._world = store, directory, world
+    def __init__(self, store: SharedStore, world: World):
+        self._store, self._world = store, world
         self.limits = TransferLimits()
         self._unreachable_until_s: dict[Primary, float] = {}
+        self._answering: set[Primary] = set()
+        """The primaries whose last request succeeded."""
+        self.streams = IdleStreams()
 
     def check(
         self, wanted: ConfiguredSecondaryZone, primary: Primary, *, is_optional: bool = False
@@ -153,15 +165,21 @@ class Fetcher:
             name, owner = name_text(wanted.apex), describe_owner(owner_of(header))
             what = f"it belongs to {owner}. To make it a secondary zone, delete the zone here first"
             raise ForeignZone(AlarmText.with_hints(what, console=f"(ZONE remove {name})"))
+        if header is None and primary in self._answering:
+            return Offer(0, None)  # Any serial would do, so the query is saved.
         started_s = self._world.clock.monotonic()
         if is_optional and started_s < self._unreachable_until_s.get(primary, 0.0):
             raise TransferError("it was unreachable recently")
         try:
-            reply = fetch_soa(wanted.apex, primary, wanted.key, CHECK_LIMITS, world=self._world)
+            reply = fetch_soa(
+                wanted.apex, primary, wanted.key, CHECK_LIMITS, world=self._world, idle=self.streams
+            )
         except TransferError:
+            self._answering.discard(primary)
             if self._world.clock.monotonic() - started_s >= SLOW_FAILURE_S:
                 self._unreachable_until_s[primary] = started_s + UNREACHABLE_S
             raise
+        self._answering.add(primary)
         if reply.expire_s == 0:
             raise TransferError("the zone has expired there")
         age_s = max(0, soa_timers(reply.rdata).expire_s - reply.expire_s) if reply.expire_s else 0
@@ -175,8 +193,8 @@ class Fetcher:
         *,
         is_forced: bool,
         replacement: Offer | None = None,
-    ) -> tuple[Path, int] | None:
-        """Transfer the zone, and return the handover file and the serial.
+    ) -> Fetched | None:
+        """Transfer the zone, and return its new version.
 
         With *is_forced*, the whole stored zone is replaced regardless of the serials.  A
         *replacement* is transferred in full, and accepted even if its serial is not later; the
@@ -185,17 +203,26 @@ class Fetcher:
         """
         with self._store.snapshot() as snapshot:
             known = find_known(snapshot, wanted)
+        ask = partial(
+            transfer,
+            wanted.apex,
+            primary,
+            wanted.key,
+            limits=self.limits,
+            world=self._world,
+            idle=self.streams,
+        )
         if known is not None and not is_forced and replacement is None:
             soa = Record(wanted.apex, SOA, IN, known.soa.ttl_s, known.soa.rdatas[0])
             try:
-                parts = transfer(
-                    wanted.apex, primary, wanted.key, soa, self.limits, world=self._world
-                )
-                return self._take(wanted, known, primary, parts, None, is_forced=False)
+                return self._take(wanted, known, primary, ask(soa), None, is_forced=False)
             except (BadTransfer, TransferError):
                 pass  # Fall back to AXFR: the server may lack IXFR or the history.
-        parts = transfer(wanted.apex, primary, wanted.key, None, self.limits, world=self._world)
-        return self._take(wanted, known, primary, parts, replacement, is_forced=is_forced)
+        try:
+            return self._take(wanted, known, primary, ask(None), replacement, is_forced=is_forced)
+        except TransferError:
+            self._answering.discard(primary)
+            raise
 
     def _take(
         self,
@@ -206,12 +233,12 @@ class Fetcher:
         replacement: Offer | None,
         *,
         is_forced: bool,
-    ) -> tuple[Path, int] | None:
+    ) -> Fetched | None:
         first = next(parts)
         if isinstance(first, ZonePart):
             whole = chain([first], parts)
             nodes = self._read_whole(wanted.apex, primary, whole)  # type: ignore[arg-type]
-            return self._write_whole(wanted, known, nodes, replacement, is_forced=is_forced)
+            return self._describe_whole(wanted, known, nodes, replacement, is_forced=is_forced)
         if not isinstance(first, Difference) or known is None:
             raise Outdated
         differences: list[Difference] = [first, *parts]  # type: ignore[list-item]
@@ -224,7 +251,7 @@ class Fetcher:
                 differences,
             )
             self._verify(snapshot, known, wanted.apex, removes, adds)
-        return self._write_changes(wanted, known, removes, adds)
+        return self._describe_changes(wanted, known, removes, adds)
 
     def _verify(
         self, snapshot: LmdbReader, known: Known, apex: WireName, removes: Rows, adds: Rows
@@ -270,7 +297,7 @@ class Fetcher:
         verify_zone(apex, contents.nodes)
         return contents.nodes
 
-    def _write_whole(
+    def _describe_whole(
         self,
         wanted: ConfiguredSecondaryZone,
         known: Known | None,
@@ -278,12 +305,12 @@ class Fetcher:
         replacement: Offer | None,
         *,
         is_forced: bool,
-    ) -> tuple[Path, int] | None:
-        """Write the handover file for a full transfer, unless it changes nothing.
+    ) -> Fetched | None:
+        """Return the result of a full transfer, unless it changes nothing.
 
         It holds the difference from *known*, or the whole zone if there is no known version, too
         many names differ, the serial is not later, or *is_forced* is set.  A zone that this cluster
-        signs is always written as a difference.
+        signs is always returned as a difference.
         """
         apex = wanted.apex
         serial = soa_serial(nodes[apex][SOA].rdatas[0])
@@ -298,7 +325,7 @@ class Fetcher:
                 changes = compare_whole(snapshot, known.header, apex, nodes)
             if not is_forced and changes == ((), ((apex, known.soa.with_signatures(())),)):
                 return None
-            return self._write_changes(wanted, known, *changes)
+            return self._describe_changes(wanted, known, *changes)
         if known is not None and not is_forced:
             with self._store.snapshot() as snapshot:
                 self._require_unchanged(snapshot, wanted, known)
@@ -310,40 +337,23 @@ class Fetcher:
                 removes, adds = compare(old, new)
                 if all(rrset.rrtype != SOA for _, rrset in adds):
                     adds += ((apex, nodes[apex][SOA]),)  # The primary's serial equals our own.
-                return self._write_changes(wanted, known, removes, adds)
+                return self._describe_changes(wanted, known, removes, adds)
         base = None if known is None else known.version
         handover = Handover(apex, compose_owner(wanted.owner), serial, base, "copy")
         if len(nodes) < STAGED_NAMES_MIN:
-            return self._write(msgspec.structs.replace(handover, adds=tuple(nodes.rrsets())))
+            return msgspec.structs.replace(handover, adds=tuple(nodes.rrsets())), ()
         slices = (rows for _, rows in nodes.slices(SLICE_OCTETS))
-        return self._write(
-            msgspec.structs.replace(handover, digest=nodes.digest(), names=len(nodes)), slices
-        )
+        return msgspec.structs.replace(handover, digest=nodes.digest(), names=len(nodes)), slices
 
-    def _write_changes(
+    def _describe_changes(
         self,
         wanted: ConfiguredSecondaryZone,
         known: Known,
         removes: tuple[tuple[WireName, RRset], ...],
         adds: tuple[tuple[WireName, RRset], ...],
-    ) -> tuple[Path, int]:
+    ) -> Fetched:
         there = next(rrset for owner, rrset in adds if rrset.rrtype == SOA)
         zone_owner, soa = number(known.header, there, is_signed_here=known.is_signed_here)
         adds = tuple((owner, soa if rrset is there else rrset) for owner, rrset in adds)
-        serial = soa_serial(soa.rdatas[0])
-        return self._write(
-            Handover(
-                wanted.apex,
-                compose_owner(zone_owner),
-                serial,
-                known.version,
-                "follow",
-                adds,
-                removes,
-            )
-        )
-
-    def _write(self, handover: Handover, slices: Iterable[msgspec.Raw] = ()) -> tuple[Path, int]:
-        path = self._directory / sha256(handover.apex).hexdigest()
-        write_handover(path, handover, slices)
-        return path, handover.serial
+        origin, serial = compose_owner(zone_owner), soa_serial(soa.rdatas[0])
+        return Handover(wanted.apex, origin, serial, known.version, "follow", adds, removes), ()

@@ -5,13 +5,8 @@ from collections.abc import Callable
 from typing import Final, Protocol
 
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import InputError
-from dns_node.features.transfers.processes.incoming import (
-    ConfiguredSecondaryZone,
-    ForeignZone,
-    Offer,
-    Outdated,
-)
+from dns_node.diagnostics.errors import InputError, StoreError
+from dns_node.features.transfers.processes.incoming import ForeignZone, Offer, Outdated
 from dns_node.features.transfers.processes.refresh_schedule import (
     CheckResult,
     RefreshSchedule,
@@ -33,7 +28,7 @@ class TransferClient(Protocol):
 
     async def transfer(
         self,
-        wanted: ConfiguredSecondaryZone,
+        copy: ZoneProgress,
         primary: Primary,
         *,
         is_forced: bool,
@@ -56,14 +51,14 @@ class RefreshCheck:
         is_forced: bool = False,
     ):
         self._schedule, self._copy, self._client, self._clock = schedule, copy, client, clock
-        self._is_forced = is_forced
+        self._is_forced, self._primaries = is_forced, copy.in_order()
         self._offers: dict[Primary, Offer] = {}
         self._problems: dict[Primary, str] = {}
 
     async def run(self) -> CheckResult:
         """Transfer the first later version that a primary has.  If there is none, and no primary
         confirms the stored version, transfer the highest version that may replace it."""
-        primaries = self._copy.in_order()
+        primaries = self._primaries
         try:
             for primary in primaries:
                 if result := await self._try(primary, self._is_update):
@@ -102,7 +97,7 @@ class RefreshCheck:
             except ForeignZone:
                 raise
             except Exception as error:
-                if not isinstance(error, TransferError | InputError | OSError):
+                if not isinstance(error, TransferError | InputError | OSError | StoreError):
                     _log.exception("internal error")
                 why = AlarmText.of(error) or type(error).__name__
                 break
@@ -120,7 +115,7 @@ class RefreshCheck:
             return None
         is_incremental = offer.version is Version.LATER and not self._is_expired()
         await self._client.transfer(
-            self._copy.wanted,
+            self._copy,
             primary,
             is_forced=self._is_forced,
             replacement=None if is_incremental else offer,

@@ -5,15 +5,19 @@ a NOTIFY, or when the leader has not reached the primaries for a long time.  Eac
 zone's expiry itself, from the last successful check that it knows of.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
-from typing import Final
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any, Final
+from zlib import crc32
 
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.features.transfers.processes.incoming import ConfiguredSecondaryZone
+from dns_node.features.transfers.processes.refresh_queues import Primaries, Reason, RefreshQueues
+from dns_node.system.due_times import DueTimes
 from dns_node.transfers.client import Primary
 from dns_node.transfers.refresh import WAIT_S_MIN, wait_s
-from dns_node.transfers.secondary_zone_state import CopyState
+from dns_node.transfers.secondary_zone_state import BUCKETS, STALE_MAX, CopyState
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.soa import SoaTimers
@@ -24,11 +28,16 @@ too."""
 LATE_S_MIN: Final = 20
 FAILURES_MIN: Final = 3
 """Number of consecutive failures that raises an alarm."""
-STALE_MAX: Final = 1000
+REVIEWS_PER_S: Final = 50
+"""The most zones a second whose saved state a non-leader renews from the leader's reports."""
+ZONES_AT_ONCE: Final = 1000
 REPORT_VALID_S: Final = 15.0
 """How long other nodes rely on the leader's report that a zone has expired."""
 _NOT_REFRESHED: Final = "no refresh has succeeded for a long time, here or at its primary"
 NEVER_S: Final = float("inf")
+
+_shared: Final[Any] = lru_cache(maxsize=256)(lambda value: value)
+"""Returns a recent object that equals its argument, so that many zones hold only one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,26 +63,23 @@ class ZoneProgress:
     has not been transferred yet.
     """
 
-    wanted: ConfiguredSecondaryZone
-    primaries: tuple[Primary, ...]
+    apex: WireName
+    primaries: Primaries
     good_s: float
+    saved_ms: int = 0
+    """The saved Unix time from which *good_s* was computed at the start."""
+    key: str = ""
     next_s: float = NEVER_S
     failures: int = 0
     serial: int | None = None
     timers: SoaTimers | None = None
-    primary: str = ""
-    problem: str = ""
-    is_lower: bool = False
-    is_behind: bool = False
+    result: CheckResult | None = None
     is_busy: bool = False
     is_notified: bool = False
-    """Whether a NOTIFY arrived during the current check, so that another check must follow."""
-    is_forced: bool = False
+    """Whether a NOTIFY has arrived since the last check began."""
     is_checked: bool = False
     """Whether the zone was checked since this process started or the node's leadership last
     changed."""
-    asked: list[int] = field(default_factory=list)
-    """The ids of the RETRANSFER requests that are waiting for the next refresh."""
     notified_by: str = ""
     """The address of the primary that sent a NOTIFY, which is queried first."""
 
@@ -82,46 +88,65 @@ class ZoneProgress:
         """The time at which the zone expires and is no longer served."""
         return NEVER_S if self.timers is None else self.good_s + self.timers.expire_s
 
-    def is_overdue(self, now_s: float) -> bool:
-        """Return whether the zone has expired, or has missed several refreshes."""
+    @property
+    def overdue_s(self) -> float:
+        """The time at which the zone has expired, or has missed several refreshes."""
+        refresh_s = NEVER_S if self.timers is None else max(WAIT_S_MIN, self.timers.refresh_s)
+        return min(self.expires_s, self.good_s + FOLLOWER_TIMEOUT * refresh_s)
+
+    @property
+    def alarm_s(self) -> float:
+        """The time from which the zone needs an operator's attention."""
+        is_failing, result = self.failures >= FAILURES_MIN, self.result
+        if result and (result.is_lower or (is_failing and result.is_behind)):
+            return -NEVER_S
         if self.timers is None:
-            return False
-        timeout_s = FOLLOWER_TIMEOUT * max(WAIT_S_MIN, self.timers.refresh_s)
-        return now_s >= min(self.expires_s, self.good_s + timeout_s)
+            return self.good_s if is_failing else NEVER_S
+        # Another node may have reached the primaries.
+        retry_s = self.timers.retry_s if is_failing else NEVER_S
+        return self.good_s + min(retry_s, self.timers.expire_s / 2)
 
     def in_order(self) -> list[Primary]:
         """Return the primaries in the order to query them: the sender of a NOTIFY first."""
         return sorted(self.primaries, key=lambda one: one.host != self.notified_by)
 
 
-@dataclass
 class RefreshSchedule:
-    """The refresh state of all secondary zones, by apex."""
+    """The refresh state of all secondary zones. A zone is looked at only when something happens to
+    it, or when its time has come."""
 
-    zones: dict[WireName, ZoneProgress] = field(default_factory=dict)
-    is_leading: bool = False
-    heard_s: float = -NEVER_S
-    """The time of the leader's last report."""
+    def __init__(self) -> None:
+        self.zones: dict[WireName, ZoneProgress] = {}
+        self.is_leading = False
+        self.queues = RefreshQueues()
+        self.unsaved: set[WireName] = set()
+        """The zones whose `state` may have changed. The caller removes them."""
+        self.lacking: set[WireName] = set()
+        self.expired: set[WireName] = set()
+        self.failing: set[WireName] = set()
+        self._alarming: set[WireName] = set()
+        self._times = DueTimes[WireName]()
+        self._stale = defaultdict[int, set[WireName]](set)
+        """By bucket, the zones that the leader's reports don't confirm."""
+        self._heard_s = [-NEVER_S] * BUCKETS
+        """By bucket, the time of the leader's last report."""
 
-    def follow(
-        self,
-        wanted: Iterable[tuple[ConfiguredSecondaryZone, tuple[Primary, ...]]],
-        ages_s: Mapping[WireName, float],
-        now_s: float,
-    ) -> None:
-        """Replace the set of secondary zones with *wanted*.  For newly added zones, *ages_s* gives
-        the age of the last successful check."""
-        before, self.zones = self.zones, {}
-        for each, primaries in wanted:
-            copy = before.get(each.apex)
-            if copy is None:
-                copy = ZoneProgress(each, primaries, now_s - ages_s.get(each.apex, 0.0))
-                copy.next_s = now_s if self.is_leading else NEVER_S
-            elif (copy.wanted, copy.primaries) != (each, primaries):
-                copy.wanted, copy.primaries = each, primaries
-                copy.next_s = now_s if self.is_leading else copy.next_s
-                copy.is_notified |= copy.is_busy and self.is_leading
-            self.zones[each.apex] = copy
+    def follow(self, new: ZoneProgress, now_s: float) -> None:
+        """Add the zone *new*. If it is known, only take its primaries, key and version."""
+        copy = self.zones.setdefault(new.apex, new)
+        copy.primaries, copy.key = _shared(new.primaries), _shared(new.key)
+        if self.is_leading:
+            copy.next_s = now_s
+            copy.is_notified |= copy.is_busy
+        self.see(copy, new.serial, new.timers, now_s)
+
+    def drop(self, apex: WireName) -> None:
+        """Forget a zone that is no longer a secondary zone."""
+        self.zones.pop(apex, None)
+        self.queues.release(apex, 0.0)
+        marks = self.lacking, self.expired, self.failing, self._alarming, self.unsaved
+        for each in (*marks, self._stale[_bucket(apex)], self._times, self.queues):
+            each.discard(apex)
 
     def lead(self, is_leading: bool, now_s: float) -> None:
         """Start or stop the periodic checks when leadership changes.  A new leader checks all zones
@@ -129,130 +154,192 @@ class RefreshSchedule:
         if is_leading != self.is_leading:
             self.is_leading = is_leading
             for copy in self.zones.values():
+                self._apply_report(copy).add(copy.apex)
                 copy.is_checked = False
-                copy.next_s = now_s if is_leading else NEVER_S
+                copy.next_s = now_s if is_leading or copy.is_notified else NEVER_S
+                self.queues.discard(copy.apex)
+                self._times.schedule(copy.apex, now_s)
+            self._heard_s = [-NEVER_S] * BUCKETS
 
     def see(
         self, copy: ZoneProgress, serial: int | None, timers: SoaTimers | None, now_s: float
     ) -> None:
         """Record the zone's version in the store.  A changed serial counts as a successful
         check."""
-        if serial != copy.serial and copy.serial is not None:
+        if serial != copy.serial:
             copy.good_s = now_s
-        copy.serial, copy.timers = serial, timers
+        copy.serial, copy.timers = serial, _shared(timers)
         if copy.next_s != NEVER_S:
             # Another node may have transferred a version with shorter timers.
             copy.next_s = min(copy.next_s, now_s + wait_s(timers, copy.failures, 0.0))
+        self._review(copy, now_s)
 
-    def due(self, now_s: float) -> Iterator[ZoneProgress]:
-        """Yield the zones that are due for an SOA refresh check."""
-        for copy in self.zones.values():
-            if copy.is_busy or not copy.primaries:
-                continue
-            if copy.next_s <= now_s or (copy.next_s == NEVER_S and self._is_late(copy, now_s)):
-                yield copy
+    def advance(self, now_s: float) -> bool:
+        """Look at some zones whose time has come. Return whether more of them remain."""
+        for apex in self._times.take(now_s, ZONES_AT_ONCE):
+            self._review(self.zones[apex], now_s)
+        return self._times.next_s <= now_s
 
-    def _is_late(self, copy: ZoneProgress, now_s: float) -> bool:
-        refresh_s = 0 if copy.timers is None else copy.timers.refresh_s
-        return now_s - copy.good_s > FOLLOWER_TIMEOUT * max(LATE_S_MIN, refresh_s)
+    def begin(self, now_s: float) -> Iterator[ZoneProgress]:
+        """Yield the zones whose checks begin now. Call `end` for each."""
+        for apex in self.queues.take(now_s):
+            copy = self.zones[apex]
+            copy.is_busy, copy.is_notified = True, False
+            yield copy
 
-    def tell(self, apex: WireName, address: str, now_s: float, number: int = 0) -> bool:
-        """Schedule an immediate check of the zone, starting with the primary at *address*.  Return
-        False if it is not a secondary zone.
+    def _apply_report(self, copy: ZoneProgress) -> set[WireName]:
+        """Renew the zone if the leader's last report confirms it. Return its stale bucket."""
+        bucket = _bucket(copy.apex)
+        if copy.apex not in self._stale[bucket]:
+            copy.good_s = max(copy.good_s, self._heard_s[bucket])
+        return self._stale[bucket]
 
-        A nonzero *number* identifies a request that waits for the result, and forces a transfer
-        regardless of the serial.
-        """
-        copy = self.zones.get(apex)
-        if copy is None:
-            return False
-        copy.notified_by, copy.next_s = address, now_s
-        copy.is_notified = copy.is_busy
-        copy.is_forced |= number > 0
-        copy.asked += [number] if number else []
-        return True
+    def _review(self, copy: ZoneProgress, now_s: float) -> None:
+        """Bring all that follows from the state of *copy* up to date."""
+        apex = copy.apex
+        if self.zones.get(apex) is not copy:
+            return  # The zone was dropped during its check.
+        stale = self._apply_report(copy)
+        overdue_s, expires_s, alarm_s = copy.overdue_s, copy.expires_s, copy.alarm_s
+        is_unconfirmed = copy.failures or not copy.is_checked if self.is_leading else apex in stale
+        for marked, is_marked in (
+            (stale, is_unconfirmed or now_s >= min(overdue_s, alarm_s)),
+            (self.lacking, copy.serial is None),
+            (self.expired, now_s >= expires_s),
+            (self.failing, copy.failures),
+            (self._alarming, now_s >= alarm_s),
+        ):
+            (marked.add if is_marked else marked.discard)(apex)
+            if not marked:
+                marked.clear()  # An emptied set keeps its size.
+        check_s = self._late_s(copy) if copy.next_s == NEVER_S else copy.next_s
+        if check_s > now_s or copy.is_busy or not copy.primaries:
+            self.queues.discard(apex)
+        elif copy.is_notified or copy.timers is None:
+            reason = Reason.NOTIFIED if copy.is_notified else Reason.MISSING
+            self.queues.add(apex, copy.primaries, reason, now_s, 0)
+        else:
+            timeout_s = 0 if now_s >= expires_s else copy.timers.refresh_s
+            self.queues.add(apex, copy.primaries, Reason.REFRESH, now_s, timeout_s)
+        save_s = NEVER_S if self.is_leading else now_s + 2 + len(self.zones) / REVIEWS_PER_S
+        times_s = check_s, overdue_s, expires_s, alarm_s, save_s, NEVER_S
+        self._times.schedule(apex, min([each for each in times_s if each > now_s]))
+        self.unsaved.add(apex)
+
+    def _late_s(self, copy: ZoneProgress) -> float:
+        # The leader gets the time to go through all zones, as it must for their first transfer.
+        refresh_s = (
+            len(self.zones) / REVIEWS_PER_S if copy.timers is None else copy.timers.refresh_s
+        )
+        return copy.good_s + FOLLOWER_TIMEOUT * max(LATE_S_MIN, refresh_s)
+
+    def tell(self, copy: ZoneProgress, address: str, now_s: float) -> None:
+        """Schedule an immediate check of the zone, starting with the primary at *address*."""
+        copy.notified_by, copy.next_s, copy.is_notified = _shared(address), now_s, True
+        self._review(copy, now_s)
 
     def end(self, copy: ZoneProgress, result: CheckResult, now_s: float, rng: float) -> None:
         """Record the *result* of a check and schedule the next."""
-        copy.is_busy, copy.is_checked, copy.notified_by = False, True, ""
-        copy.primary, copy.problem = result.primary, result.problem
-        copy.is_lower, copy.is_behind = result.is_lower, result.is_behind
+        self.queues.release(copy.apex, now_s, result.problem)
+        copy.is_busy, copy.is_checked, copy.result = False, True, _shared(result)
         copy.failures = copy.failures + 1 if result.problem else 0
         if not result.problem or result.is_behind:
-            copy.good_s = max(copy.good_s, now_s - result.age_s)
+            copy.good_s, copy.saved_ms = max(copy.good_s, now_s - result.age_s), 0
         delay_s = wait_s(copy.timers, copy.failures, rng)
         if now_s < copy.expires_s:
             # Check shortly before and after expiry, to avoid an outage or to keep it short.
             delay_s = min(delay_s, max(WAIT_S_MIN, (copy.expires_s - now_s) / 2))
         # A non-leader checks only for a specific reason, and repeats while that reason lasts.
-        is_mine = self.is_leading or copy.failures or self._is_late(copy, now_s)
-        copy.next_s = now_s + delay_s if is_mine else NEVER_S
+        is_mine = self.is_leading or copy.failures or now_s >= self._late_s(copy)
         if copy.is_notified:
-            copy.is_notified, copy.next_s = False, now_s
+            copy.next_s = now_s
+        else:
+            copy.next_s, copy.notified_by = now_s + delay_s if is_mine else NEVER_S, ""
+        self._review(copy, now_s)
 
-    def hear(self, stale_s: Mapping[WireName, float], now_s: float) -> None:
-        """Apply the leader's status report.  *stale_s* gives the age of the last successful check
-        for each stale zone; all other zones are up to date."""
-        self.heard_s = now_s
-        for apex, copy in self.zones.items():
-            copy.good_s = max(copy.good_s, now_s - stale_s.get(apex, 0.0))
+    def hear(
+        self, stale_s: Mapping[WireName, float], now_s: float, buckets: range = range(BUCKETS)
+    ) -> None:
+        """Apply the leader's report about the zones in *buckets*.  *stale_s* gives the age of the
+        last successful check for each stale zone; all other zones are up to date."""
+        if self.is_leading:
+            return
+        changed = [a for each in buckets for a in self._stale.get(each, ()) if a not in stale_s]
+        for apex in changed:
+            self._stale[_bucket(apex)].remove(apex)
+        for apex, age_s in stale_s.items():
+            if copy := self.zones.get(apex):
+                self._apply_report(copy)
+                if copy.good_s < now_s - age_s:
+                    copy.good_s = now_s - age_s
+                    changed.append(apex)
+            self._stale[_bucket(apex)].add(apex)
+        self._heard_s[buckets.start : buckets.stop] = [now_s] * len(buckets)
+        for copy in filter(None, map(self.zones.get, changed)):
+            self._review(copy, now_s)
 
-    def recall(self, saved_ms: Mapping[WireName, int], now_s: float, now_ms: int) -> None:
-        """Apply the Unix times of the last successful checks that were saved before a restart. This
-        makes zones younger only if the system clock was ahead at the start, and has been corrected
-        to *now_ms*."""
-        for apex, good_ms in saved_ms.items():
-            if (copy := self.zones.get(apex)) and good_ms <= now_ms:
-                copy.good_s = max(copy.good_s, now_s - (now_ms - good_ms) / 1000)
+    def recall(self, now_s: float, now_ms: int) -> None:
+        """Follow a jump of the system clock to *now_ms*. This makes zones younger only if the clock
+        was ahead at the start, when their saved times were read."""
+        for copy in self.zones.values():
+            if 0 < copy.saved_ms <= now_ms:
+                copy.good_s = max(copy.good_s, now_s - (now_ms - copy.saved_ms) / 1000)
+            self._times.schedule(copy.apex, now_s)
 
-    def stale(self, now_s: float) -> dict[WireName, float] | None:
-        """Return the age of the last successful check for each zone that is failing, unchecked or
-        overdue.  Return None if there are more than `STALE_MAX`."""
-        found = {
-            apex: now_s - copy.good_s
-            for apex, copy in self.zones.items()
-            if copy.failures or not copy.is_checked or copy.is_overdue(now_s)
-        }
-        return found if len(found) <= STALE_MAX else None
-
-    def expired(self, now_s: float) -> list[WireName]:
-        """Return the zones that are too old to be served."""
-        return [apex for apex, copy in self.zones.items() if now_s >= copy.expires_s]
+    def stale(self, now_s: float, start: int = 0) -> tuple[dict[WireName, float], range]:
+        """Return the age of the last successful check for the zones that are failing, unchecked or
+        overdue, and their buckets: from *start* on, as many as `STALE_MAX` zones allow."""
+        found: list[WireName] = []
+        end = start
+        while end < BUCKETS:
+            stale = self._stale.get(end, ())
+            if found and len(found) + len(stale) > STALE_MAX:
+                break
+            found += stale
+            end += 1
+        copies = filter(None, map(self.zones.get, found))
+        return {copy.apex: now_s - copy.good_s for copy in copies}, range(start, end)
 
     def is_expired_in_cluster(self, copy: ZoneProgress, now_s: float) -> bool:
         """Return whether the zone has expired on the leader too.  A node that was stopped or cut
         off may only have missed the successful checks."""
-        is_informed = self.is_leading or now_s - self.heard_s <= REPORT_VALID_S
+        is_informed = self.is_leading or now_s - self._heard_s[_bucket(copy.apex)] <= REPORT_VALID_S
         return is_informed and now_s >= copy.expires_s
 
     def alarms(self, now_s: float) -> Iterator[tuple[str, AlarmText]]:
         """Yield (zone name, alarm message) for each zone that needs an operator's attention."""
-        for apex, copy in self.zones.items():
-            name = name_text(apex)
-            age_s, timers = now_s - copy.good_s, copy.timers
-            is_old = timers is not None and age_s > timers.expire_s / 2
-            # Another node may have reached the primaries.
-            is_stale = copy.is_behind or age_s > (timers.retry_s if timers else 0)
-            is_failing = copy.failures >= FAILURES_MIN and is_stale
-            if copy.is_lower:
-                what = f"the zone {name}: {copy.problem}.{_expiry(name, copy, now_s)}"
+        for apex in self._alarming:
+            name, copy = name_text(apex), self.zones[apex]
+            result = copy.result or CheckResult("")
+            if result.is_lower:
+                what = f"the zone {name}: {result.problem}.{_expiry(name, copy, now_s)}"
                 hint = f"To accept the lower serial without waiting for expiry: RETRANSFER {name}"
-                summary = f"The secondary zone {name} is not updated: {copy.problem}"
+                summary = f"The secondary zone {name} is not updated: {result.problem}"
                 yield name, AlarmText(f"{what} {hint}", summary)
-            elif is_failing or is_old:
+            else:
                 what = f"the zone {name} is not kept up to date: "
-                why = AlarmText.of(copy.problem or _NOT_REFRESHED)
+                why = AlarmText.of(result.problem or _NOT_REFRESHED)
                 yield name, AlarmText.of(what, why.without_stop(), ".", _expiry(name, copy, now_s))
 
-    def states(self, now_s: float, now_ms: int) -> Iterator[CopyState]:
-        """Yield the state of each zone; *now_ms* is Unix time."""
-        for apex, copy in self.zones.items():
-            is_due = copy.next_s != NEVER_S
-            yield CopyState(
-                name_text(apex), copy.serial, now_ms - int((now_s - copy.good_s) * 1000),
-                now_ms + int((copy.next_s - now_s) * 1000) if is_due else 0,
-                copy.primary, str(copy.problem), copy.is_lower, now_s >= copy.expires_s,
-            )  # fmt: skip
+    def state(self, apex: WireName, now_s: float, now_ms: int) -> CopyState:
+        """Return the state of a zone; *now_ms* is Unix time."""
+        copy = self.zones[apex]
+        result = copy.result or CheckResult("")
+        return CopyState(
+            name_text(apex),
+            copy.serial,
+            now_ms - int((now_s - copy.good_s) * 1000),
+            0 if copy.next_s == NEVER_S else now_ms + int((copy.next_s - now_s) * 1000),
+            result.primary,
+            str(result.problem),
+            result.is_lower,
+            now_s >= copy.expires_s,
+        )
+
+
+def _bucket(apex: WireName) -> int:
+    """Return the part of the leader's reports that covers a zone. All releases must agree on it."""
+    return crc32(apex) % BUCKETS
 
 
 def _expiry(name: str, copy: ZoneProgress, now_s: float) -> str:
