@@ -35,7 +35,6 @@ from dns_node.features.transfers.processes.exchange_control import (
     ExchangeRequest,
     FindAddresses,
     KerberosReport,
-    Notified,
     NotifyOrders,
     RequestCounts,
     Resume,
@@ -47,7 +46,6 @@ from dns_node.features.transfers.processes.exchange_control import (
 )
 from dns_node.features.transfers.processes.messages import SOCKET
 from dns_node.features.transfers.secondary_serials import SecondarySerials
-from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
@@ -87,7 +85,6 @@ class TransferServer:
         member: LocalMember,
         workers: Workers,
         notices: NotifiedServers,
-        zones: SecondaryZones,
         kerberos: KerberosService,
         serials: SecondarySerials,
     ):
@@ -99,7 +96,7 @@ class TransferServer:
         self._opened_with: tuple[str, ...] | None = None
         """The ids of the cluster keys that opened `_keys`; None if those must be read again."""
         self._sent_state: Any = None
-        self._notices, self._zones, self._kerberos = notices, zones, kerberos
+        self._notices, self._kerberos = notices, kerberos
         self._notice_orders: Any = None
         self._views = FixedViews(Path(api.launch.node.data_dir), api.world)
         self._key_rules_transfer = self._has_access_lists = False
@@ -291,9 +288,6 @@ class TransferServer:
                 ensureDeferred(self._find_addresses(server))
             case KerberosReport(state):
                 self._kerberos.take(state)
-            case Notified(zones):
-                for zone, address in zones.items():
-                    self._zones.check(zone, address)
             case RequestCounts(counts):
                 self._counts = counts
             case SecondaryReport() as report:

@@ -44,7 +44,6 @@ def server(node, notices=None):
         FOLLOWER,
         node.workers,
         notices,
-        None,
         KerberosService(node),
         SecondarySerials(Clock()),
     )

@@ -146,12 +146,6 @@ class KerberosReport(msgspec.Struct, frozen=True):
     state: NegotiationState = msgspec.field(name="kerberos")
 
 
-class Notified(msgspec.Struct, frozen=True):
-    """The zones for which a NOTIFY has arrived, each with the address of the sender."""
-
-    zones: dict[str, str] = msgspec.field(name="notified")
-
-
 class RequestCounts(msgspec.Struct, frozen=True):
     """The number of requests so far, by kind."""
 
@@ -197,7 +191,6 @@ ExchangeReport = (
     | SerialsFound
     | CatchUp
     | KerberosReport
-    | Notified
     | RequestCounts
     | SecondaryReport
 )

@@ -38,7 +38,6 @@ from dns_node.features.transfers.processes.exchange_control import (
     ExchangeCommand,
     FindAddresses,
     KerberosReport,
-    Notified,
     RequestCounts,
     Resume,
     SecondaryReport,
@@ -120,7 +119,7 @@ class Exchange:
         views = CurrentViews(Path(data_directory))
         transfers = OutgoingTransfers(store, data_directory, views, world=world)
         expired = ExpiredZones(Path(data_directory))
-        notices = NotifyReceiver(Path(data_directory), self._report_notifies, world.clock)
+        notices = NotifyReceiver(Path(data_directory), world.clock)
         self._transfers = transfers
         self._negotiator = Negotiator(Path(data_directory))
         self._responder = Responder(
@@ -260,9 +259,6 @@ class Exchange:
 
     def _ask_for_addresses(self, server: str) -> None:
         send_message(self._channel, FindAddresses(server))
-
-    def _report_notifies(self, zones: dict[str, str]) -> None:
-        send_message(self._channel, Notified(zones))
 
     def _report_states(self, states: list[SecondaryState]) -> bool:
         """Send the states of the secondary servers to the node; return whether all were sent."""
