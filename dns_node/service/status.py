@@ -1,6 +1,6 @@
 """Data classes for the status of a node, its store, its workers and the cluster's members."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
@@ -11,7 +11,6 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.zone_totals import count_zones
 from dns_node.transfers.backend_state import BackendState
 from dns_node.transfers.secondary_state import SecondaryState
-from dns_node.transfers.secondary_zone_state import CopyState
 
 if TYPE_CHECKING:
     from dns_node.cluster.replication.status import MemberRelease, ReplicaStatus
@@ -83,7 +82,7 @@ class NodeStatus:
     - *store* is None while the store is closed, and *store_problem* says why.
     - *kept_out* counts rejections at the raft port, by kind.
     - *counters* are the totals of all workers; *pauses* are delays of the node process.
-    - *backends* are the backends that this node updates, *copies* its secondary zones, and
+    - *backends* are the backends that this node updates, *copies* counts its secondary zones, and
       *secondaries* the servers that it notifies.
     - *exchanged* counts requests from other servers and update clients, by kind.
     - *refused* counts failed logins and denied requests, by interface.
@@ -105,7 +104,7 @@ class NodeStatus:
     counters: Mapping[str, int] = field(default_factory=dict)
     workers: tuple[WorkerStatus, ...] = ()
     backends: tuple[BackendState, ...] = ()
-    copies: Sequence[CopyState] = ()
+    copies: str = ""
     secondaries: tuple[SecondaryState, ...] = ()
     exchanged: Mapping[str, int] = field(default_factory=dict)
     refused: Mapping[str, int] = field(default_factory=dict)

@@ -1,6 +1,6 @@
 """Formats the output of the console command STATUS."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from dns_node.config.consistency import advise_sites
@@ -11,7 +11,6 @@ from dns_node.service.status import MemberStatus, NodeStatus, StoreStatus, Worke
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.transfers.backend_state import BackendState
 from dns_node.transfers.secondary_state import SecondaryState
-from dns_node.transfers.secondary_zone_state import CopyState
 from dns_node.transports.stage_times import recursion_row, stage_rows
 
 BRIEF = (
@@ -91,7 +90,7 @@ def _describe(state: NodeStatus, settings: Settings, now_ms: int) -> dict[str, A
             backend.name: _backend_row(backend, now_ms) for backend in state.backends
         }
     if state.copies:
-        found["secondary zones"] = _count_copies(state.copies)
+        found["secondary zones"] = state.copies
     if state.secondaries:
         found["secondaries"] = {
             each.server: _secondary_row(each, now_ms) for each in state.secondaries
@@ -151,16 +150,6 @@ def _backend_row(backend: BackendState, now_ms: int) -> dict[str, Any]:
         **({"behind": f"{lag_s} s"} if backend.pending or backend.last_error else {}),
         **({"error": backend.last_error} if backend.last_error else {}),
     }
-
-
-def _count_copies(copies: Sequence[CopyState]) -> str:
-    """Return a summary of the number of secondary zones, and how many have each problem."""
-    counts = {
-        "lacking": sum(copy.serial is None for copy in copies),
-        "expired": sum(copy.is_expired for copy in copies),
-        "not checked": sum(bool(copy.problem) for copy in copies),
-    }
-    return ", ".join([str(len(copies)), *(f"{n} {what}" for what, n in counts.items() if n)])
 
 
 def _secondary_row(secondary: SecondaryState, now_ms: int) -> dict[str, Any]:
