@@ -38,6 +38,18 @@ DISABLED = {
 }
 FIXED = {
     "many secondary zones are due all the time": Plan([["follow_primary", 0, 0, 1200, 10]]),
+    "zones are notified beside a dead primary while nodes restart": Plan(
+        [
+            ["follow_primary", 0, 0, 300, 86_400],
+            ["follow_primary", 1, 1, 300, 86_400],
+            ["rest"],
+            ["toggle_primary", 0],
+            ["restart", 0, True],
+            ["change_at_primary", 1, 300],
+            ["restart", 1, True],
+        ],
+        nodes=3,
+    ),
     "a zone file is uploaded to a full disk": Plan(
         [
             ["fill_disk", 0, 0],
