@@ -51,7 +51,7 @@ SUBJECT: Final = "copies"
 STORING: Final = failure_of("taking copied zones", Audience.CLUSTER).about()
 EXITING: Final = AlarmKind(SUBJECT, place=Place("setting", "transfers.secondaries")).about()
 NOT_REFRESHED: Final = AlarmKind("copy", Audience.CLUSTER, Place("secondary_zone"))
-BACKLOG: Final = AlarmKind("primary", Audience.CLUSTER, Place("setting", "transfers.secondaries"))
+BACKLOG: Final = AlarmKind("backlog", Audience.CLUSTER, Place("setting", "transfers.secondaries"))
 RETRANSFER_TIMEOUT_S: Final = 20.0
 """Timeout for `RETRANSFER`."""
 SETTINGS_TIMEOUT_S: Final = 5.0

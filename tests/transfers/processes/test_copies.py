@@ -203,6 +203,15 @@ def test_the_leader_tells_which_checks_were_not_good():
     assert copies.stale(6) == ({}, range(BUCKETS))
 
 
+def test_the_leader_does_not_vouch_for_zones_that_wait_behind_a_dead_primary():
+    copies = copying()
+    add_zones(copies, "z", 100)
+    check_all(copies, 0)
+    begin(copies, 100)
+    advance(copies, 150)
+    assert copies.stale(150)[0] == dict.fromkeys(copies.zones, 150)
+
+
 def test_others_learn_which_zones_are_fresh_however_many_are_stale():
     leader, follower = copying(), copying(is_leading=False)
     for copies in (leader, follower):

@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from enum import IntEnum
 from typing import Final
 
+from msgspec import Struct
+
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.printable import counted
 from dns_node.transfers.client import Primary
@@ -47,8 +49,7 @@ class _Queue:
     """Why the last check failed."""
 
 
-@dataclass(slots=True, eq=False)
-class _Place:
+class _Place(Struct, eq=False, gc=False):
     apex: WireName
     queue: _Queue
     reason: Reason

@@ -12,6 +12,8 @@ from functools import lru_cache
 from typing import Any, Final
 from zlib import crc32
 
+from msgspec import Struct
+
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.transfers.processes.refresh_queues import Primaries, Reason, RefreshQueues
 from dns_node.system.due_times import DueTimes
@@ -26,11 +28,13 @@ FOLLOWER_TIMEOUT: Final = 3
 """Number of refresh intervals without a successful check after which non-leaders check the zone
 too."""
 LATE_S_MIN: Final = 20
+DELAYED_S: Final = 10.0
+"""The leader reports a zone as stale if its check has been due for this long."""
 FAILURES_MIN: Final = 3
 """Number of consecutive failures that raises an alarm."""
 REVIEWS_PER_S: Final = 50
 """The most zones a second whose saved state a non-leader renews from the leader's reports."""
-ZONES_AT_ONCE: Final = 1000
+BUCKETS_AT_ONCE: Final = 32
 REPORT_VALID_S: Final = 15.0
 """How long other nodes rely on the leader's report that a zone has expired."""
 _NOT_REFRESHED: Final = "no refresh has succeeded for a long time, here or at its primary"
@@ -54,8 +58,7 @@ class CheckResult:
     """Whether *primary* confirmed the zone, but another's later version failed to transfer."""
 
 
-@dataclass(slots=True)
-class ZoneProgress:
+class ZoneProgress(Struct, eq=False, gc=False):
     """The refresh state of one secondary zone: its primaries and the result of the last check.
 
     *good_s* is the time of the last successful check and *next_s* that of the next check, on the
@@ -70,6 +73,8 @@ class ZoneProgress:
     """The saved Unix time from which *good_s* was computed at the start."""
     key: str = ""
     next_s: float = NEVER_S
+    review_s: float = NEVER_S
+    """The next time at which anything about the zone changes by itself."""
     failures: int = 0
     serial: int | None = None
     timers: SoaTimers | None = None
@@ -125,7 +130,9 @@ class RefreshSchedule:
         self.expired: set[WireName] = set()
         self.failing: set[WireName] = set()
         self._alarming: set[WireName] = set()
-        self._times = DueTimes[WireName]()
+        self._buckets = defaultdict[int, list[ZoneProgress]](list)
+        self._times = DueTimes[int]()
+        """By bucket, the earliest `review_s`. An entry for each zone would double its memory."""
         self._stale = defaultdict[int, set[WireName]](set)
         """By bucket, the zones that the leader's reports don't confirm."""
         self._heard_s = [-NEVER_S] * BUCKETS
@@ -133,7 +140,8 @@ class RefreshSchedule:
 
     def follow(self, new: ZoneProgress, now_s: float) -> None:
         """Add the zone *new*. If it is known, only take its primaries, key and version."""
-        copy = self.zones.setdefault(new.apex, new)
+        if (copy := self.zones.setdefault(new.apex, new)) is new:
+            self._buckets[_bucket(new.apex)].append(new)
         copy.primaries, copy.key = _shared(new.primaries), _shared(new.key)
         if self.is_leading:
             copy.next_s = now_s
@@ -142,10 +150,11 @@ class RefreshSchedule:
 
     def drop(self, apex: WireName) -> None:
         """Forget a zone that is no longer a secondary zone."""
-        self.zones.pop(apex, None)
+        if copy := self.zones.pop(apex, None):
+            self._buckets[_bucket(apex)].remove(copy)
         self.queues.release(apex, 0.0)
         marks = self.lacking, self.expired, self.failing, self._alarming, self.unsaved
-        for each in (*marks, self._stale[_bucket(apex)], self._times, self.queues):
+        for each in (*marks, self._stale[_bucket(apex)], self.queues):
             each.discard(apex)
 
     def lead(self, is_leading: bool, now_s: float) -> None:
@@ -158,7 +167,7 @@ class RefreshSchedule:
                 copy.is_checked = False
                 copy.next_s = now_s if is_leading or copy.is_notified else NEVER_S
                 self.queues.discard(copy.apex)
-                self._times.schedule(copy.apex, now_s)
+                self._review_at(copy, now_s)
             self._heard_s = [-NEVER_S] * BUCKETS
 
     def see(
@@ -176,8 +185,11 @@ class RefreshSchedule:
 
     def advance(self, now_s: float) -> bool:
         """Look at some zones whose time has come. Return whether more of them remain."""
-        for apex in self._times.take(now_s, ZONES_AT_ONCE):
-            self._review(self.zones[apex], now_s)
+        for bucket in self._times.take(now_s, BUCKETS_AT_ONCE):
+            copies = self._buckets[bucket]
+            for copy in [each for each in copies if each.review_s <= now_s]:
+                self._review(copy, now_s)
+            self._times.schedule(bucket, min([each.review_s for each in copies], default=NEVER_S))
         return self._times.next_s <= now_s
 
     def begin(self, now_s: float) -> Iterator[ZoneProgress]:
@@ -201,7 +213,9 @@ class RefreshSchedule:
             return  # The zone was dropped during its check.
         stale = self._apply_report(copy)
         overdue_s, expires_s, alarm_s = copy.overdue_s, copy.expires_s, copy.alarm_s
-        is_unconfirmed = copy.failures or not copy.is_checked if self.is_leading else apex in stale
+        delayed_s = copy.next_s + DELAYED_S
+        is_doubtful = copy.failures or not copy.is_checked or now_s >= delayed_s
+        is_unconfirmed = is_doubtful if self.is_leading else apex in stale
         for marked, is_marked in (
             (stale, is_unconfirmed or now_s >= min(overdue_s, alarm_s)),
             (self.lacking, copy.serial is None),
@@ -222,9 +236,13 @@ class RefreshSchedule:
             timeout_s = 0 if now_s >= expires_s else copy.timers.refresh_s
             self.queues.add(apex, copy.primaries, Reason.REFRESH, now_s, timeout_s)
         save_s = NEVER_S if self.is_leading else now_s + 2 + len(self.zones) / REVIEWS_PER_S
-        times_s = check_s, overdue_s, expires_s, alarm_s, save_s, NEVER_S
-        self._times.schedule(apex, min([each for each in times_s if each > now_s]))
+        times_s = check_s, delayed_s, overdue_s, expires_s, alarm_s, save_s, NEVER_S
+        self._review_at(copy, min([each for each in times_s if each > now_s]))
         self.unsaved.add(apex)
+
+    def _review_at(self, copy: ZoneProgress, review_s: float) -> None:
+        copy.review_s, bucket = review_s, _bucket(copy.apex)
+        self._times.schedule(bucket, min(review_s, self._times.due_s(bucket)))
 
     def _late_s(self, copy: ZoneProgress) -> float:
         # The leader gets the time to go through all zones, as it must for their first transfer.
@@ -284,7 +302,7 @@ class RefreshSchedule:
         for copy in self.zones.values():
             if 0 < copy.saved_ms <= now_ms:
                 copy.good_s = max(copy.good_s, now_s - (now_ms - copy.saved_ms) / 1000)
-            self._times.schedule(copy.apex, now_s)
+            self._review_at(copy, now_s)
 
     def stale(self, now_s: float, start: int = 0) -> tuple[dict[WireName, float], range]:
         """Return the age of the last successful check for the zones that are failing, unchecked or
@@ -338,7 +356,7 @@ class RefreshSchedule:
 
 
 def _bucket(apex: WireName) -> int:
-    """Return the part of the leader's reports that covers a zone. All releases must agree on it."""
+    """Return the bucket of a zone. All releases must agree on it, for the leader's reports."""
     return crc32(apex) % BUCKETS
 
 

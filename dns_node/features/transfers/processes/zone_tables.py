@@ -57,7 +57,10 @@ class Database:
                 if not inode:
                     self._path.touch(FILE_MODE)
                 self._inode = os.stat(self._path).st_ino
-                self._connection = sqlite3.connect(self._path, isolation_level=None)
+                # Statements for many rows are large, so few are cached.
+                self._connection = sqlite3.connect(
+                    self._path, isolation_level=None, cached_statements=8
+                )
                 self._connection.executescript(_SETUP + self._schema)
             return list(self._connection.execute(statement, arguments))
         except sqlite3.DatabaseError as error:
