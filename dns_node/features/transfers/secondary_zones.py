@@ -91,14 +91,20 @@ class SecondaryZones:
         """Return whether the settings name secondary zones."""
         return bool(self._api.settings.transfers.secondaries)
 
-    @task("following catalogs", interval_s=0.5, has_work=has_work, audience=Audience.CLUSTER)
+    @task(
+        "following catalogs",
+        interval_s=1.0,
+        has_work=has_work,
+        follows_settings=True,
+        audience=Audience.CLUSTER,
+    )
     async def list_zones(self) -> bool:
         """Keep the list of secondary zones in line with the settings and the catalogs."""
         log = self._member.log
         is_leading = log.is_formed() and log.is_leading()
         return not self._api.waiting() and await self._lists.look(is_leading=is_leading)
 
-    @task("copying zones", interval_s=0.5, has_work=has_work)
+    @task("copying zones", interval_s=1.0, has_work=has_work, follows_settings=True)
     def look(self) -> None:
         """Start or stop the process, and send it any changed configuration. Raises StoreError while
         the store is closed."""
@@ -241,7 +247,7 @@ class SecondaryZones:
         """Return a part of those zones, if they are too many; see `Readings.stale_page`."""
         return self._status.page if self._is_leading and self.stale() is None else None
 
-    @task("hearing of copied zones", interval_s=0.5, has_work=has_work)
+    @task("hearing of copied zones", interval_s=1.0, has_work=has_work)
     async def poll_leader(self) -> None:
         """Ask the leader which zones it could not check."""
         if self._is_leading or SUBJECT not in self._processes.pids:

@@ -90,7 +90,7 @@ THREADS_MAX: Final = 600
 EXPIRED_PER_S: Final = 5000
 """The more zones have expired, the less often their file is written, because workers parse it."""
 REPORT_S: Final = 1.0
-PAGE_S: Final = 6.0
+PAGE_S: Final = 6.5
 """How long a part of the stale zones is reported: longer than other nodes wait between requests."""
 ALARMS_MAX: Final = 20
 
