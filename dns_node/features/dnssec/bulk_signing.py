@@ -108,7 +108,8 @@ class BulkSigning:
     def _why_skipped(self, snapshot: LmdbReader, apex: WireName, now_ms: int) -> str:
         if (header := snapshot.zone(apex)) is None:
             return "deleted meanwhile"
-        if not self._call.actor.may(Need("apex", plain(apex)), now_ms):
+        needs = (Need(verb, plain(apex)) for verb in ("apex", "update"))
+        if not all(self._call.actor.may(need, now_ms) for need in needs):
             return "not allowed for this account"
         if is_secondary(header) or isinstance(owner_of(header), BlockList | OwnCatalog):
             return "secondary zone" if is_secondary(header) else "block list or catalog"

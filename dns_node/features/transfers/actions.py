@@ -18,6 +18,7 @@ from dns_node.service.actions.options import DRY_RUN
 from dns_node.service.actions.replies import VerbReply, refused
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.slices import in_slices
 from dns_node.transfers.secondary_zone_state import CopyState
 from dns_node.wire.names import name_text, parse_name
 
@@ -118,14 +119,13 @@ class SecondaryZoneActions:
     @action("GET /v1/copied-zones", CopyReports, right=Access.FILTERED)
     async def list_copies(self, call: Call) -> CopyReports:
         """List the secondary zones and the results of their last refresh checks."""
-        states = sorted(self._zones.states(), key=lambda state: state.name)
-        may_read_all = call.may(Need("read"))
+        reports, may_read_all = {}, call.may(Need("read"))
         with call.api.store.snapshot() as snapshot:
-            return CopyReports([
-                _shown(state, snapshot.zone(parse_name(state.name)))
-                for state in states
-                if may_read_all or call.may(Need("read", plain(parse_name(state.name))))
-            ])  # fmt: skip
+            async for state in in_slices(self._zones.states(), call.api.reactor):
+                apex = parse_name(state.name)
+                if may_read_all or call.may(Need("read", plain(apex))):
+                    reports[state.name] = _shown(state, snapshot.zone(apex))
+        return CopyReports([reports[name] for name in sorted(reports)])
 
     @action("POST /v1/copied-zones/{zone}/retransfer", Transferred, right=_right_to_retransfer)
     async def retransfer(self, call: Call) -> Transferred:
@@ -133,7 +133,7 @@ class SecondaryZoneActions:
         lower."""
         apex = call.name("zone")
         if options_of(call).is_dry_run:
-            if all(parse_name(each.name) != apex for each in self._zones.states()):
+            if not self._zones.has_state(apex):
                 raise ActionError.of(Code.CONFLICT, f"{name_text(apex)} is not a secondary zone.")
         elif why := await self._zones.retransfer(apex):
             sentence = f"{why[0].upper()}{why[1:].removesuffix('.')}."

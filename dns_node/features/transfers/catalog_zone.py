@@ -9,7 +9,6 @@ from typing import Final
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import ZoneIsFrom
-from dns_node.cluster.operations.finalize import GONE
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zone_files import Import
@@ -29,7 +28,6 @@ from dns_node.service.requests.name_servers import choose_name_servers
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 from dns_node.store.reader import LmdbReader
-from dns_node.store.suspension import suspensions_in
 from dns_node.transfers.catalog import VERSION, VERSION_2, ZONES, member_owner
 from dns_node.wire.names import is_subdomain, parse_name
 from dns_node.wire.rrset import RRset, WireName
@@ -179,17 +177,3 @@ def _is_stray(snapshot: LmdbReader, catalog: WireName, owner: WireName, member: 
     another name than its own."""
     is_right = snapshot.zone(member) is not None and owner == member_owner(catalog, member)
     return not is_right and is_subdomain(owner, ZONES + catalog)
-
-
-def has_same_zones(snapshot: LmdbReader, before: int, now: int) -> bool:
-    """Return whether no zone was created, deleted, suspended or resumed between two revisions.
-    False if that takes reading more than `REVISIONS_MAX` revisions."""
-    if snapshot.last_change() <= before:
-        return True
-    if now - before > 200:
-        return False
-    return not any(
-        any(suspensions_in(row))
-        or any(GONE in (zone.serial_before, zone.serial_after) for zone in row.zones)
-        for row in filter(None, map(snapshot.history, range(before + 1, now + 1)))
-    )

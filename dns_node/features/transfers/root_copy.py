@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.shared_settings import read_shared
 from dns_node.diagnostics.messages import Hint, Message
-from dns_node.features.transfers.secondary_zone_changes import SECONDARIES
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
 from dns_node.wire.names import ROOT
 

@@ -14,6 +14,7 @@ from dns_node.cluster.operations.members import Trim
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zone_files import Import, hand_over
 from dns_node.cluster.operations.zones import DropZone
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.refusal_codes import Code
@@ -31,7 +32,6 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 INTERFACE: Final = "transfer"
-SECONDARIES: Final = "transfers.secondaries"
 TOGETHER_MAX: Final = 100
 """Maximum number of zones reassigned or removed in one change."""
 

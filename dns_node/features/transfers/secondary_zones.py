@@ -234,6 +234,11 @@ class SecondaryZones:
             with closing(ZoneTable(Path(self._api.launch.node.data_dir), STATES)) as table:
                 yield from filter(None, (parse_state(value) for _, _, value in table.rows()))
 
+    def has_state(self, apex: WireName) -> bool:
+        """Return whether `states` includes the zone at *apex*."""
+        with closing(ZoneTable(Path(self._api.launch.node.data_dir), STATES)) as table:
+            return SUBJECT in self._processes.pids and bool(table.get([apex]))
+
     # ---- other nodes
 
     @reports(Readings, "stale_copies")

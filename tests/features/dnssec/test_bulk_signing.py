@@ -69,7 +69,7 @@ def test_an_interruption_is_reported_and_a_repetition_signs_the_rest(node, monke
 
 
 def test_an_account_signs_and_sees_only_its_own_zones(node):
-    client = Client(node, "allow read on z2.example", "allow read,apex on z3.example")
+    client = Client(node, "allow read,apex on z2.example", "allow read,apex,update on z3.example")
     status, reply = client.ask("POST", "/v1/zones/*/dnssec", {"order": "on"})
     assert status == 200 and signed(node).keys() == {"z3.example"}
     assert "z2.example" in str(reply) and "z1" not in str(reply)

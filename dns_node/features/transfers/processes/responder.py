@@ -148,9 +148,11 @@ class Responder:
                         if signature is None
                         else signature.sign(reply, int(self._clock.time()))
                     )
-        except StoreError as error:
+        except (StoreError, OSError) as error:
             if message.opcode == NOTIFY:
                 return  # Without a reply, the primary repeats it.
+            if isinstance(error, OSError):
+                raise
             reply = compose_reply(
                 query.parse(request.octets), ExchangeOutcome(SERVFAIL, str(error))
             )
