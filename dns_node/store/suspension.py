@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import Final
 
-from dns_node.store.history import HistoryRow, parse_history
+from dns_node.store.history import HistoryRow
 from dns_node.store.rows import NOTE_PREFIX
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -38,9 +38,3 @@ def parse_suspension_key(key: str) -> WireName | None:
 def suspensions_in(row: HistoryRow) -> Iterator[WireName]:
     """Yield the zones that the revision *row* has suspended or resumed."""
     return filter(None, (parse_suspension_key(each.key) for each in row.keys))
-
-
-def parse_suspensions(value: bytes) -> Iterator[WireName]:
-    """Like `suspensions_in`, for an encoded history row."""
-    if _SUFFIX.encode() in value:
-        yield from suspensions_in(parse_history(value))

@@ -5,20 +5,18 @@ import json
 import sys
 import time
 
-from tests.driver.known_faults import avoid_known_faults
 from tests.driver.run import DAY_S, Plan, draw, play, shorten
 
 parser = argparse.ArgumentParser("python -m tests.driver", description=__doc__.partition(":")[0])
 parser.add_argument("seeds", nargs="*", type=int)
 parser.add_argument("--play", action="append", default=[], help="the JSON text of a plan")
-parser.add_argument("--known", action="store_true", help="don't avoid the known faults")
 parser.add_argument("--shorten", action="store_true", help="shorten the plans that fail")
 parser.add_argument("--verbose", action="store_true", help="print requests, replies and logs")
 options = parser.parse_args()
 
 has_failed = False
 plans = [Plan(**json.loads(each)) for each in options.play]
-plans += (each if options.known else avoid_known_faults(each) for each in map(draw, options.seeds))
+plans += map(draw, options.seeds)
 for plan in plans:
     began_s, outcome = time.monotonic(), play(plan)
     took_s = time.monotonic() - began_s

@@ -5,10 +5,8 @@ from random import Random
 
 import pytest
 
-from tests.driver.known_faults import KNOWN_FAULTS, avoid_known_faults
 from tests.driver.requests import draw_request, routes
 from tests.driver.run import FILE_ZONES, Plan, draw, play
-from tests.driver.violation import ViolationError
 
 pytestmark = pytest.mark.needs("namespaces")
 
@@ -109,13 +107,13 @@ def test_a_request_can_be_drawn_for_each_action() -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("seed", [2, 9, 10, 15])
 def test_the_rules_hold_after_random_steps(seed: int) -> None:
-    assert_rules_hold(avoid_known_faults(draw(seed)))
+    assert_rules_hold(draw(seed))
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("seed", range(16, 60))
 def test_the_rules_hold_after_many_random_steps(seed: int) -> None:
-    assert_rules_hold(avoid_known_faults(draw(seed)))
+    assert_rules_hold(draw(seed))
 
 
 @pytest.mark.long
@@ -125,17 +123,7 @@ def test_a_fixed_fault_does_not_return(name: str) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.xfail(raises=ViolationError, strict=True, reason="a known fault")
-@pytest.mark.parametrize("name", KNOWN_FAULTS)
-def test_a_known_fault_is_fixed(name: str) -> None:
-    outcome = play(KNOWN_FAULTS[name].plan)
-    if outcome.rule == KNOWN_FAULTS[name].rule:
-        raise ViolationError(outcome.rule, outcome.details)
-    assert not outcome.rule, outcome.details
-
-
-@pytest.mark.long
 def test_a_seed_replays_the_same_run() -> None:
-    steps = avoid_known_faults(draw(14)).steps[:30]
+    steps = draw(14).steps[:30]
     first, again, other = (play(Plan(steps, seed, nodes=3)) for seed in (1, 1, 2))
     assert first.fingerprint == again.fingerprint != other.fingerprint
