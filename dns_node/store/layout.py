@@ -39,7 +39,8 @@ Schema 13 lets parts of the history, and outcomes, expire. Schema 14 gives devic
 Schema 15 keeps routes in a table, and adds settings. Schema 16 adds a setting, and a copy of the
 root zone no longer encloses names. Schema 17 allows a login in the URL of the webhook, and has new
 rules for the zones of DirectAdmin (`owner.PANEL_RULES_SINCE`). Schema 18 keeps each secondary zone
-of the settings in a row, encrypts DNSSEC keys again in batches, and deletes renewals early."""
+of the settings in a row, encrypts DNSSEC keys again in batches, deletes renewals early, and has
+the precondition `MemberHasRole`."""
 
 ROOT_COPY_SINCE = 16
 """The first schema in which a copy of the root zone encloses no names."""

@@ -1,9 +1,13 @@
 import random
+from functools import partial
 
 import pytest
+from msgspec.structs import replace
+from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.operations.command import Applied
-from dns_node.cluster.operations.members import PutMember
+from dns_node.cluster.operations.members import DropMember, PutMember
+from dns_node.cluster.replication.cluster_log import ClusterLog
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store.rows import Member
@@ -222,3 +226,16 @@ def test_a_journal_that_begins_after_the_store_is_refused(new_cluster):
     content.tables = old.tables  # As a disk that lied about a sync may leave it.
     with pytest.raises(StoreError, match="its journal begins after it"):
         cluster.boot(node)
+
+
+def test_a_new_address_that_was_read_before_a_removal_does_not_bring_the_member_back(new_cluster):
+    cluster = new_cluster(1, spare=1)
+    cluster.form(has_checksums=True)
+    put_member(cluster, "1", "edge")
+    replica, answers = cluster.replicas["0"], []
+    log = ClusterLog(replica, replica.machine.snapshot, partial(random.Random(1).randbytes, 10))
+    moved = replace(log.members()["1"], raft_loc="192.0.2.1:4321")
+    for operation in (DropMember("1"), PutMember(moved)):
+        ensureDeferred(log.propose((operation,))).addCallback(answers.append)
+    cluster.run_until(lambda: len(answers) == 2)
+    assert "1" not in log.members()

@@ -289,6 +289,19 @@ class SecretsAre(Condition, frozen=True, tag="secrets"):
         return "" if is_same else "a secret has changed meanwhile"
 
 
+class MemberHasRole(Condition, frozen=True, tag="role"):
+    """Holds when the node *name* is a member with *role*."""
+
+    name: str
+    role: str
+
+    since = 18
+
+    def rejection_reason(self, snapshot: StoreSnapshot) -> str:
+        is_same = (member := snapshot.member(self.name)) is not None and member.role == self.role
+        return "" if is_same else f"node {self.name} was removed or changed its role meanwhile"
+
+
 class AccountIs(Condition, frozen=True, tag="account"):
     """Holds when the stored row of the account *name* equals *account* (None: it is absent)."""
 
@@ -345,6 +358,7 @@ Precondition = (
     | ZoneIs
     | ZoneIsFrom
     | KeyIs
+    | MemberHasRole
     | SettingIs
     | SecretIs
     | SecretsAre

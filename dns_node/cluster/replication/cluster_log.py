@@ -13,7 +13,9 @@ from dns_node.cluster.operations.command import (
     Unknown,
     new_operation_id,
 )
+from dns_node.cluster.operations.conditions import MemberHasRole
 from dns_node.cluster.operations.join_tokens import is_unexpired
+from dns_node.cluster.operations.members import PutMember
 from dns_node.cluster.replication.replica import Replica
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import Keyring, Member, TokenRow
@@ -109,12 +111,16 @@ class ClusterLog:
     ) -> Awaitable[Applied | Rejected | Unknown]:
         """Propose *operations* as one command, on behalf of *actor* (by default this node). The
         history records ``cluster`` as the interface through which the change was made."""
+        # A row that was read before a removal must not bring the member back.
+        nodes = [op.member.node for op in operations if isinstance(op, PutMember) and not op.token]
+        known = self.members() if nodes and self.schema() >= MemberHasRole.since else {}
         command = Command(
             operation_id=new_operation_id(self._replica.progress.own_applied, self._rng()),
             proposed_at_ms=self._replica.progress.now_ms(),
             interface="cluster",
             actor=actor or self._replica.node,
             operations=operations,
+            preconditions=tuple(MemberHasRole(n, known[n].role) for n in nodes if n in known),
         )
         return self._replica.propose(command)
 

@@ -104,6 +104,7 @@ CONDITION = st.one_of(
     st.builds(conditions.KeyIs, TEXT, st.one_of(st.none(), TEXT)),
     st.builds(conditions.SecretIs, TEXT, st.one_of(st.none(), SEALED)),
     st.builds(conditions.SecretsAre, OCTETS),
+    st.builds(conditions.MemberHasRole, TEXT, TEXT),
     st.builds(conditions.AccountIs, TEXT, st.none() | ACCOUNT),
 )
 TEMPLATE = st.builds(ZoneTemplate, NAME, RRSET, RRSET)

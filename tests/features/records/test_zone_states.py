@@ -5,9 +5,9 @@ from contextlib import closing
 import dns.message
 import pytest
 
-from dns_node.features.transfers.processes.changed_zones import find_changed
 from dns_node.integrations.backends.ledger import Ledger
 from dns_node.integrations.backends.store_source import StoreSource
+from dns_node.service.changed_zones import ChangedZones
 from dns_node.store.rewind import rewind
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
@@ -57,7 +57,8 @@ def test_a_suspension_is_shown_and_can_be_undone(node, client):
         assert "suspended" in str(node.do(line)).lower()
     node.do(f"UNDO {revision(node)}")
     assert is_served(node)
-    assert find_changed(node.store.shared_snapshot(), revision(node) - 1, revision(node)) == {APEX}
+    changes = ChangedZones(revision=revision(node) - 1)
+    assert changes.next_zones(node.store.shared_snapshot()) == {APEX: True}
 
 
 def test_edits_loads_and_rollbacks_do_not_resume_a_zone(node, client):
