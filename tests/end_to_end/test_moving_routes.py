@@ -71,7 +71,7 @@ def test_routes_answer_as_in_dnsmasq_and_follow_later_changes(tmp_path):
         check_forward_zones(home)
 
         # A long line is either taken whole or refused.
-        for gap, status in ((3 << 20, 0), (14 << 20, 1)):
+        for gap, status in ((3 << 20, 0), (5 << 20, 1)):
             lines = iter([f"ROUTE include @long a.example{',' * gap}b{status}.example"])
             data_dir, out = str(home.cluster.data_dir(0)), StringIO()
             assert min(1, run_ctl(data_dir, ["-"], out, out, lines, world=WORLD)) == status

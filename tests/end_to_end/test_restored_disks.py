@@ -78,6 +78,8 @@ def lose_a_change(cluster: Cluster) -> None:
     # The others' disks remember it within a second; this alarm takes longer.
     wait_alarm(cluster, 0, "node 1 is not reachable")
     cluster.down(2)
+    # After a slow election, that alarm may have been there before the change.
+    wait_alarm(cluster, 0, "node 2 is not reachable")
     cluster.down(0)
     restore(cluster)
     cluster._spawn(1)

@@ -6,11 +6,13 @@ import re
 import pytest
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.interfaces.console.ctl import SENT_CHARACTERS_MAX
 from dns_node.interfaces.console.ctl_words import with_options
 from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.json_session import JsonSession
 from dns_node.interfaces.console.layout import Terminal
 from dns_node.interfaces.console.script_reader import ScriptReader
+from dns_node.interfaces.console.session import LONG_LINE_OCTETS_MAX
 from dns_node.interfaces.console.transaction_lines import fails_transaction, is_meant_as_begin
 from tests.interfaces.fake_node import VERBS, ask, made, session_at
 from tests.worlds import WORLD
@@ -292,3 +294,7 @@ def test_digits_need_no_quotes_where_a_setting_takes_text(console):
 def test_the_spelling_that_a_refusal_suggests_is_accepted(console, verb, name):
     suggested = re.findall(r'"([\w.]+)"', said(console, f"{verb} add {name}"))[-1]
     assert run(console, f"{verb} add {suggested}") == [0]
+
+
+def test_a_line_that_ctl_has_cut_is_too_long_for_the_node():
+    assert SENT_CHARACTERS_MAX > LONG_LINE_OCTETS_MAX

@@ -60,7 +60,7 @@ REPLY_TIMEOUT_S = 120.0
 COMPLETION_TIMEOUT_S = 2.0
 OFFERED_AT_FIRST = 32
 """Number of waiting lines that are offered to a node that has taken none of the last ones."""
-SENT_CHARACTERS_MAX = (4 << 20) + 1
+SENT_CHARACTERS_MAX = (13 << 20) + 1
 """Length to which lines are truncated before they are sent. It is just over the node's limit, so
 the node still rejects a truncated line as too long."""
 

@@ -15,7 +15,7 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Replace
 from dns_node.cluster.operations.zones import DropZone
-from dns_node.config.cluster_settings import large_text_max
+from dns_node.config.cluster_settings import LARGE_TEXT_MAX, large_text_max
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
 from dns_node.diagnostics.messages import warning_line
@@ -61,9 +61,11 @@ from dns_node.wire.names import name_text
 
 LINE_SIZE_OCTETS_MAX = 64 * 1024
 LONG_LINE_OCTETS_MAX = large_text_max(SECONDARIES)
-"""Maximum length of a SETTINGS or ROUTE line. It is higher than for other verbs, because settings
-and domain sets may be large."""
-_MAY_BE_LONG = re.compile(r"\s*(settings|route)\b", re.IGNORECASE)
+_LONG_LINES = (
+    (re.compile(rf"\s*settings\s+{SECONDARIES}\b", re.IGNORECASE), LONG_LINE_OCTETS_MAX),
+    (re.compile(r"\s*(settings|route)\b", re.IGNORECASE), LARGE_TEXT_MAX),
+)
+"""The lines that may be longer, because settings and domain sets may be large."""
 TRANSACTION_LINES_MAX = 100_000
 LINES_AT_ONCE = 100
 """Number of reply lines that are formatted before the session may yield to the reactor."""
@@ -358,8 +360,10 @@ class Session:
     async def _parse(self, line: str, arguments: Sequence[str]) -> Request | None:
         if self.talk.started:
             return self.talk.started.first()
-        octets_max = LONG_LINE_OCTETS_MAX if _MAY_BE_LONG.match(line) else LINE_SIZE_OCTETS_MAX
-        size_octets = len(" ".join((line, *arguments)).encode(errors="replace"))
+        text = " ".join((line, *arguments))
+        limits = (limit for start, limit in _LONG_LINES if start.match(text))
+        octets_max = next(limits, LINE_SIZE_OCTETS_MAX)
+        size_octets = len(text.encode(errors="replace"))
         if size_octets > octets_max:
             most = f"at most {octets_max} octets are allowed."
             raise bad_line(f"line {self.talk.lines} is too long; {most}")
