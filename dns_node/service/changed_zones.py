@@ -53,6 +53,11 @@ def _zones_in(row: _Row) -> Iterator[WireName]:
                 yield from [parse_name(zone)] if zone.endswith(".") else ()
 
 
+def earliest_start(snapshot: LmdbSnapshot) -> int:
+    """Return the earliest revision after which the history is complete."""
+    return max(snapshot.meta().history_horizon, snapshot.gapless_from(), 1) - 1
+
+
 class ChangedZones:
     """The zones whose records, notes, DNSSEC keys or access lists have changed after *revision*,
     also by being created or deleted.
@@ -118,8 +123,7 @@ class ChangedZones:
         self._latest = meta.revision
         if self.revision == meta.revision:
             return
-        first = max(meta.history_horizon, snapshot.gapless_from(), 1)
-        if not first - 1 <= self.revision < meta.revision:
+        if not earliest_start(snapshot) <= self.revision < meta.revision:
             self.compare_all()
             self.revision = meta.revision
             return

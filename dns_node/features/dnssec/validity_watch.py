@@ -69,7 +69,7 @@ UPDATE_S: Final = 10
 NAMED_MAX: Final = 20
 """Maximum number of zones with an individual alarm; one further alarm counts the rest."""
 SMALL_NAMES_MAX: Final = 30
-"""Size up to which a changed zone that was signed elsewhere is simply verified anew."""
+"""A zone that was signed elsewhere is verified in full after each change, up to this many names."""
 
 
 @dataclass(slots=True)

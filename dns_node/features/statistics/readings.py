@@ -75,7 +75,7 @@ class Readings(Struct, frozen=True):
     was last known to be current. None if unknown."""
 
     stale_page: StalePage | None = None
-    """Takes the place of `stale_copies` while there are too many. Older releases send none."""
+    """Replaces `stale_copies` if they exceed one report. Older releases send none."""
 
     alarms: Annotated[dict[_Subject, _Text], Meta(max_length=64)] = {}
     """Alarms about tasks that this node performs for the whole cluster, by subject."""

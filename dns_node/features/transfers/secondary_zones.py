@@ -249,7 +249,7 @@ class SecondaryZones:
 
     @reports(Readings, "stale_page")
     def stale_page(self) -> StalePage | None:
-        """Return a part of those zones, if they are too many; see `Readings.stale_page`."""
+        """Return some stale zones, if they exceed one report; see `Readings.stale_page`."""
         return self._status.page if self._is_leading and self.stale() is None else None
 
     @task("hearing of copied zones", interval_s=1.0, has_work=has_work)

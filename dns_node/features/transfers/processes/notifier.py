@@ -19,7 +19,7 @@ from dns_node.features.transfers.processes.exchange_control import NotifyOrders,
 from dns_node.features.transfers.processes.name_servers import NameServerAddresses
 from dns_node.features.transfers.processes.notify_client import REPLY_S, NotifyClient
 from dns_node.service.access.zone_access import existing_keys, read_access
-from dns_node.service.changed_zones import REVISIONS_AT_ONCE, ChangedZones
+from dns_node.service.changed_zones import REVISIONS_AT_ONCE, ChangedZones, earliest_start
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.local_addresses import is_local_address
@@ -124,10 +124,8 @@ class Notifier:
         with self._store.snapshot() as snapshot:
             self._follow_views(snapshot)
             if self._changes.revision < 0:
-                meta = snapshot.meta()
-                first = max(meta.history_horizon, snapshot.gapless_from(), 1)
-                recent = ChangedZones(revision=max(meta.revision - REVISIONS_AT_ONCE, first - 1))
-                for apex in recent.next_zones(snapshot, RECENT_ZONES_MAX):
+                since = max(snapshot.revision() - REVISIONS_AT_ONCE, earliest_start(snapshot))
+                for apex in ChangedZones(revision=since).next_zones(snapshot, RECENT_ZONES_MAX):
                     self._look_at(snapshot, apex, "comparison")
             for apex, is_changed in self._changes.next_zones(snapshot).items():
                 self._look_at(snapshot, apex, "change" if is_changed else "comparison")
