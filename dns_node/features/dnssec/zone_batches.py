@@ -96,12 +96,8 @@ class ZoneQueue:
         """Assess the next zones that have changed or are due, and return whether there are more."""
         store, now_s = self._api.store, self._now_s()
         self._changes.add(self._scheduled.take(now_s, ZONES_AT_ONCE))
-        snapshot = store.shared_snapshot()
-        zones = {
-            apex: apex in self._scheduled
-            for apex in self._changes.next_zones(snapshot)
-            if snapshot.secret(secret_name(apex)) or apex in self.failures or apex in self._known
-        }
+        changed = self._changes.next_zones(store.shared_snapshot())
+        zones = {apex: apex in self._scheduled for apex in changed}
         work = partial(self._assess_all, zones=zones)
         found = await store.plan("signed zones", work) if zones else {}
         for apex, (wait_s, rank) in found.items():
@@ -118,8 +114,10 @@ class ZoneQueue:
     ) -> dict[WireName, tuple[float, float]]:
         found = {}
         for apex, is_scheduled in zones.items():
+            is_known = apex in self.failures or apex in self._known
             try:
-                found[apex] = self._assess(snapshot, apex, is_scheduled)
+                if is_known or snapshot.secret(secret_name(apex)):
+                    found[apex] = self._assess(snapshot, apex, is_scheduled)
             except Exception:  # The check of the zone fails too, and raises the alarm.
                 found[apex] = 0, float_info.max
         return found

@@ -1,9 +1,11 @@
 """The background work on signed zones follows changes and due times, not the number of zones."""
 
 import asyncio
+import sys
 from contextlib import closing
 
 import pytest
+from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.features.dnssec.parent_lookups import LOOKUPS_MAX
@@ -14,9 +16,10 @@ from dns_node.service.keys.parent_ds import ParentDs
 from dns_node.service.signing.zone_signing import open_keys, put_keys
 from dns_node.wire.names import parse_name
 from tests.features.dnssec.test_parent_checks import WRONG, pass_seconds
-from tests.service.background import run_tasks
+from tests.service.background import run_tasks, runners_of
 from tests.service.signed_node import DAY_S, SignedNode
 from tests.work import count_calls
+from tests.worlds import InlineReactor
 
 HOST = "host.example"
 
@@ -144,3 +147,42 @@ def test_a_dead_parent_is_not_asked_for_each_of_its_zones(node):
     node.parents.update(dict.fromkeys(dead, WRONG))
     pass_seconds(node, 300)
     assert len(node.alarms.texts()) == len(dead) + 1
+
+
+class TurnCounter(InlineReactor):
+    """Counts the calls that the reactor's thread makes before it can serve others again."""
+
+    def __init__(self):
+        super().__init__()
+        self.calls = self.longest = 0
+
+    def count(self, frame, event, argument):
+        self.calls += 1
+
+    def end_turn(self):
+        self.calls, self.longest = 0, max(self.longest, self.calls)
+
+    def callInThreadWithCallback(self, on_result, work, *arguments, **named):  # noqa: N802
+        self.end_turn()
+        result = work(*arguments, **named)
+        self.calls = 0
+        on_result(True, result)
+
+
+def test_a_new_leader_with_many_unsigned_zones_goes_on_serving_others(tmp_path, monkeypatch):
+    def longest_turn(numbers):
+        for zone in numbered(numbers):
+            node.do(f"ADD: {zone} 60 TXT x")
+        node.restart_tasks()
+        reactor.calls = reactor.longest = 0
+        for runner in runners_of(node, *node.tasks):
+            sys.setprofile(reactor.count)
+            ensureDeferred(runner.run_once())
+            sys.setprofile(None)
+            reactor.end_turn()
+        return reactor.longest
+
+    reactor = TurnCounter()
+    with closing(SignedNode(tmp_path, monkeypatch, reactor=reactor)) as node:
+        few = longest_turn(range(ZONES_AT_ONCE))
+        assert longest_turn(range(ZONES_AT_ONCE, 3 * ZONES_AT_ONCE)) < 1.5 * few
