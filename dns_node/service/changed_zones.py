@@ -117,6 +117,7 @@ class ChangedZones:
     def finish(self) -> None:
         """Note that the task has dealt with the last result of `next_zones`."""
         self._batch = {}
+        self._changed = self._changed or {}  # An emptied dict keeps its size.
 
     def _read_history(self, snapshot: LmdbSnapshot) -> None:
         meta = snapshot.meta()

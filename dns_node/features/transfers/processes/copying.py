@@ -66,6 +66,7 @@ from dns_node.store.shared_store import SharedStore
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
+from dns_node.system.unused_memory import MemoryReclaimer, configure_allocator
 from dns_node.system.world import World
 from dns_node.transfers.client import Primary, TransferLimits
 from dns_node.transfers.secondary_zone_state import (
@@ -134,7 +135,9 @@ class ZoneRefresher:
     async def run(self) -> None:
         """Run the refresh loop forever. Raises OSError if a table fails."""
         asyncio.get_running_loop().add_reader(self._channel, self._on_node_message)
+        memory = MemoryReclaimer(self._clock)
         while True:
+            memory.assist_collector()
             has_more = False
             try:
                 has_more = self.tick()
@@ -378,6 +381,7 @@ def main(world: World) -> int:
     """Run until the parent terminates this process."""
     start = init_helper("dns-copying")
     os.nice(NICENESS)
+    configure_allocator()
     logs.begin_helper_logging(start, "copies")
 
     async def copy() -> None:
