@@ -1,6 +1,7 @@
 """dns-node as a secondary of NSD, Knot DNS and BIND, which tell different nodes of changes."""
 
 import json
+import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -14,6 +15,7 @@ import dns.xfr
 import dns.zone
 import pytest
 
+from dns_node.diagnostics.json_checksum import add_checksum
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.dns_client import NOT_YET
 from tests.end_to_end.primaries import (
@@ -175,6 +177,27 @@ def test_a_copy_that_is_too_old_is_served_by_no_node_until_a_primary_is_back(sit
     primary.start()
     for n in site.cluster.ports:
         eventually(lambda n=n: site.cluster.values(n, name), 40, "the zone", ignore=NOT_YET)
+
+
+def test_a_zone_keeps_the_age_that_release_1_3_has_saved(site: Site) -> None:
+    primary, cluster = site.primaries["nsd"], site.cluster
+    primary.load(zone_text(31, "www A 192.0.2.31"))
+    site.wait_serial(primary.zone, 31)
+    primary.stop()
+    saved = [{"name": f"{primary.zone}.", "serial": 31, "good_ms": 1_000_000_000_000}]
+    for n in cluster.ports:
+        cluster.down(n)
+    for n in cluster.ports:
+        shutil.rmtree(folder := cluster.data_dir(n) / "copies")
+        folder.mkdir()
+        (folder / "state.json").write_bytes(add_checksum(json.dumps(saved).encode()))
+        cluster.start(n, zones=[])
+    name = f"www.{primary.zone}."
+    for port in cluster.ports.values():
+        eventually(lambda port=port: _is_expired(port, name), 60, "expiry", ignore=NOT_YET)
+    primary.start()
+    primary.load(zone_text(32, "www A 192.0.2.32"))
+    site.wait_serial(primary.zone, 32)
 
 
 def _is_expired(port: int, name: str) -> bool:
