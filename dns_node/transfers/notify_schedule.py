@@ -11,6 +11,7 @@ from typing import Final, Literal
 import msgspec
 
 from dns_node.system.due_times import DueTimes
+from dns_node.wire.codes import NOERROR
 from dns_node.wire.rrset import WireName
 from dns_node.wire.soa import is_later
 
@@ -59,11 +60,13 @@ class Task(msgspec.Struct, frozen=True):
 
 class TaskResult(msgspec.Struct, frozen=True):
     """The outcome of a `Task`: the server's SOA *serial* if it reported one, and an *error* or ''.
-    *is_refused* means that the server replied but rejected the request."""
+    *is_refused* means that the server replied but rejected the request. *rcode* is that of an error
+    reply, even if it lacks a signature."""
 
     serial: int | None = None
     error: str = ""
     is_refused: bool = False
+    rcode: int = NOERROR
 
 
 class NotifyState(msgspec.Struct, gc=False):
@@ -155,13 +158,14 @@ class ServerQueue:
             found.append(Task("soa" if state.is_told else "notify", server, apex, state.wanted))
         return found
 
-    def on_reply(self, task: Task, reply: TaskResult, now_s: float) -> None:
-        """Record the result of *task*, and schedule a retry or follow-up if needed."""
+    def on_reply(self, task: Task, reply: TaskResult, now_s: float, *, is_final: bool) -> None:
+        """Record the result of *task*, and schedule a retry or follow-up if needed. If the reply
+        *is_final*, its error is no fault, and the server gets only one NOTIFY."""
         self._asked = max(0, self._asked - 1)
         self._failures = self._failures + 1 if reply.error and not reply.is_refused else 0
         if (state := self.states.get(apex := task.apex)) is None:
             return
-        was_silent, state.error = bool(state.error), reply.error
+        was_silent, state.error = bool(state.error), "" if is_final else reply.error
         state.serial = state.serial if reply.serial is None else reply.serial
         if state.wanted != task.serial or apex in self._news:
             return  # The zone changed again meanwhile, and a task for that is already scheduled.
@@ -174,7 +178,7 @@ class ServerQueue:
             state.is_told, state.attempts = False, 0
             self._checks.schedule(apex, now_s)
             return
-        if reply.is_refused and (task.kind == "soa" or not task.server.is_listed):
+        if is_final or (reply.is_refused and (task.kind == "soa" or not task.server.is_listed)):
             self._settle(apex)  # It does not reveal its serial, or is not one of our secondaries.
             return
         if reply.is_refused:
@@ -251,8 +255,10 @@ class NotifyScheduler:
             self._due.schedule(server, max(now_s, queue.next_s))
         return found
 
-    def on_reply(self, task: Task, reply: TaskResult, now_s: float) -> None:
-        """Record the result of *task*."""
+    def on_reply(
+        self, task: Task, reply: TaskResult, now_s: float, *, is_final: bool = False
+    ) -> None:
+        """Record the result of *task*; see `ServerQueue.on_reply`."""
         if queue := self.servers.get(task.server):
-            queue.on_reply(task, reply, now_s)
+            queue.on_reply(task, reply, now_s, is_final=is_final)
             self._due.schedule(task.server, max(now_s, queue.next_s))

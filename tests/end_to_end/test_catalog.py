@@ -28,9 +28,10 @@ class Follower(Server):
             f"log:\n  - target: stderr\n    any: info\ndatabase:\n  storage: {folder}/db\n"
             f"key:\n  - id: {KEY}\n    algorithm: hmac-sha256\n    secret: {SECRET}\n"
             f"remote:\n  - id: node\n    address: 127.0.0.1@{primary}\n    key: {KEY}\n"
-            f"template:\n  - id: member\n    master: node\n    storage: {folder}\n"
+            f"acl:\n  - id: node\n    key: {KEY}\n    action: notify\n"
+            f"template:\n  - id: member\n    master: node\n    acl: node\n    storage: {folder}\n"
             f"zone:\n  - domain: {CATALOG}\n    master: node\n    storage: {folder}\n"
-            f"    catalog-role: interpret\n    catalog-template: member\n"
+            f"    acl: node\n    catalog-role: interpret\n    catalog-template: member\n"
         )
 
     def command(self) -> list[str]:
@@ -63,6 +64,31 @@ def test_another_server_follows_the_catalog(cluster_of: ClusterOf, tmp_path: Pat
         eventually(lambda: follower.has("two.example."), 30, "another zone")
         cluster.done(0, "DROP", "one.example.")
         eventually(lambda: not follower.has("one.example."), 30, "the first zone to go")
+    finally:
+        follower.stop()
+
+
+def test_a_server_that_hides_or_lacks_catalogs_is_not_behind(
+    cluster_of: ClusterOf, tmp_path: Path
+) -> None:
+    cluster = cluster_of(nodes=1, settings={"transfers": {"notify_ns": False}})
+    cluster.start_all(zones=False)
+    cluster.done_with_keys(0, "ACCOUNT", KEY, "tsig", f"hmac-sha256:{SECRET}", "allow transfer")
+    cluster.done(0, "ADD:", "www.one.example.", "A", "192.0.2.1")
+    cluster.done(0, "ZONE", "add", "list.invalid", "ns=ns.invalid")
+    cluster.done(0, "ADD:", "version.list.invalid", "TXT", '"2"')
+    unlisted = {"zone": "list.invalid", "own_catalog": True, "primaries": ["127.0.0.1:9"]}
+    cluster.done(0, "SETTINGS", "transfers.secondaries", json.dumps([unlisted]))
+    cluster.done(0, "SETTINGS", "transfers.catalog", CATALOG)
+    eventually(lambda: "one.example" in cluster.say(0, "EXPORT", CATALOG).out, 20, "the catalog")
+    follower = Follower(tmp_path / "knot", cluster.ports[0])
+    follower.start()
+    try:
+        server = f"127.0.0.1:{follower.port} key {KEY}"
+        cluster.done(0, "SETTINGS", "transfers.notify", json.dumps([server]))
+        eventually(lambda: "zones 3, behind" in cluster.say(0, "STATUS").out, 30, "its state")
+        cluster.done(0, "ADD:", "www.two.example.", "A", "192.0.2.1")
+        eventually(lambda: "zones 4, behind 0\n" in cluster.say(0, "STATUS").out, 30, "no lag")
     finally:
         follower.stop()
 

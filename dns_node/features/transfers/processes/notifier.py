@@ -8,6 +8,8 @@ import asyncio
 import logging
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
 from typing import Final
 
 from dns_node.config.secondary_servers import parse_secondary
@@ -24,6 +26,7 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.local_addresses import is_local_address
 from dns_node.system.world import World
+from dns_node.transfers.catalog import CatalogError, check_version
 from dns_node.transfers.notify_schedule import (
     ASKED_AT_ONCE,
     Cause,
@@ -33,6 +36,7 @@ from dns_node.transfers.notify_schedule import (
 )
 from dns_node.transfers.secondary_state import SecondaryState, describe_states, show_server
 from dns_node.transports.source_addresses import Sources
+from dns_node.wire.codes import NOTAUTH, REFUSED
 from dns_node.wire.names import end_of_name, name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS, SOA
@@ -238,6 +242,15 @@ class Notifier:
 
     async def _run_task(self, notices: NotifyScheduler, task: Task) -> None:
         reply = await self._asker.ask(task, self._keys())
-        notices.on_reply(task, reply, self._clock.monotonic())
+        # Knot DNS refuses queries for a catalog, and a server needs only those that it follows.
+        is_final = reply.rcode in (REFUSED, NOTAUTH) and self._is_catalog(task.apex)
+        notices.on_reply(task, reply, self._clock.monotonic(), is_final=is_final)
         self._has_news = True
         self._send()
+
+    def _is_catalog(self, apex: WireName) -> bool:
+        with suppress(StoreError, CatalogError), self._store.snapshot() as snapshot:
+            if header := snapshot.zone(apex):
+                check_version(apex, partial(snapshot.node, header.zone_id))
+                return True
+        return False

@@ -112,7 +112,8 @@ def read_reply(
             return SILENT
         if key is not None:
             if message.tsig is None:
-                return TaskResult(error=f"its reply is not signed ({_rcode(message)})")
+                why = f"its reply is not signed ({_rcode(message)})"
+                return TaskResult(error=why, rcode=message.rcode)
             if message.tsig.error in PEER_ERRORS:
                 return TaskResult(error=PEER_ERRORS[message.tsig.error])
             tsig.check(octets, message.tsig, key, now_s, earlier_mac=mac)
@@ -123,7 +124,7 @@ def read_reply(
         why = f"it answers {what} with {_rcode(message)}"
         if message.rcode == NOTAUTH:
             why = "it does not have the zone (NOTAUTH)"
-        return TaskResult(error=why, is_refused=message.rcode != SERVFAIL)
+        return TaskResult(error=why, is_refused=message.rcode != SERVFAIL, rcode=message.rcode)
     if task.kind == "notify":
         return TaskResult()
     for record in message.answer:

@@ -19,6 +19,11 @@ CHECKS_MAX: Final = 6
 SLOW_FAILURE_S: Final = 1.0
 BACKLOG_S: Final = 30.0
 """How long a zone may wait in its queue before that is an alarm."""
+_IF_SILENT: Final = (
+    "Check that it runs, and that this node can reach it. Zones that have been copied are served "
+    "until they expire."
+)
+_IF_BUSY: Final = "This is normal for a while after many changes. If it stays, raise REFRESH."
 
 Primaries = tuple[Primary, ...]
 
@@ -136,4 +141,5 @@ class RefreshQueues:
                 name = ", ".join(map(str, queue.primaries))
                 what = f"the primary {name} has a backlog of {counted(queue.waiting, 'zone')}: "
                 why = AlarmText.of(queue.problem or "more are due than can be copied at once")
-                yield name, AlarmText.of(what, why.without_stop(), ".")
+                advice = _IF_SILENT if queue.limit == 1 else _IF_BUSY
+                yield name, AlarmText.of(what, why.without_stop(), ". ", advice)
