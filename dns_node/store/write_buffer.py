@@ -5,6 +5,7 @@ import errno
 import os
 import resource
 import shutil
+import weakref
 from collections import defaultdict
 from collections.abc import Set
 from typing import Any, Final
@@ -183,8 +184,15 @@ class WriteBuffer(RowCache):
         for table in self._written:
             self._known.pop(table, None)
         self._limit_cache()
-        self._transaction.abort()
+        self._drop_transaction()
+
+    def _drop_transaction(self) -> None:
+        # py-lmdb's `abort` waits for a moment in which no other thread reads the store, and busy
+        # readers leave none. Freeing the transaction aborts it at once, unless a cursor remains.
+        remaining = weakref.ref(getattr(self._transaction, "unverified", self._transaction))
         self._transaction = None
+        if (transaction := remaining()) is not None:
+            transaction.abort()
 
     def _flush(self) -> None:
         self._write(*self._changed)

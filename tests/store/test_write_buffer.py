@@ -1,5 +1,7 @@
 """The writer sees the rows as LMDB will have them, and asks LMDB for each of them once."""
 
+from concurrent.futures import ThreadPoolExecutor
+from threading import Barrier, Event
 from unittest.mock import patch
 
 import pytest
@@ -133,3 +135,31 @@ def test_what_a_transaction_has_read_or_written_is_forgotten_when_it_is_aborted(
     with writer.begin() as transaction:
         assert transaction.value("k") == "w"
     writer.close()
+
+
+def test_a_trial_ends_while_other_threads_keep_reading(tmp_path):
+    tables = Tables(tmp_path, may_write=True)
+    buffer, is_over, reading = WriteBuffer(tables), Event(), Barrier(7)
+
+    def read():
+        with tables.environment.begin() as transaction:
+            reading.wait()
+            while not is_over.is_set():
+                transaction.get(b"a", None, tables.kv)
+
+    def try_changes():
+        reading.wait()
+        for _ in range(50):
+            buffer.begin()
+            buffer.put(b"a", b"value", tables.kv)
+            assert list(buffer.cursor(tables.kv)) == [(b"a", b"value")]
+            buffer.roll_back()
+
+    with ThreadPoolExecutor(7) as threads:
+        readers = [threads.submit(read) for _ in range(6)]
+        try:
+            threads.submit(try_changes).result(timeout=30)
+        finally:
+            is_over.set()
+    assert not any(each.exception() for each in readers)
+    tables.close()
