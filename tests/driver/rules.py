@@ -14,10 +14,12 @@ a server that does not exist."""
 
 
 def find_disagreement(site: Site) -> str:
-    """All nodes have a leader and the same data."""
+    """All nodes vote, and have a leader and the same data."""
     states = [site.document(n, "STATUS") for n in site.nodes]
     if not all(state and state["leader"] for state in states):
         return f"the nodes report {[state and state['alarms'] for state in states]}"
+    if not {"leader", "follower"}.issuperset(roles := [state["role"] for state in states]):
+        return f"the nodes are {roles}"
     found = [(state["revision"], state["digest"]) for state in states]
     return "" if len(set(found)) == 1 else f"the nodes have {found}"
 
