@@ -114,8 +114,9 @@ class Scheduler:
     def __init__(self, clock: Any):
         self.clock = clock
         self._entries: list[_Entry] = []
-        self._intervals_s = {BUSY_S}
-        self._spare_s = 0.0
+        self._frequent: list[_Entry] = []
+        """The tasks that had work at the last check, and are due again before the next one."""
+        self._rested_s = 0.0
         self.ticker = Ticker(clock, self._run_due, self._idle_delay_s, BUSY_S, AWAKE_S)
 
     def add(
@@ -136,21 +137,26 @@ class Scheduler:
             entry.step()
 
     def _idle_delay_s(self, now_s: float) -> float:
-        return min([until_next(now_s, interval_s) for interval_s in self._intervals_s])
+        intervals_s = [RESTING_S, *(entry.interval_s for entry in self._frequent)]
+        return min([until_next(now_s, interval_s) for interval_s in intervals_s])
 
     def _run_due(self) -> None:
         now_s = self.clock.seconds()
         if not self.ticker.is_resting:
-            self._intervals_s = {BUSY_S}
+            self._frequent = [entry for entry in self._entries if entry.interval_s < RESTING_S]
             for number, entry in enumerate(self._entries):
                 entry.run_if_due(now_s, number * BUSY_S)
             return
-        is_spare, self._spare_s = now_s // SPARE_S != self._spare_s // SPARE_S, now_s
-        self._intervals_s = {RESTING_S}
+        last_s, self._rested_s = self._rested_s, now_s
+        if now_s // RESTING_S == last_s // RESTING_S:
+            for entry in self._frequent:
+                entry.run_if_due(now_s)
+            return
+        is_spare, self._frequent = now_s // SPARE_S != last_s // SPARE_S, []
         for entry in self._entries:
             if entry.has_work is None or entry.has_work():
                 if entry.interval_s < RESTING_S:
-                    self._intervals_s.add(entry.interval_s)
+                    self._frequent.append(entry)
                 entry.run_if_due(now_s)
             elif is_spare:
                 entry.run_if_due(now_s)

@@ -50,6 +50,18 @@ def test_at_rest_a_duty_takes_its_turn_with_the_one_that_gives_it_work():
     assert found and turns[-len(found) :] == found
 
 
+def test_a_frequent_task_does_not_make_an_idle_scheduler_ask_the_others_more_often():
+    clock, runs, questions = Clock(), [], []
+    scheduler = Scheduler(clock)
+    scheduler.add(lambda: runs.append(clock.seconds()), 0.25, lambda: True)
+    scheduler.add(lambda: None, 1.0, lambda: questions.append(clock.seconds()))
+    scheduler.start()
+    clock.pump([0.01] * round((AWAKE_S + 1.1) * 100))
+    del runs[:], questions[:]
+    clock.pump([0.01] * 1000)
+    assert (len(runs), len(questions)) == (40, 10)
+
+
 def test_nothing_is_called_once_it_is_stopped():
     scheduler, clock, _, _ = rested()
     scheduler.ticker.stop()
