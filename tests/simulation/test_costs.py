@@ -1,8 +1,9 @@
-"""What a change costs the cluster, in log entries and in messages."""
+"""What a change costs the cluster, in log entries, messages, timers and writes."""
 
 from collections import Counter
 
 from dns_node.cluster.replication.raft_messages import Ack, parse_envelope, parse_message
+from tests.simulation import costs
 
 CHANGES = 60
 
@@ -60,3 +61,25 @@ def test_followers_report_now_and_then_and_not_after_each_change(new_cluster, mo
         while not answers:
             cluster.turn(0.001)
     assert 0 < kinds["status", leader] <= CHANGES  # each of the two has applied all of them
+
+
+def test_a_change_takes_two_messages_each_way_one_write_and_few_timers(new_cluster):
+    found = costs.measure(costs.form(new_cluster, edges=0))
+    # The fractions are heartbeats and housekeeping.
+    assert found["follower"]["received"] < 2.8 and found["follower"]["sent"] < 2.5
+    assert found["follower"]["timers"] < 1 and found["leader"]["timers"] < 3
+    assert all(each["journal writes"] < 1.25 for each in found.values())
+
+
+def test_an_edge_gets_two_messages_for_a_change_and_sends_less_than_two(new_cluster):
+    edge = costs.measure(costs.form(new_cluster, edges=2))["edge"]
+    assert edge["received"] < 3 and edge["sent"] < 1.9
+
+
+def test_an_edge_soon_learns_that_the_other_edges_have_its_change(new_cluster):
+    cluster = costs.form(new_cluster, edges=2)
+    for number in range(1, 9):
+        began_s = cluster.now_s
+        costs.change_everywhere(cluster, "3", number)
+        assert cluster.now_s - began_s < 0.25
+        cluster.run(0.17 * (number % 4) ** 2)

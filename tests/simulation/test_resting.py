@@ -1,8 +1,11 @@
 """A cluster in which nothing happens sleeps, and reacts as soon as one that is busy."""
 
+from itertools import pairwise
+
 import pytest
 
 from dns_node.cluster.replication.raft import ELECTION_MAX_S
+from tests.simulation import costs
 
 
 def rested(new_cluster, count):
@@ -47,3 +50,39 @@ def test_a_leader_at_rest_hands_over_at_once(new_cluster):
     other = next(node for node in cluster.replicas if node != leader)
     assert cluster.replicas[leader].transfer_leadership(other)
     cluster.run_until(lambda: cluster.replicas[other].is_leading, 0.2)
+
+
+@pytest.mark.parametrize("changes", range(1, 6))
+def test_a_leader_that_falls_silent_between_changes_is_given_up_as_soon(new_cluster, changes):
+    cluster = costs.form(new_cluster, edges=0)
+    leader = cluster.elect()
+    for number in range(changes):
+        costs.change_everywhere(cluster, leader, number + 1)
+        cluster.run(0.07)
+    cluster.pause(leader, 10)
+    cluster.run_until(lambda: cluster.leader() != leader, ELECTION_MAX_S)
+
+
+def test_followers_hear_of_the_leader_often_until_they_rest(new_cluster):
+    cluster = costs.form(new_cluster, edges=0)
+    leader, sent_s = cluster.elect(), []
+    follower = min(cluster.voters - {leader})
+    for number in range(1, 12):
+        costs.change_everywhere(cluster, leader, number)
+        sent_s[:] = [cluster.now_s]
+        cluster.on_sent = lambda *ends: (
+            ends[:2] == (leader, follower) and sent_s.append(cluster.now_s)
+        )
+        cluster.run(0.9)
+        assert max(b - a for a, b in pairwise([*sent_s, cluster.now_s])) < 0.35
+        cluster.run(0.023 * number)
+
+
+def test_a_single_change_lets_the_cluster_rest_within_a_second_and_a_half(new_cluster):
+    cluster = costs.form(new_cluster, edges=1)
+    for number in range(1, 6):
+        costs.change_everywhere(cluster, cluster.elect(), number)
+        began_s = cluster.now_s
+        cluster.run(3.13)
+        assert cluster.is_log_empty()
+        assert all(each.activity.busy_s < began_s + 1.5 for each in cluster.replicas.values())

@@ -179,8 +179,10 @@ def test_a_leader_that_sends_in_every_millisecond_sends_a_backlog_once(new_clust
     scripts.fall_behind(cluster, leader, away, 5)
     traffic = Traffic(cluster)
     cluster.heal()
+    core = cluster.replicas[leader].consensus.core
     for _ in range(400):
-        cluster.replicas[leader].consensus.core.broadcast_append()
+        with core._entered:
+            core._core.send_append()
         cluster.turn(cluster.random.random() / 1000)
     cluster.run_until(cluster.is_equal)
     assert traffic.repeated() == []

@@ -134,6 +134,8 @@ class Applier:
         self.has_met_damage = False
         """Whether the next entry needs a damaged row. That stops the store, but not the log."""
         self._has_garbage = True
+        self.has_garbage_backlog = False
+        """Whether the last collection has left garbage behind."""
         self._handed: list[LogEntry] = []
         """Entries passed in memory by the reactor, in order, ending at the target index."""
         # Used in the executor:
@@ -146,11 +148,6 @@ class Applier:
         self.applied_index = self.durable_index = self._index
         self.applied_term = self._term
         self.revision = machine.revision()
-
-    @property
-    def is_settled(self) -> bool:
-        """Whether all applied entries are durable and no garbage is left to collect."""
-        return self.durable_index >= self.applied_index and not self._has_garbage
 
     @property
     def is_applying(self) -> bool:
@@ -308,7 +305,8 @@ class Applier:
         self._call_from_thread(self._collected, has_more)
 
     def _collected(self, has_more: bool) -> None:
-        self._is_collecting, self._has_garbage = False, has_more
+        self._is_collecting = False
+        self._has_garbage = self.has_garbage_backlog = has_more
 
     def _fail(self, error: Exception) -> None:
         with self._lock:

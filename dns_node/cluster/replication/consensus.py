@@ -44,6 +44,8 @@ ALIVE_EVERY_S = 0.25
 REPEAT_S = 0.05
 """An identical ack is suppressed within this interval, because a message that only advances the
 commit index needs no ack."""
+NON_VOTER_ACK_S = 0.25
+"""Minimum interval between the acks of a node without a vote, since no commit waits for them."""
 
 LEADER_CHANGED = "the leader has changed; check the member list before trying again"
 NOT_LEADING = "this node is not the leader"
@@ -99,6 +101,7 @@ class Consensus:
         self._up: dict[str, bool] = {}
         self._outbox: deque[tuple[int, int, str, RaftMessage]] = deque()
         self._alive_s: dict[str, float] = {}
+        """When each node was last sent an ack, or another sign of life."""
         self._acked: dict[str, tuple[Ack, int, float]] = {}
         self._change: tuple[int, Callable[[str], None]] | None = None
         """The pending voter change: the term in which it began, and its completion callback."""
@@ -294,13 +297,15 @@ class Consensus:
                 self._send(node, message)
 
     def _is_repeated(self, node: str, message: RaftMessage) -> bool:
-        """Return whether *message* is an ack that was just sent to *node*. If it is a new ack,
-        record it as sent."""
+        """Return whether *message* is an ack that *node* does not need so soon after the last one.
+        Otherwise record it as sent."""
         if not isinstance(message, Ack) or not message.success or self.core is None:
             return False
         now_s, term = self._seconds(), self.core.term
         acked, acked_term, acked_s = self._acked.get(node, (None, 0, 0.0))
-        if acked == message and acked_term == term and now_s - acked_s < REPEAT_S:
+        is_needless = acked == message or not self.core.is_voter
+        interval_s = REPEAT_S if self.core.is_voter else NON_VOTER_ACK_S
+        if is_needless and acked_term == term and now_s - acked_s < interval_s:
             return True
-        self._acked[node] = message, term, now_s
+        self._acked[node], self._alive_s[node] = (message, term, now_s), now_s
         return False

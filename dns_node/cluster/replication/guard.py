@@ -458,7 +458,7 @@ class Guard:
         self._verified = max(self._verified, previous + len(entries))
         self._leader_commit = max(self._leader_commit, append.commit_index)
         commit_index = self._commit_index(log)
-        if held == len(entries) and log.last_index > previous + held:  # G4
+        if held == len(entries):  # G4
             success = Ack(previous + held + 1, reset=False, success=True)
             quiet = Quiet(term, commit_index)
             return [Deliver(node, quiet), SendMessage(node, success, is_held=True)]

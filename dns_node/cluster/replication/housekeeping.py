@@ -27,20 +27,24 @@ class Housekeeping:
         self._next_sync_s = 0.0
 
     def run(self, now_s: float, *, is_resting: bool) -> None:
-        """Run the periodic work that is due at *now_s*. *is_resting* means that the cluster is
-        idle, so fewer reports are sent."""
+        """Run the periodic work that is due at *now_s*. *is_resting* means that the replica is
+        not busy, so fewer reports are sent."""
         parts = self._parts
         if now_s >= self._next_sync_s:
-            self._next_sync_s = now_s + SYNC_EVERY_S
+            self._next_sync_s = (now_s // SYNC_EVERY_S + 1) * SYNC_EVERY_S
             parts.applier.sync()
             parts.applier.collect_garbage()
         parts.consensus.measure_distance()
+        parts.progress.own_applied = parts.applier.applied_index
+        parts.progress.own_durable = parts.applier.durable_index
         self._remember()
-        self._compact_log()
+        if not self._compact_log():  # Otherwise that write has the positions too.
+            parts.journal.save_positions()
         parts.memory.look(parts.journal, now_s)
         parts.reports.broadcast_progress()
         parts.reports.repeat(is_resting)
         parts.progress.check_waits()
+        parts.reports.ask()
 
     def _remember(self) -> None:
         """Record how far each voter has acknowledged the log, for the journal to persist."""
@@ -52,12 +56,11 @@ class Housekeeping:
                     memory.confirm(node, (term, index))
         journal.marks = memory.table()
 
-    def _compact_log(self) -> None:
+    def _compact_log(self) -> bool:
+        """Drop the entries that no member needs; return whether there were any."""
         parts, limits = self._parts, self._limits
         progress, journal = parts.progress, parts.journal
-        progress.own_applied = parts.applier.applied_index
-        progress.own_durable = parts.applier.durable_index
         if parts.leadership.is_leading:
             progress.find_checkpoint(journal.octets, limits.log_octets_max, limits.absent_s_max)
         journal.retain_from = progress.retained_from()
-        journal.trim(journal.retain_from)
+        return journal.trim(journal.retain_from)

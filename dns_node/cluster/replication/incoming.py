@@ -115,6 +115,8 @@ class Incoming:
             if fault := _describe_value_fault(error):
                 raise CodecError(f"invalid values in a {envelope.kind} frame ({fault})") from error
             raise
+        if envelope.kind == QUESTION:
+            return self._parts.reports.is_table_awaited()  # The step makes the replica busy.
         return envelope.kind in ("memory", storage_health.KIND)  # They may affect who leads.
 
     def _hear(self, node: str, envelope: Envelope) -> None:
@@ -181,9 +183,6 @@ class Incoming:
                 parts.memory.take_reminder(node, reminder, parts.journal)
             case "status":
                 parts.reports.take(node, body)
-                parts.reports.broadcast_progress()
-                parts.progress.check_waits()
-                parts.reports.ask()
             case storage_health.KIND:
                 report = storage_health.parse_report(body)
                 parts.progress.storage.note(node, report, self._seconds())

@@ -282,9 +282,7 @@ class Journal:
         return self._vote
 
     def onOneSecondTimer(self) -> None:  # noqa: N802
-        """Queue a write if the commit index or `marks` has changed since the last write."""
-        if self.has_unwritten and not self._queue:
-            self._enqueue(PutMeta(b"commit", self._commit_index))
+        """Do nothing: `save_positions` is called at a moment when other writes are due too."""
 
     def _destroy(self) -> None:
         """Do nothing when pysyncobj shuts down, because the next Raft core reuses this journal.
@@ -292,11 +290,11 @@ class Journal:
 
     # Called by the replica
 
-    @property
-    def has_unwritten(self) -> bool:
-        """Whether the commit index or the other voters' confirmed log positions (`marks`) have
-        changed since they were last written to disk."""
-        return self._commit_index != self._commit_written or self.marks != self._marks_written
+    def save_positions(self) -> None:
+        """Queue a write if the commit index or `marks` has changed since the last write."""
+        is_saved = self._commit_index == self._commit_written and self.marks == self._marks_written
+        if not is_saved and not self._queue:
+            self._enqueue(PutMeta(b"commit", self._commit_index))
 
     def set_base_voters(self, voters: frozenset[str]) -> None:
         """Set the voters before the first entry (when a cluster is formed or joined)."""
@@ -318,12 +316,12 @@ class Journal:
         """Return a number that grows while a long write makes progress."""
         return self._disk.flushes
 
-    def trim(self, base_index: int) -> None:
+    def trim(self, base_index: int) -> bool:
         """Compact the log by dropping its oldest entries, so that it starts at *base_index* - 1. At
-        least two entries are always kept."""
+        least two entries are always kept. Return whether any were dropped."""
         first = min(base_index, self.last_index) - 1
         if first <= self.first_index:
-            return
+            return False
         base = [self._read(first), self._read(first + 1)]
         while self._changes and self._changes[0][0] <= first + 1:
             self.base_voters = change_voters(self.base_voters, self._changes.pop(0)[1])
@@ -336,6 +334,7 @@ class Journal:
             self._forget(first - self._recent_first)
         # Write the voters first: replaying a membership change is harmless, losing one is not.
         self._enqueue(PutMeta(b"voters", sorted(self.base_voters)), DropBefore(first))
+        return True
 
     def shrink(self) -> bool:
         """Start to replace the journal's file with a smaller one, if the log is short and much of

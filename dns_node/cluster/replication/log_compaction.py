@@ -80,7 +80,7 @@ def find_visible(mode: str, progress: Iterable[Progress], now_s: float) -> int:
     """Return the highest index that enough members have applied: every live member for *mode*
     ``all``, or a majority of all voters, live or not, for ``quorum``."""
     if mode == "all":
-        live = (each.applied_index for each in progress if now_s - each.heard_s <= LIVE_S)
+        live = [each.applied_index for each in progress if now_s - each.heard_s <= LIVE_S]
         return min(live, default=0)
     voters = [each.applied_index for each in progress if each.role not in ("learner", "edge")]
     return sorted(voters, reverse=True)[len(voters) // 2] if voters else 0

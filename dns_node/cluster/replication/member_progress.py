@@ -3,6 +3,7 @@
 from bisect import bisect_left, bisect_right, insort
 from collections import deque
 from collections.abc import Callable, Iterable
+from math import inf
 from operator import itemgetter
 
 from msgspec.structs import replace
@@ -19,7 +20,6 @@ from dns_node.cluster.replication.log_compaction import (
 from dns_node.cluster.replication.storage_health import StorageHealth
 from dns_node.dns.dnssec.validity import SigningTime
 
-TABLE_EVERY_S = 0.1
 TABLE_AGES_EVERY_S = 1.0
 REVISIONS_REMEMBERED = 4096
 
@@ -55,11 +55,10 @@ class ProgressTracker:
         self.low_on_disk: set[str] = set()
         """Other members whose disk is nearly full."""
         self.storage = StorageHealth()
-        self._others: dict[str, Progress] = {}
+        self._known: dict[str, Progress] = {}
         self._began_s = seconds()
-        self.version = 0
         self._told: tuple[int, tuple[tuple[str, int], ...]] = (0, ())
-        self._told_s = float("-inf")
+        self._told_s = -inf
         self._waits: dict[tuple[int, str], list[_Wait]] = {}
         """The waits for each (entry index, mode), ordered by deadline. The changes of a batch share
         an entry, so there are few groups however many clients wait."""
@@ -74,12 +73,14 @@ class ProgressTracker:
 
     def take_members(self, roles: dict[str, str]) -> None:
         """Set the members and their *roles*. A newly added member counts as just heard from."""
-        before, self.members = self.members, roles
+        before, self.members = self.members, dict(sorted(roles.items()))
         now_s = self._seconds()
         for node in roles.keys() - before.keys() if before else ():
-            known = self._others.get(node)
+            known = self._known.get(node)
             if known is None or now_s - known.heard_s > LIVE_S:
                 self._put(node, 0, 0, now_s)
+        for node, known in self._known.items():
+            self._known[node] = replace(known, role=roles.get(node, ""))
 
     def begin_leading(self) -> None:
         """On becoming leader, restart the inactivity timeout of members not heard from yet."""
@@ -91,7 +92,7 @@ class ProgressTracker:
 
     def hear_part(self, node: str) -> None:
         """Record that a part of a frame from *node* has just arrived."""
-        if (known := self._others.get(node)) is not None:
+        if (known := self._known.get(node)) is not None:
             self.hear(node, known.applied_index, known.durable_applied_index)
 
     def learn(self, leader: str, table: ProgressTable) -> None:
@@ -102,7 +103,7 @@ class ProgressTracker:
         for node, applied_index, age_ms in table[1]:
             if node not in (self.node, leader):
                 # A member that has just reconnected may have reached this node before the leader.
-                known = self._others.get(node)
+                known = self._known.get(node)
                 heard_s = now_s - age_ms / 1000
                 heard_s = heard_s if known is None else max(heard_s, known.heard_s)
                 self._put(node, applied_index, 0, heard_s)
@@ -138,14 +139,11 @@ class ProgressTracker:
         """Return whether the progress table is due to be broadcast. If so, it is recorded as sent,
         so the caller must broadcast it."""
         now_s = self._seconds()
-        if now_s - self._told_s < TABLE_EVERY_S:
-            return False
         facts = (self.checkpoint, tuple((s.node, s.applied_index) for s in self.all()))
         is_fresh = now_s // TABLE_AGES_EVERY_S == self._told_s // TABLE_AGES_EVERY_S
         if is_fresh and facts == self._told:
             return False
         self._told, self._told_s = facts, now_s
-        self.version += 1
         return True
 
     def note_revision(self, revision: int, index: int) -> None:
@@ -181,7 +179,7 @@ class ProgressTracker:
     def is_any_behind(self, nodes: Iterable[str]) -> bool:
         """Return whether any of *nodes* lags behind this node's applied index or has unknown
         progress."""
-        known = (self._others.get(node) for node in nodes if not self.storage.of(node).is_stuck)
+        known = (self._known.get(node) for node in nodes if not self.storage.of(node).is_stuck)
         return any(each is None or each.applied_index < self.own_applied for each in known)
 
     def check_waits(self) -> None:
@@ -219,7 +217,7 @@ class ProgressTracker:
 
     def applied_by(self, node: str | None) -> int:
         """Return the applied index last reported for *node*, 0 if unknown."""
-        known = self._others.get(node or "")
+        known = self._known.get(node or "")
         return 0 if known is None else known.applied_index
 
     def voters_applied(self) -> list[int]:
@@ -230,7 +228,7 @@ class ProgressTracker:
 
     def is_heard(self, node: str, within_s: float) -> bool:
         """Return whether the member *node* has sent a frame within the last *within_s* seconds."""
-        known = self._others.get(node)
+        known = self._known.get(node)
         heard_s = self._began_s if known is None else known.heard_s
         return self._seconds() - heard_s <= within_s
 
@@ -251,30 +249,18 @@ class ProgressTracker:
 
     def _worth_waiting_for(self) -> list[Progress]:
         """Like `all`, but other members whose storage is stuck count as unreachable."""
-        return [
-            replace(each, heard_s=float("-inf"))
-            if self.storage.of(each.node).is_stuck and each.node != self.node
-            else each
-            for each in self.all()
-        ]
+        stuck = self.storage.stuck_nodes() - {self.node}
+        return [replace(each, heard_s=-inf) if each.node in stuck else each for each in self.all()]
 
     def _put(self, node: str, applied: int, durable: int, heard_s: float) -> None:
         role = self.members.get(node, "")
-        self._others[node] = Progress(node, role, applied, durable, heard_s)
+        self._known[node] = Progress(node, role, applied, durable, heard_s)
 
     def all(self) -> list[Progress]:
         """Return the progress of every member, by node id."""
-        progress = []
-        for node, role in sorted(self.members.items()):
-            known = self._others.get(node)
-            if node == self.node:
-                now_s = self._seconds()
-                progress.append(Progress(node, role, self.own_applied, self.own_durable, now_s))
-            elif known is None:
-                progress.append(Progress(node, role, 0, 0, self._began_s))
-            else:
-                heard_s = known.heard_s
-                progress.append(
-                    Progress(node, role, known.applied_index, known.durable_applied_index, heard_s)
-                )
-        return progress
+        self._put(self.node, self.own_applied, self.own_durable, self._seconds())
+        known = self._known
+        return [
+            known[node] if node in known else Progress(node, role, 0, 0, self._began_s)
+            for node, role in self.members.items()
+        ]

@@ -43,6 +43,7 @@ class ProgressQuestions:
         self._asked_s: dict[str, float] = {}
         """The time of each member's last question, if it is recent."""
         self._subscribers: set[str] = set()
+        self._awaited_until_s = float("-inf")
 
     def ask(self, index: int, members: list[str]) -> None:
         """Ask *members* to report when they have applied entry *index*. Members with an outstanding
@@ -62,6 +63,10 @@ class ProgressQuestions:
         """Return whether *node* is told of every entry."""
         return node in self._subscribers
 
+    def is_entry_awaited(self) -> bool:
+        """Return whether a member has recently asked for an entry, and not just for a report."""
+        return self._seconds() < self._awaited_until_s
+
     def take(self, node: str, body: bytes, applied_index: int) -> None:
         """Handle a request from *node*; raises CodecError when it is malformed."""
         try:
@@ -72,6 +77,8 @@ class ProgressQuestions:
         if node in self._asked_s:
             self._subscribers.add(node)
         self._asked_s[node] = self._seconds()
+        if self._askers[node]:
+            self._awaited_until_s = self._seconds() + SUBSCRIPTION_S
         if self._askers[node] <= applied_index:
             del self._askers[node]
             self._answer(node)
@@ -87,5 +94,6 @@ class ProgressQuestions:
 
     def _expire(self) -> None:
         since_s = self._seconds() - SUBSCRIPTION_S
-        self._asked_s = {node: at_s for node, at_s in self._asked_s.items() if at_s > since_s}
-        self._subscribers.intersection_update(self._asked_s)
+        for node in [node for node in self._asked_s if self._asked_s[node] <= since_s]:
+            del self._asked_s[node]
+            self._subscribers.discard(node)

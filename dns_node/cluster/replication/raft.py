@@ -67,7 +67,8 @@ from dns_node.store.private_files import write_file
 socket.inet_ntop = _socket.inet_ntop
 
 VERSION = "0.3.17"
-HEARTBEAT_S = 0.1
+HEARTBEAT_S = 0.09
+"""A tick sends a heartbeat unless the followers have had a message within this time."""
 ELECTION_MIN_S, ELECTION_MAX_S = 1.0, 2.0
 IDLE_HEARTBEAT_S = 0.5
 IDLE_ELECTION_MIN_S = 1.25
@@ -86,8 +87,6 @@ other nodes reject."""
 _AT_ONCE = 0.0
 """The election deadline with which the core stands for election in its next tick. The core sets it
 itself for a leadership transfer."""
-IDLE_S = 0.02
-"""Interval between ticks of the core while it has no work other than timers."""
 _LEADER = core_module._RAFT_STATE.LEADER
 
 assert pysyncobj.version.VERSION == VERSION, (
@@ -180,8 +179,15 @@ class _RaftCore(SyncObj):
     now_ms: Callable[[], int] = staticmethod(lambda: 0)
     told_index = told_commit_index = 0
     """The last log index and the commit index at the time of this leader's last AppendEntries."""
+    is_append_due = False
 
     def _SyncObj__sendAppendEntries(self) -> None:  # noqa: N802
+        # A heartbeat waits for the end of the tick, so that one message has the new entries too.
+        self.is_append_due = True
+
+    def send_append(self) -> None:
+        """Send all followers the entries that they lack, and the commit index."""
+        self.is_append_due = False
         self.told_index = self._SyncObj__raftLog.last_index
         self.told_commit_index = self._SyncObj__raftCommitIndex
         super()._SyncObj__sendAppendEntries()
@@ -245,9 +251,7 @@ class RaftCore:
         self._promoting: set[str] = set()
         self._told: object = None  # the inputs of the last `_report`
         self.has_work = True
-        """Whether the core has pending work, so that the next tick must not wait for `IDLE_S` to
-        pass."""
-        self._ticked_s = float("-inf")
+        """Whether the next tick has something to do."""
         self._port = _Port(on_send)
         self._manifest = directory / "raft.manifest"
         self._load_error: BaseException | None = None
@@ -373,21 +377,23 @@ class RaftCore:
         return min(self.commit_index, self.match_index(node))
 
     def wake(self) -> None:
-        """Let the next tick run without waiting for `IDLE_S`."""
+        """Let the next tick run, because a timer of the core may be due."""
         self.has_work = True
 
     def tick(self) -> None:
-        """Run the core's elections, commit and queued commands. Without pending work, it runs at
-        most every `IDLE_S`."""
-        now_s = self._seconds()
-        if not self.has_work and now_s - self._ticked_s < IDLE_S:
+        """If the core `has_work`, run its elections, commit and queued commands. A leader then
+        tells its followers what is new, or sends a heartbeat."""
+        if not self.has_work:
             return
-        self._ticked_s = now_s
         core = self._core
         with self._entered:
             self._tick_core()
-            if core._SyncObj__raftState == _LEADER and core.told_index < self._journal.last_index:
-                core._SyncObj__sendAppendEntries()
+            if core._SyncObj__raftState == _LEADER and (
+                core.is_append_due
+                or core.told_index < self._journal.last_index
+                or core.told_commit_index < core._SyncObj__raftCommitIndex
+            ):
+                core.send_append()
             self._sync_voters()
         self.has_work = self._is_behind()
         self._report()
@@ -426,20 +432,6 @@ class RaftCore:
         """Stand for election in the next tick."""
         self._core._SyncObj__raftElectionDeadline = _AT_ONCE
         self.has_work = True
-
-    @property
-    def has_news(self) -> bool:
-        """Whether this node is the leader and its commit index has advanced since its last
-        AppendEntries."""
-        core = self._core
-        is_leader = core._SyncObj__raftState == _LEADER
-        return is_leader and core.told_commit_index < core._SyncObj__raftCommitIndex
-
-    def broadcast_append(self) -> None:
-        """Send all followers the entries that they lack and the commit index; this node must
-        lead."""
-        with self._entered:
-            self._core._SyncObj__sendAppendEntries()
 
     def _is_behind(self) -> bool:
         """Return whether the next tick will apply entries. A sole voter also commits them in that

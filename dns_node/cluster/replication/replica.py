@@ -7,6 +7,7 @@ their disk I/O.
 
 from collections.abc import Callable
 from contextlib import ExitStack
+from math import inf
 from pathlib import Path
 from typing import Any
 
@@ -35,6 +36,7 @@ from dns_node.cluster.replication.leadership_transfer import LeadershipTransfer
 from dns_node.cluster.replication.log_compaction import REACH_S
 from dns_node.cluster.replication.member_progress import ProgressTracker, Visible
 from dns_node.cluster.replication.memory import LostRevisions, VoterMemory
+from dns_node.cluster.replication.pace import Pace
 from dns_node.cluster.replication.participants import Participants
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.peer_faults import PeerFaults
@@ -56,16 +58,12 @@ from dns_node.cluster.replication.status import ReplicaStatus, describe
 from dns_node.cluster.replication.steps import Steps
 from dns_node.cluster.replication.storage_health import FIT
 from dns_node.cluster.replication.storage_monitor import StorageMonitor
-from dns_node.cluster.replication.ticker import Ticker, until_next
+from dns_node.cluster.replication.ticker import PAST_S, Ticker, until_next
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.system.world import World
 
-TICK_S = 0.025
-HOUSEKEEPING_S = 0.1
-AWAKE_S = 0.5
-"""After any activity other than heartbeats, the replica runs at the `TICK_S` and `HOUSEKEEPING_S`
-intervals for this long before it may go idle."""
-RESTING_S = 1.0
+WAITING_S = 0.025
+"""The interval of steps while changes wait for their batch."""
 RETRY_S_MAX = 30.0
 
 log = Logger()
@@ -153,7 +151,7 @@ class Replica:
             self._forward,
             self._find_outcome,
             self._reach,
-            self._kick,
+            self._wake,
             store,
             SliceWindow(
                 self._seconds,
@@ -174,12 +172,12 @@ class Replica:
             rng,
         )
         self._opening: object = None
-        self._is_kicked = self._is_stopped = False
+        self._is_step_due = self._is_handling = self._is_stopped = False
         self._installing: Deferred[None] | None = None
         self._retry_s = 1.0
         self._is_disk_full = False
-        self._ticker = Ticker(reactor, self._tick, self._idle_delay_s, TICK_S, AWAKE_S)
-        self._last_housekeeping_s = self._seconds()
+        self._pace = Pace(reactor, self._tick, self._has_work, self._pause_s_max)
+        self.leader_changed.add_listener(lambda leader, term: self._pace.wake())
 
     # Starting and stopping
 
@@ -191,12 +189,12 @@ class Replica:
             if not self.is_open:
                 raise
             self._fail(error)
-        self._ticker.start()
+        self._pace.ticker.start()
 
     def stop(self) -> None:
         """Finish pending writes and close everything; pending proposals get an answer."""
         self._is_stopped = True
-        self._ticker.stop()
+        self._pace.ticker.stop()
         self.proposer.stop("STOPPING: this node is shutting down.")
         self.access.on_leader()
         self._close()
@@ -245,7 +243,7 @@ class Replica:
         """Make a call on behalf of a disk's thread, unless that disk has been closed since."""
         try:
             if self._opening is opening:
-                call(*arguments)
+                self._handle(call, *arguments)
         except (DamageError, JournalDamageError) as error:
             self._fail(error)
 
@@ -270,7 +268,7 @@ class Replica:
             opened.callback(disk.stop)
             path = self._directory / JOURNAL
             self.journal = Journal(
-                path, self._world.rng, disk, call_in_reactor, self._step_now, self._fail
+                path, self._world.rng, disk, call_in_reactor, self._step_soon, self._fail
             )
             opened.callback(self.journal.close)
             reconcile_journal(self.journal, machine)
@@ -359,7 +357,7 @@ class Replica:
         self.reports.digests.restart(self.machine.digests())
         self.consensus.begin(self.node in self.journal.voters())
         self.participants.begin()
-        self._kick()
+        self._wake()
 
     def _close(self) -> None:
         if self.is_open:
@@ -387,7 +385,7 @@ class Replica:
         if self.failure or self._is_stopped:
             return
         self.failure = why
-        self._ticker.wake()
+        self._pace.wake()
         if self.is_open:
             self.consensus.end()
         self._reactor.callLater(0, self._halted)
@@ -516,7 +514,7 @@ class Replica:
         ended: Deferred[str] = Deferred()
         if self.is_open:
             self.consensus.change_voter(node, is_added, ended.callback)
-            self._kick()
+            self._wake()
         else:
             ended.callback(NOT_LEADING)
         return ended
@@ -527,7 +525,7 @@ class Replica:
         core, unfit = self._core(), self.storage.unfit_nodes()
         if core is None or not self._steps.hand_over.begin(core, node, self._seconds(), unfit):
             return False
-        self._kick()
+        self._wake()
         return True
 
     def lag(self, node: str) -> int | None:
@@ -558,7 +556,7 @@ class Replica:
         *is_new* means that the command was never proposed before.
         """
         command = structs.replace(command, node=self.node)
-        self._ticker.wake()
+        self._pace.wake()
         return self.proposer.propose(command, deadline_s, is_new=is_new)
 
     def wait_visible(self, revision: int, mode: str, deadline_s: float) -> "Deferred[Visible]":
@@ -567,7 +565,7 @@ class Replica:
         visible, unreachable)."""
         waiting: Deferred[Visible] = Deferred()
         index = self.progress.find_entry(revision)
-        self._ticker.wake()
+        self._pace.note_change()
         self.progress.wait(index, mode, deadline_s, waiting.callback)
         if self.is_open:
             self.reports.ask()
@@ -611,7 +609,7 @@ class Replica:
         self.activity.wake()
         if self.is_open:
             self.participants.evaluate(node)
-            self._kick()
+            self._wake()
 
     # Frames
 
@@ -654,10 +652,13 @@ class Replica:
         if not self.is_open:
             return
         try:
-            if self._incoming.take(peer.node, octets):
-                self._kick()
+            self._handle(self._take_frame, peer.node, octets)
         except Exception as error:
             self._fault(error)
+
+    def _take_frame(self, node: str, octets: bytes) -> None:
+        if self._incoming.take(node, octets):
+            self._kick()
 
     def frame_arriving(self, peer: IdentifiedPeer) -> None:
         """Note that a part of a frame from a connected peer has arrived."""
@@ -686,39 +687,51 @@ class Replica:
 
     # Steps
 
-    def _kick(self) -> None:
-        """Schedule a step of the replica, because there is new work."""
-        self._ticker.wake()
+    def _wake(self) -> None:
+        """Schedule a step, and make the replica busy, because the work may have to wait."""
+        self._pace.wake()
         self._step_soon()
 
-    def _step_now(self) -> None:
-        self._ticker.wake()
-        self._try_step()
+    def _kick(self) -> None:
+        """Schedule a step, because a change can go on."""
+        self._pace.note_change()
+        self._step_soon()
 
-    def _tick(self) -> None:
-        now_s, is_resting = self._seconds(), self._ticker.is_resting
-        period_s = RESTING_S if is_resting else HOUSEKEEPING_S
-        if now_s // period_s != self._last_housekeeping_s // period_s:
-            self._last_housekeeping_s = now_s
+    def _handle(self, call: Callable[..., None], *arguments: Any) -> None:
+        """Call the handler of an event. If it schedules a step, take that step without a timer."""
+        if self._is_handling or self._is_step_due:
+            call(*arguments)
+            return
+        self._is_handling = True
+        try:
+            call(*arguments)
+        finally:
+            self._is_handling = False
+            if self._is_step_due:
+                self._step()
+
+    def _tick(self, now_s: float, is_housekeeping_due: bool) -> None:
+        if is_housekeeping_due:
             if self.is_open and not self.failure:
                 try:
                     self.monitor.look()
-                    self._housekeeping.run(now_s, is_resting=is_resting)
+                    self._housekeeping.run(now_s, is_resting=not self._pace.is_busy)
                 except StoreError as error:
                     self._fail(error)
             self.proposer.tick()
             self.access.sequencer.tick()
-        if is_resting:
+        if self._pace.is_resting:
             self.activity.note_resting()
         else:
             self.activity.note_busy(self._settled_state())
-        core = self._core()
-        if core is not None:
-            self.consensus.set_timeouts(is_resting=is_resting)
-        if is_resting and core is not None and (core.is_leader or now_s < core.election_s):
-            self._try_step()
-        else:
+        if (core := self._core()) is None:
+            return
+        self.consensus.set_timeouts(is_resting=self._pace.is_resting)
+        core.wake()
+        if self._pace.is_busy or self._is_step_due:
             self._step_soon()  # After a pause, read pending frames before any timeout fires.
+        else:
+            self._step()
 
     def _settled_state(self) -> object:
         """Return a value that changes with the leadership and the voters. It is None while this
@@ -730,39 +743,43 @@ class Replica:
         terms = self.leadership.term, self.applier.applied_term
         return self._opening, terms, self.permissions.raft_voters
 
-    def _idle_delay_s(self, now_s: float) -> float:
-        """Return how long the replica may sleep unless it is woken; 0 while there is work."""
-        core, progress = self._core(), self.progress
+    def _pause_s_max(self, now_s: float) -> float:
+        """Return the time until an idle leader's heartbeat, or a follower's election timeout."""
+        if (core := self._core()) is None:
+            return inf
+        if core.is_leader:
+            return until_next(now_s, IDLE_HEARTBEAT_S) if self.permissions.up else inf
+        return core.election_s - now_s + PAST_S if now_s <= core.election_s else inf
+
+    def _has_work(self) -> bool:
+        """Return whether the leader is in doubt, or anything has begun that has not ended."""
+        core = self._core()
         if core is None or self.failure or self.leadership.leader is None:
-            return 0.0
-        if self.proposer.has_pending or progress.has_waits or not self.applier.is_settled:
-            return 0.0
-        if self.access.sequencer.has_work or self.monitor.has_work:
-            return 0.0
+            return True
+        if self.proposer.has_pending or self.access.sequencer.has_work or self.progress.has_waits:
+            return True
+        if self.monitor.has_work or self.applier.has_garbage_backlog:
+            return True
         if core.has_work or self.journal.last_index != self.applier.applied_index:
-            return 0.0
-        if self.journal.has_unwritten:
-            return 0.0  # The marks must reach the disk within a second.
+            return True
         if not core.is_leader:
-            return max(0.0, min(until_next(now_s, RESTING_S), core.election_s - now_s))
-        up = self.permissions.up
-        if not self.consensus.may_propose(QUORUM_CONTACT_S) or progress.is_any_behind(up):
-            return 0.0
-        return until_next(now_s, IDLE_HEARTBEAT_S if up else RESTING_S)
+            return core.election_s < self._seconds()
+        is_followed = self.consensus.may_propose(QUORUM_CONTACT_S)
+        return not is_followed or self.progress.is_any_behind(self.permissions.up)
 
     def _step_soon(self) -> None:
-        if not self._is_kicked and not self._is_stopped:
-            self._is_kicked = True
-            self._reactor.callLater(0, self._kicked)
+        if not self._is_step_due and not self._is_stopped:
+            self._is_step_due = True
+            if not self._is_handling:
+                self._reactor.callLater(0, self._step)
 
-    def _kicked(self) -> None:
-        self._is_kicked = False
-        self._try_step()
-
-    def _try_step(self) -> None:
+    def _step(self) -> None:
+        self._is_step_due = False
         if self.is_open and not self.failure:
             try:
-                self._steps.step()
+                if self._steps.step():
+                    self._pace.wake()
+                    self._pace.ticker.run_within(WAITING_S)
             except Exception as error:
                 self._fault(error)
 
@@ -774,13 +791,16 @@ class Replica:
         self._halt(f"internal error: {error!r}")
 
     def _applied(self, applied: AppliedProgress) -> None:
-        self._ticker.wake()
+        self._pace.note_change()
         self.progress.own_applied = self.permissions.applied_index = applied.index
         self.permissions.applied_term = applied.term
         self.reports.applied(applied.index, applied.digests)
         if applied.concerns_cluster:
+            self._pace.wake()
             self.participants.read_table()
         self.reports.report_to_leader()
+        if self.reports.is_due and not self.leadership.is_leading:
+            self._pace.wake()  # A tick sends the report.
         if self.proposer.waiting or self.access.sequencer.is_waiting:
             self._kick()
         self.progress.note_revision(applied.revision, applied.index)
@@ -791,7 +811,6 @@ class Replica:
         self.proposer.on_outcomes(applied.outcomes)
         self.access.sequencer.on_outcomes(applied.outcomes)
         self.access.calls.on_applied()
-        self.reports.broadcast_progress()
 
     # The status
 

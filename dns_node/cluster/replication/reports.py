@@ -21,8 +21,8 @@ from dns_node.cluster.replication.raft_messages import (
 )
 
 STATUS_EVERY_S = 0.1
-"""Minimum interval between a follower's reports to the leader. Changes can be much more frequent,
-and each report costs both nodes about as much as a small change."""
+"""A follower reports to the leader at most once in this interval. Changes can be much more
+frequent, and each report costs both nodes about as much as a small change."""
 ROSTER_EVERY_S = 1.0
 POLL_EVERY_S = 2.0
 GREETING = "greeting"
@@ -76,22 +76,34 @@ class Reports:
             low_on_disk = self._progress.low_on_disk
             (low_on_disk.add if report.is_disk_low else low_on_disk.discard)(node)
             self.digests.hear(node, report.index, report.digest)
-        self._questions.answered(node, is_subscribed=bool(report and report.is_subscribed))
+        is_subscribed = bool(report and report.is_subscribed)
+        self._questions.answered(node, is_subscribed=is_subscribed)
+        self._progress.check_waits()
+        if not is_subscribed:
+            self.ask()
 
     def take_question(self, node: str, body: bytes, applied_index: int) -> None:
         """Handle a progress request from *node*; raises CodecError when it is malformed."""
         self._questions.take(node, body, applied_index)
 
     def ask(self) -> None:
-        """Ask lagging members to report as soon as they apply the entry that clients wait for."""
+        """Ask lagging members to report as soon as they apply the entry that clients wait for.
+        The leader is asked in place of those that are not connected to this node."""
         index, members = self._progress.awaited()
-        self._questions.ask(index, [node for node in members if node in self._permissions.up])
+        if members:
+            up, leader = self._permissions.up, self._leadership.other
+            asked = (node if node in up else leader for node in members)
+            self._questions.ask(index, [node for node in asked if node in up])
+
+    def is_table_awaited(self) -> bool:
+        """Return whether this node leads, and a member may be waiting for the others' progress."""
+        return self._leadership.is_leading and self._questions.is_entry_awaited()
 
     def report_to_leader(self) -> None:
         """On a follower: send the leader a status report if the status has changed."""
         now_s = self._seconds()
         if self.is_due and now_s >= self._next_s and (leader := self._leadership.other) is not None:
-            self._next_s = now_s + STATUS_EVERY_S
+            self._next_s = _next_report_s(now_s)
             self.is_due = not self._tell(leader)
 
     def broadcast_progress(self) -> None:
@@ -99,7 +111,6 @@ class Reports:
         if self._leadership.is_leading and self._progress.is_table_new():
             for node in list(self._permissions.up):
                 self._tell(node)
-            self._progress.check_waits()
 
     def greet(self, node: str) -> None:
         """Start reporting to the member *node* from scratch, because it has just connected or this
@@ -178,7 +189,7 @@ class Reports:
         """Answer a progress request. An answer to the leader also counts as the periodic report."""
         is_told = self._tell(node)
         if is_told and node == self._leadership.other:
-            self._next_s, self.is_due = self._seconds() + STATUS_EVERY_S, False
+            self._next_s, self.is_due = _next_report_s(self._seconds()), False
         return is_told
 
     def _tell(self, node: str) -> bool:
@@ -191,3 +202,8 @@ class Reports:
             self._questions.has_subscriber(node),
         )
         return compose_raft_frame(report)
+
+
+def _next_report_s(now_s: float) -> float:
+    """Return the beginning of the next interval, which is when a busy replica ticks."""
+    return (now_s // STATUS_EVERY_S + 1) * STATUS_EVERY_S

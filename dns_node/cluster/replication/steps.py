@@ -39,14 +39,15 @@ class Steps:
         the proposer and the sequencer take turns."""
         self.hand_over = hand_over
 
-    def step(self) -> None:
+    def step(self) -> bool:
         """Advance replication: append proposals, tick the Raft core, and pass committed entries to
-        the store. Any exception indicates a bug."""
+        the store. Return whether work is waiting, perhaps only for time to pass. Any exception
+        indicates a bug."""
         parts = self._parts
         consensus, journal = parts.consensus, parts.journal
         core = consensus.core
         if core is None:
-            return
+            return False
         may_campaign = parts.memory.may_campaign(journal) and self._may_campaign()
         core.allow_campaigning(may_campaign)
         is_open = not self.hand_over.go_on(core, self._seconds())
@@ -56,14 +57,12 @@ class Steps:
             self._append(core)
         consensus.step()
         if consensus.core is not core:
-            return
+            return False
         self._participants.expect()
         facts = core.facts()
         parts.applier.advance(min(facts.applied_index, journal.durable_index))
-        if core.has_news:
-            core.broadcast_append()
         self._follow(self._find_leader(core, may_campaign), facts.term, facts.is_leader)
-        if may_append and self._may_decide(core):
+        if may_append and self._sequencer.is_waiting and self._may_decide(core):
             self._sequencer.begin(parts.applier, consensus.round_trip_s)
         parts.reports.report_to_leader()
         # A membership change is in effect once it is appended (Raft section 6).
@@ -71,6 +70,8 @@ class Steps:
         is_voter = core.node in voters
         if is_voter != core.is_voter:
             core.set_voter(is_voter)
+        is_waiting = bool(has_work) and (self._proposer.waiting > 0 or self._sequencer.is_waiting)
+        return is_waiting or parts.reports.is_table_awaited()
 
     def _append(self, core: RaftCore) -> None:
         """Append pending changes to the log. Requests evaluated by the leader alternate with
@@ -80,10 +81,11 @@ class Steps:
             return
         if (payload := sequencer.take_entry()) is not None:
             core.submit(payload)
-        if not sequencer.is_waiting:
-            self._append_proposals(core)
-        elif self._batches != sequencer.batches and (payload := self._proposer.next_entry()):
-            core.submit(payload)
+        if self._proposer.waiting:
+            if not sequencer.is_waiting:
+                self._append_proposals(core)
+            elif self._batches != sequencer.batches and (payload := self._proposer.next_entry()):
+                core.submit(payload)
         self._batches = sequencer.batches
 
     def _may_decide(self, core: RaftCore) -> bool:

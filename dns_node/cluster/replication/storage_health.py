@@ -81,6 +81,10 @@ class StorageHealth:
         """Forget all reports."""
         self._reports.clear()
 
+    def stuck_nodes(self) -> set[str]:
+        """Return the nodes that apply no changes."""
+        return {node for node, each in self._reports.items() if each.is_stuck}
+
     def unfit_nodes(self) -> dict[str, str]:
         """Return the nodes whose storage is unfit, each with the cause in words."""
         return {node: each.phrase for node, each in self._reports.items() if each.cause}

@@ -5,16 +5,17 @@ their period, which lets them share wake-ups.
 """
 
 from collections.abc import Callable
+from math import inf
 from typing import Any
 
-_PAST_S = 0.001
+PAST_S = 0.001
 """Margin added to each aligned delay, so that rounding can't make a timer fire just before the
 boundary."""
 
 
 def until_next(now_s: float, period_s: float) -> float:
     """Return the time from *now_s* until the next multiple of *period_s*."""
-    return period_s - now_s % period_s + _PAST_S
+    return period_s - now_s % period_s + PAST_S
 
 
 class Ticker:
@@ -34,7 +35,7 @@ class Ticker:
     ):
         self._clock, self._step, self._idle_delay_s = clock, step, idle_delay_s
         self._busy_s, self._awake_s = busy_s, awake_s
-        self._awake_until_s = float("-inf")
+        self._awake_until_s, self._due_s = -inf, inf
         self._timer: Any = None
         self.is_running = self.is_resting = False
 
@@ -62,23 +63,28 @@ class Ticker:
         if self.is_resting:
             self._plan()
 
+    def run_within(self, delay_s: float) -> None:
+        """Bring the next call of *step* forward, unless it comes within *delay_s* anyway."""
+        if self.is_running and (due_s := self._clock.seconds() + delay_s) < self._due_s:
+            self._cancel()
+            self._timer, self._due_s = self._clock.callLater(delay_s, self._beat), due_s
+
     def _cancel(self) -> None:
-        timer, self._timer = self._timer, None
+        timer, self._timer, self._due_s = self._timer, None, inf
         if timer is not None:
             timer.cancel()
 
     def _plan(self) -> None:
-        self._cancel()
         now_s, rest_s = self._clock.seconds(), 0.0
         try:
             if now_s >= self._awake_until_s:
                 rest_s = self._idle_delay_s(now_s)
         finally:  # An exception must not stop the ticker.
             self.is_resting = rest_s > 0
-            self._timer = self._clock.callLater(rest_s or self._busy_s, self._beat)
+            self.run_within(rest_s or self._busy_s)
 
     def _beat(self) -> None:
-        self._timer = None
+        self._timer, self._due_s = None, inf
         try:
             self._step()
         finally:

@@ -110,7 +110,7 @@ def test_term_vote_and_commit_index_survive(tmp_path):
     fill(journal, 5)
     journal.setCurrentTerm(7, "2")
     journal.setRaftCommitIndex(4)
-    journal.onOneSecondTimer()
+    journal.save_positions()
     journal.close()
     journal = open_journal(tmp_path)
     assert (journal.getCurrentTerm(), journal.getVotedForNodeId()) == (7, "2")
