@@ -409,7 +409,9 @@ SCRIPTED = {
         scripted_links.a_backlog_crosses_a_new_connection_once, buffer_octets=8 << 20
     ),
     "G11 first check": scripted_links.a_backlog_crosses_a_new_connection_once,
-    "G11 full buffer": scripted_links.a_backlog_crosses_a_new_connection_once,
+    "G11 full buffer": partial(
+        scripted_links.a_backlog_crosses_a_new_connection_once, buffer_octets=2_500_000
+    ),
     "forwarded once": scripted_links.a_large_change_crosses_a_slow_link_once,
     "deadlines": scripted_links.a_large_change_crosses_a_slow_link_once,
     "waiting refusals": scripted_links.a_refusal_waits_for_the_change_that_it_rests_on,
@@ -425,6 +427,7 @@ SCRIPTED = {
     "new store": a_new_store_is_whole_before_it_is_current,
     "adopt": a_journal_beyond_the_store_is_kept,
     "overtaking": what_overtakes_a_snapshot_is_durable,
+    "overtaken": what_overtakes_a_snapshot_is_durable,
     "pins": the_log_waits_for_a_snapshot_under_way,
     "voters of the log": the_voters_are_those_of_the_whole_log,
     "one change": a_second_change_of_the_voters_waits,

@@ -528,8 +528,10 @@ class RaftCore:
         self._core._SyncObj__raftElectionDeadline = self._seconds() + timeout_s + self._slack_s
 
     def set_up(self, node: str, is_readonly: bool) -> None:
-        """Note that *node* is connected; *is_readonly* means that it may follow as a non-voter."""
+        """Note that *node* is connected; *is_readonly* means that it may follow as a non-voter.
+        If this node leads, its next tick sends a heartbeat."""
         self._up[node] = is_readonly
+        self._core.is_append_due = self.has_work = True
         self._report()
 
     def set_down(self, node: str) -> None:
