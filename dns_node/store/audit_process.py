@@ -23,6 +23,7 @@ from dns_node.diagnostics.printable import say
 from dns_node.store.audit import Audit, Finding
 from dns_node.store.checksums import BAD_PAGE
 from dns_node.store.generation import current_generation, generation_path
+from dns_node.store.lmdb_pages import clear_unused_space
 from dns_node.store.lmdb_snapshot import DamageReport, Tables
 from dns_node.store.private_files import open_private
 from dns_node.store.reader import LmdbReader
@@ -147,7 +148,7 @@ def _copy(world: World, tables: Tables, start: dict[str, Any]) -> None:
     opener = (lambda *_: start["descriptors"][0]) if "descriptors" in start else open_private
     try:
         with closing(parts), open(start["copy_to"], "wb", opener=opener) as file:
-            for part in parts:
+            for part in clear_unused_space(parts, tables.environment.stat()["psize"]):
                 write_part(file, part, size_octets, start.get("reserve_octets", 0))
     except OSError as error:
         raise NoRoomError(f"the copy cannot be written: {str(error.strerror).lower()}.") from error

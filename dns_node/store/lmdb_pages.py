@@ -1,4 +1,4 @@
-"""Reads what is left of a damaged LMDB file (format 0.9, 64 bits) without the library.
+"""Reads the pages of an LMDB file (format 0.9, 64 bits) without the library.
 
 LMDB itself refuses a file whose first page is damaged, crashes on missing or malformed pages, and
 can't reach the sound pages below a damaged one.
@@ -7,13 +7,17 @@ can't reach the sound pages below a damaged one.
 import mmap
 import os
 import struct
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import BinaryIO, Final, NamedTuple
 
 _PAGE: Final = struct.Struct("=Q2xHH2x")
 """The header of a page: its number, its kind, and the end of its list of node offsets."""
+_UNUSED: Final = struct.Struct("=10xHHH")
+"""The kind of a page, and where its unused space begins and ends."""
+_RUN: Final = struct.Struct("=12xI")
+"""The number of pages that a large value takes. Only the first of them has a header."""
 _NODE: Final = struct.Struct("=IHH")
 """The header of a node: the size of the value or a child's page, flags, and the size of the key."""
 _TABLE: Final = struct.Struct("=32xQQ")
@@ -23,7 +27,7 @@ _EXTENT: Final = struct.Struct("=40xI92xQ")
 _UNWRITTEN_OCTETS_MAX: Final = 64 << 20
 _NUMBER: Final = struct.Struct("=Q")
 _MAGIC: Final = struct.pack("=I", 0xBEEFC0DE)
-_BRANCH, _LEAF = 1, 2
+_BRANCH, _LEAF, _OVERFLOW = 1, 2, 4
 _HAS_OVERFLOW, _IS_TABLE = 1, 2
 _KEY_OCTETS_MAX: Final = 511
 
@@ -117,6 +121,21 @@ def has_damaged_header(path: Path) -> bool:
     with suppress(OSError), open(path, "rb") as file:
         return Pages(file).has_impossible_extent()
     return False
+
+
+def clear_unused_space(parts: Iterable[bytes], page_octets: int) -> Iterator[bytes]:
+    """Yield the *parts* of a compacted copy, each a whole number of pages, with zeros in the unused
+    space of the pages. LMDB leaves rows of other pages there, which compress badly."""
+    at = 0
+    for part in map(bytearray, parts):
+        while at + page_octets <= len(part):
+            kind, start, end = _UNUSED.unpack_from(part, at)
+            if kind in (_BRANCH, _LEAF) and start < end <= page_octets:
+                part[at + start : at + end] = bytes(end - start)
+            pages = _RUN.unpack_from(part, at)[0] if kind == _OVERFLOW else 1
+            at += max(1, pages) * page_octets
+        at -= len(part)
+        yield bytes(part)
 
 
 def _nodes(page: bytes, kind: int) -> Iterator[tuple[int, int, bytes, int]]:

@@ -1,7 +1,10 @@
 """The writer, its transactions, readers beside it, and generations."""
 
+import random
+import re
 import resource
 import shutil
+import struct
 import subprocess
 import sys
 import threading
@@ -161,6 +164,36 @@ def test_a_reader_in_another_process_follows_renew_and_a_new_generation(writer, 
             transaction.put_value("k", "new")
         assert ask("renew") == ["new", "2"]
         process.stdin.close()
+
+
+def test_a_copy_holds_each_row_only_once(writer, tmp_path):
+    rng = random.Random(1)
+    values = {f"{rng.getrandbits(64):x}": f"<{rng.randbytes(100).hex()}>" for _ in range(15_000)}
+    for batch in (list(values)[at::10] for at in range(10)):
+        with writer.begin() as transaction:
+            for key in batch:
+                transaction.put_value(key, values[key])
+    copy = tmp_path / "copy"
+    copy.mkdir()
+    writer.copy(WORLD, copy)
+    octets = (copy / "data.mdb").read_bytes()
+    assert sorted(re.findall(rb"<[0-9a-f]{200}>", octets)) == sorted(
+        map(str.encode, values.values())
+    )
+
+
+def test_a_copy_keeps_a_large_value_that_looks_like_pages(writer, tmp_path):
+    leaf_header = struct.pack("=10xHHH", 2, 0x10, 0x110).decode()
+    # Whatever precedes the value in its row, some headers are at the start of a page.
+    value = (leaf_header + "x") * 200_000
+    with writer.begin() as transaction:
+        transaction.put_value("k", value)
+    copy = tmp_path / "copy"
+    copy.mkdir()
+    writer.copy(WORLD, copy)
+    writer.install(copy)
+    with writer.reader() as reader:
+        assert reader.value("k") == value
 
 
 def test_a_reader_without_a_store_says_so(tmp_path):
