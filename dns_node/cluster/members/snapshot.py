@@ -12,10 +12,12 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import cycle, islice
 from pathlib import Path
 from random import Random
 from typing import Any
 
+from msgspec.structs import replace
 from twisted.internet.defer import Deferred, DeferredLock
 from twisted.internet.task import deferLater
 from twisted.logger import Logger
@@ -46,6 +48,9 @@ from dns_node.system.world import World
 FILE_NAME = "data.mdb"
 COPIES_MAX = 2
 """Maximum number of store copies kept on this node's disk for transfer."""
+STRIPES = 3
+"""Number of connections for one transfer, since packet loss limits the rate of each TCP connection.
+This leaves one of `CHANNELS_OF_PEER_MAX` for other requests."""
 KEPT_S = 120.0
 AGE_S_MAX = 86_400.0
 """Maximum lifetime of a store copy, even if it is in use. Each copy prevents the log from being
@@ -148,27 +153,20 @@ class SnapshotSender:
             await channel.send(compose_snapshot_message(NoSnapshot(why)))
             channel.close()
             return
-        is_same = copy.manifest.snapshot_id == fetch.snapshot_id
-        offset = fetch.offset if is_same else 0
         began_s = self._reactor.seconds()
-        log.info(
-            "sending a snapshot to node {node}: entry {index}, {size}",
-            node=channel.peer.node, index=copy.manifest.index,
-            size=describe_size(copy.manifest.size_octets),
-        )  # fmt: skip
         copy.users += 1
         try:
-            wire_octets = await self._send(channel, copy, offset, ZLIB in fetch.compressions)
+            await self._send(channel, copy, fetch)
             await channel.receive(INSTALL_TIMEOUT_S)
         finally:
             copy.users -= 1
             self._expire_later(copy)
         channel.close()
-        log.info(
-            "node {node} has installed the snapshot: {size} transferred in {duration_s:.0f} s",
-            node=channel.peer.node, size=describe_size(wire_octets),
-            duration_s=self._reactor.seconds() - began_s,
-        )  # fmt: skip
+        if fetch.stripe == 0:
+            log.info(
+                "node {node} has installed the snapshot after {duration_s:.0f} s",
+                node=channel.peer.node, duration_s=self._reactor.seconds() - began_s,
+            )  # fmt: skip
 
     def stop(self) -> None:
         """Delete the temporary snapshot files, which ends their transfers."""
@@ -178,14 +176,20 @@ class SnapshotSender:
         for each in self._directory.glob("*"):
             shutil.rmtree(each, ignore_errors=True)  # This also ends a copy that is being made.
 
-    async def _send(self, channel: SideChannel, copy: _Copy, offset: int, may_pack: bool) -> int:
-        """Send the manifest and the chunks from *offset* on; return the chunks' size as sent."""
-        manifest = copy.manifest
-        path = copy.directory / FILE_NAME
-        wire_octets = 0
-        await channel.send(compose_snapshot_message(manifest))
+    async def _send(self, channel: SideChannel, copy: _Copy, fetch: Fetch) -> None:
+        """Send the chunks that *fetch* asks for. The first stripe begins with the manifest."""
+        manifest, path = copy.manifest, copy.directory / FILE_NAME
+        may_pack = ZLIB in fetch.compressions
+        if fetch.stripe == 0:
+            log.info(
+                "sending a snapshot to node {node}: entry {index}, {size}",
+                node=channel.peer.node, index=manifest.index,
+                size=describe_size(manifest.size_octets),
+            )  # fmt: skip
+            await channel.send(compose_snapshot_message(replace(manifest, is_striped=True)))
         # Continue at the start of a chunk, whatever offset the receiver named.
-        offset -= offset % CHUNK_OCTETS
+        skipped = fetch.offset // CHUNK_OCTETS if fetch.snapshot_id == manifest.snapshot_id else 0
+        offset = (skipped + fetch.stripe) * CHUNK_OCTETS
         while offset < manifest.size_octets:
             try:
                 octets = await self._in_thread(_read_chunk, path, offset, may_pack)
@@ -193,13 +197,11 @@ class SnapshotSender:
                 # The receiver asks again, at the latest after this node has restarted.
                 raise ChannelClosedError(f"the copy can't be read: {error}") from error
             await channel.send(octets)
-            wire_octets += len(octets)
             now_s = self._reactor.seconds()
             wait_s = self._sending_rate.wait_s(len(octets), self._rate_octets_s(), now_s)
-            offset += CHUNK_OCTETS
+            offset += fetch.stripes * CHUNK_OCTETS
             if wait_s and offset < manifest.size_octets:
                 await deferLater(self._reactor, wait_s)
-        return wire_octets
 
     async def _find(self, fetch: Fetch, channel: SideChannel) -> _Copy:
         await self._making.acquire()
@@ -352,18 +354,20 @@ class SnapshotReceiver:
             if known and self._reactor.seconds() - self._offered_at_s < SIZE_KNOWN_S:
                 # Otherwise the sender would copy its store in vain.
                 await self._in_thread(self._check_room, known.size_octets - size_octets)
-            channel = await self._open_channel(node)
+            channels = [await self._open_channel(node)]
             try:
-                manifest = await self._pull(channel, progress)
+                manifest = await self._pull(channels, progress)
                 if not manifest.is_audited:
                     await self._in_thread(_audit_partial, self._world, self._directory)
                 await self._install(self._partial, manifest)
                 await self._in_thread(shutil.rmtree, self._directory, True)
-                with suppress(ChannelClosedError):
-                    await channel.send(compose_snapshot_message(Installed()))
-                channel.close()
+                for channel in channels:
+                    with suppress(ChannelClosedError):
+                        await channel.send(compose_snapshot_message(Installed()))
+                    channel.close()
             except BaseException:
-                channel.abort()
+                for channel in channels:
+                    channel.abort()
                 raise
         except (ChannelClosedError, WireError, StoreError, OSError) as error:
             log.warn("snapshot transfer from node {node} failed: {why}", node=node, why=error)
@@ -378,18 +382,24 @@ class SnapshotReceiver:
             self._tried_at_s = self._reactor.seconds()
         self._failures.clear()
         log.info(
-            "installed a snapshot of node {node}: entry {index}, {size} octets",
+            "installed a snapshot of node {node}: entry {index}, {size} octets, {wire} transferred",
             node=node, index=manifest.index, size=manifest.size_octets,
+            wire=describe_size(progress.wire_octets),
         )  # fmt: skip
         return True
 
-    async def _pull(self, channel: SideChannel, progress: SnapshotProgress) -> SnapshotManifest:
+    async def _pull(
+        self, channels: list[SideChannel], progress: SnapshotProgress
+    ) -> SnapshotManifest:
+        """Receive a snapshot on the first of *channels*, and on further ones that are added."""
         known, size_octets = await self._in_thread(_read_partial, self._directory)
         offset = size_octets - size_octets % CHUNK_OCTETS if known is not None else 0
         snapshot_id = known.snapshot_id if known else ""
-        fetch = Fetch(snapshot_id, offset, (ZLIB,), self._applied_index() + 1)
-        await channel.send(compose_snapshot_message(fetch))
-        answer = parse_snapshot_message(await channel.receive(COPY_TIMEOUT_S))
+        # After a failure, the sender may be out of connections, or the link too slow for several.
+        stripes = 1 if progress.node in self._failures else STRIPES
+        fetch = Fetch(snapshot_id, offset, (ZLIB,), self._applied_index() + 1, stripes)
+        await channels[0].send(compose_snapshot_message(fetch))
+        answer = parse_snapshot_message(await channels[0].receive(COPY_TIMEOUT_S))
         manifest = check_manifest(answer, self._cluster_uuid(), self._applied_index())
         self._offered_at_s = self._reactor.seconds()
         if manifest != known:
@@ -403,7 +413,12 @@ class SnapshotReceiver:
         path = self._partial / FILE_NAME
         progress.size_octets, progress.done_octets = manifest.size_octets, offset
         reserve_octets = await self._in_thread(self._check_room, manifest.size_octets - offset)
-        while offset < manifest.size_octets:
+        chunks = len(range(offset, manifest.size_octets, CHUNK_OCTETS))
+        for stripe in range(1, min(stripes, chunks) if manifest.is_striped else 1):
+            channels.append(await self._open_channel(progress.node))
+            fetch = replace(fetch, snapshot_id=manifest.snapshot_id, offset=offset, stripe=stripe)
+            await channels[stripe].send(compose_snapshot_message(fetch))
+        for channel in islice(cycle(channels), chunks):
             frame = await channel.receive()
             offset += await self._in_thread(
                 _store_chunk, path, offset, frame, manifest, reserve_octets

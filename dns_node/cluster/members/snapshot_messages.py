@@ -29,18 +29,22 @@ _Id = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{0,32}\Z")]
 class Fetch(msgspec.Struct, frozen=True, array_like=True, tag="fetch"):
     """Ask for the snapshot *snapshot_id* from *offset* on.  If the id is '' or its snapshot is
     gone, the sender starts a new one at 0.  *compressions* names the formats that the receiver can
-    unpack; the sender ignores unknown names. A snapshot before entry *index_min* is useless."""
+    unpack; the sender ignores unknown names. A snapshot before entry *index_min* is useless.
+    The connection carries one of every *stripes* chunks, after skipping *stripe* chunks."""
 
     snapshot_id: _Id
     offset: _Count
     compressions: tuple[str, ...] = ()
     index_min: _Count = 0
+    stripes: Annotated[int, msgspec.Meta(ge=1)] = 1
+    stripe: _Count = 0
 
 
 class SnapshotManifest(msgspec.Struct, frozen=True, array_like=True, tag="manifest"):
     """Describes a snapshot. *index* and *term* identify its last applied entry, and *voters* are
     the Raft voters at that index. *size_octets* and *sha256* describe the LMDB file. If the
-    sender does not say that it *is_audited*, as older releases don't, the receiver audits it."""
+    sender does not say that it *is_audited*, as older releases don't, the receiver audits it.
+    Older releases also don't say that it *is_striped*: they send all chunks on one connection."""
 
     snapshot_id: _Id
     index: _Count
@@ -50,6 +54,7 @@ class SnapshotManifest(msgspec.Struct, frozen=True, array_like=True, tag="manife
     size_octets: _Count
     sha256: _Digest
     is_audited: bool = False
+    is_striped: bool = False
 
 
 class Chunk(msgspec.Struct, frozen=True, array_like=True, tag="chunk"):

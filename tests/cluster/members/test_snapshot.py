@@ -17,7 +17,7 @@ from twisted.internet import reactor
 from dns_node.cluster.members import snapshot
 from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.cluster.members.side_connections import CHANNELS_OF_PEER_MAX
-from dns_node.cluster.members.snapshot import COPIES_MAX, SnapshotReceiver, SnapshotSender
+from dns_node.cluster.members.snapshot import COPIES_MAX, STRIPES, SnapshotReceiver, SnapshotSender
 from dns_node.cluster.members.snapshot_messages import (
     CHUNK_OCTETS,
     ZLIB,
@@ -148,9 +148,29 @@ def test_an_older_sender_understands_a_request_that_offers_compression():
     assert msgspec.msgpack.decode(request, type=FetchOfRelease110) == FetchOfRelease110("ab", 5)
 
 
+def test_an_older_sender_understands_a_request_for_a_stripe():
+    request = compose_snapshot_message(Fetch("ab", 5, (ZLIB,), 1, stripes=3))
+    assert msgspec.msgpack.decode(request, type=FetchOfRelease110) == FetchOfRelease110("ab", 5)
+
+
 def compressible(chunks):
     """Return as many chunks as *chunks*, each with different contents."""
     return b"".join(bytes([number]) * CHUNK_OCTETS for number in range(chunks))
+
+
+class RecordingChannel:
+    """A side channel that adds each message that is sent on it to *messages*."""
+
+    def __init__(self, channel, messages):
+        self._channel, self._messages = channel, messages
+
+    async def send(self, octets):
+        """Record and send one frame."""
+        self._messages.append(parse_snapshot_message(octets))
+        await self._channel.send(octets)
+
+    def __getattr__(self, name):
+        return getattr(self._channel, name)
 
 
 class TestTransfer(LinkCase):
@@ -215,6 +235,52 @@ class TestTransfer(LinkCase):
         assert received == octets
         assert (manifest.index, manifest.term, manifest.voters) == (7, 3, ("0", "1"))
         assert not (self.place / "in").exists()
+
+    @coroutine
+    async def test_each_connection_carries_its_share_of_the_chunks(self):
+        octets = random.Random(1).randbytes(2 * STRIPES * CHUNK_OCTETS)
+        await self.pair(octets)
+        sent = []
+
+        def serve(kind, channel):
+            sent.append(frames := [])
+            return self.sender.serve(RecordingChannel(channel, frames))
+
+        self.low.on_request = serve
+        assert await self.receiver.take("0")
+        assert self.installed[0][0] == octets
+        assert [sum(isinstance(each, Chunk) for each in frames) for frames in sent] == [2, 2, 2]
+        assert len(self.copies) == 1
+
+    @coroutine
+    async def test_a_snapshot_of_one_chunk_takes_one_connection(self):
+        await self.pair(bytes(CHUNK_OCTETS))
+        served = []
+        self.low.on_request = lambda kind, channel: (
+            served.append(kind) or self.sender.serve(channel)
+        )
+        assert await self.receiver.take("0")
+        assert served == ["snapshot"]
+
+    @coroutine
+    async def test_with_only_one_free_connection_the_second_attempt_succeeds(self):
+        octets = compressible(5)
+        await self.pair(octets)
+        for _ in range(CHANNELS_OF_PEER_MAX - 1):
+            await self.open_channel("0")
+        assert not await self.receiver.take("0")
+        await until(lambda: len(self.low.transport.channels()) < CHANNELS_OF_PEER_MAX)
+        assert await self.receiver.take("0")
+        assert self.installed[0][0] == octets
+
+    @coroutine
+    async def test_an_older_receiver_gets_all_chunks_on_one_connection(self):
+        await self.pair(compressible(3))
+        channel = await self.open_channel("0")
+        await channel.send(msgspec.msgpack.encode(FetchOfRelease110("", 0)))
+        await channel.receive()
+        chunks = [parse_snapshot_message(await channel.receive()) for _ in range(3)]
+        assert [each.offset // CHUNK_OCTETS for each in chunks] == [0, 1, 2]
 
     @coroutine
     async def test_snapshot_is_compressed_on_the_wire(self):
