@@ -40,6 +40,10 @@ pub const STREAM_REPLIES_OCTETS: usize = 65536;
 
 const STREAM_ROOM_OCTETS: usize = STREAM_REPLIES_OCTETS + 2 + 65535;
 
+/// Maximum number of new questions that one call of `Server::serve_stream` runs itself. A browser
+/// asks for three types at once; more would delay the cached answers of the same call.
+const IMMEDIATE_MAX: usize = 3;
+
 /// The signature of the PROXY protocol, version 2; who may use it, Python knows.
 const PROXY_SIGNATURE: &[u8; 12] = b"\r\n\r\n\0\r\nQUIT\n";
 /// The signature of version 1.
@@ -314,8 +318,10 @@ impl Server {
             return done;
         }
         let is_readable = self.renew().is_ok();
-        let (mut turn, _, stream) = self.turn(now, limits.waiting > 0);
-        let mut replies = 0;
+        // A new question must not overtake those that are ready.
+        let mut immediate_left = if self.has_ready_questions() { 0 } else { IMMEDIATE_MAX };
+        let (mut turn, _, mut stream) = self.turn(now, limits.waiting > 0);
+        let (mut replies, mut uncounted, mut has_missed) = (0, 0, false);
         while let Some(query) = framed(&octets[done.consumed..]) {
             if done.queries == limits.queries
                 || done.tickets.len() == limits.waiting.max(1)
@@ -324,11 +330,10 @@ impl Server {
                 done.end = StreamEnd::Share;
                 break;
             }
-            let (head, room) = stream[done.replies_octets..].split_at_mut(2);
-            let room = &mut room[..65535];
+            let offset = done.replies_octets + 2;
             // Probes use TCP only after UDP has failed, so Python answers those.
-            let decision = if is_readable && !is_probe(query, client) {
-                turn.answer(query, client, room)
+            let mut decision = if is_readable && !is_probe(query, client) {
+                turn.answer(query, client, &mut stream[offset..][..65535])
             } else {
                 Decision::Punt
             };
@@ -342,27 +347,39 @@ impl Server {
             if decision == Decision::Wait {
                 let ticket = NEXT_TICKET.fetch_add(1, Ordering::Relaxed);
                 turn.keep_waiter(ReplyPath::Stream(ticket));
-                done.tickets.push((done.queries - 1, ticket));
-                continue;
+                has_missed = true;
+                uncounted += turn.uncounted_replies;
+                let mut immediate = None;
+                if immediate_left > 0 && self.has_ready_questions() {
+                    immediate_left -= 1;
+                    immediate = self.run_new_question(offset, now);
+                }
+                (turn, _, stream) = self.turn(now, true);
+                let Some(reply) = immediate else {
+                    done.tickets.push((done.queries - 1, ticket));
+                    continue;
+                };
+                (decision, turn.source) = (Decision::Reply(reply.size_octets), reply.source);
+                uncounted += usize::from(reply.is_uncounted);
             }
             let Decision::Reply(size) = decision else {
                 done.end = StreamEnd::Drop;
                 break;
             };
-            head.copy_from_slice(&(size as u16).to_be_bytes());
-            answered(query, &room[..size], turn.source);
+            stream[offset - 2..offset].copy_from_slice(&(size as u16).to_be_bytes());
+            answered(query, &stream[offset..][..size], turn.source);
             done.replies_octets += 2 + size;
             replies += 1;
         }
         turn.tally.add(Counter::QueriesTcp, done.queries);
         turn.tally.add(Counter::RepliesTcp, replies);
         turn.tally.add(Counter::Batches, 1);
-        let uncounted = turn.uncounted_replies;
+        uncounted += turn.uncounted_replies;
         self.reset();
         if replies > 0 {
             self.places.write_latency(begin.elapsed(), replies, uncounted, self.numbers);
         }
-        if let Some(questions) = self.questions.as_mut().filter(|_| !done.tickets.is_empty()) {
+        if let Some(questions) = self.questions.as_mut().filter(|_| has_missed) {
             questions.schedule();
         }
         self.write_tally();

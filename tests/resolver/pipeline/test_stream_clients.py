@@ -14,6 +14,7 @@ import h2.connection
 import h2.events
 import pytest
 
+from dns_node.diagnostics.metrics import LATENCIES, without_uncounted
 from dns_node.system import pipe
 from dns_node.transports.framing import frame, take_message
 from dns_node.transports.tcp import BATCHES_BEFORE_FAST_PATH, PENDING_MAX
@@ -143,6 +144,48 @@ def test_ready_replies_overtake_those_that_the_core_resolves(start, server):
     assert begun_natively(worker) == 3 and count["recursion_in_flight"] == 0
     total = BATCHES_BEFORE_FAST_PATH + 6
     assert count["queries_tcp"] == count["replies_tcp"] == count["noerror"] == total
+
+
+@on_each_transport
+def test_a_reply_from_cached_rrsets_keeps_its_place_among_the_ready_ones(start, server):
+    worker, client = start(forward(server))
+    client.ask("web.example.")
+    server.holds = True
+    # The message cache has no reply for a query with DO.
+    client.send("ns.ours.", "new.example.", "web.example.", "www.ours.", want_dnssec=True)
+    replies = [client.receive() for _ in range(3)]
+    names = [each.question[0].name.to_text() for each in replies]
+    assert names == ["ns.ours.", "web.example.", "www.ours."] and addresses(replies[1]) == ADDRESS
+    server.holds = False
+    assert receive_names(client, 1) == ["new.example."]
+    assert worker.count()["rrset_cache_hits"] == 1
+
+
+@on_each_transport
+@pytest.mark.parametrize("uncounted", [[], ["127.0.0.1"]])
+def test_each_of_many_replies_from_cached_rrsets_is_counted_once(start, server, uncounted):
+    worker, client = start(forward(server) | {"logging": {"uncounted_clients": uncounted}})
+    names = [f"n{number}.example." for number in range(8)]
+    for want_dnssec in (False, True):
+        client.send(*names, want_dnssec=want_dnssec)
+        assert receive_names(client, len(names)) == names
+    count, total = worker.count(), BATCHES_BEFORE_FAST_PATH + 2 * len(names)
+    assert (count["rrset_cache_hits"], count["recursion_in_flight"]) == (len(names), 0)
+    assert count["queries_tcp"] == count["replies_tcp"] == count["noerror"] == total
+    assert sum(count[name] for name in LATENCIES) == total
+    counted = without_uncounted(count)
+    assert sum(counted[name] for name in LATENCIES) == (0 if uncounted else total)
+
+
+@on_each_transport
+def test_all_replies_that_become_ready_together_are_sent(start, server):
+    # Closing an idle connection would send them too.
+    worker, client = start(forward(server) | {"limits": {"tcp_idle_s": 600}})
+    server.holds = True
+    client.send(*["web.example."] * 3)
+    await_in_flight(worker, 3)
+    server.holds = False
+    assert [addresses(client.receive()) for _ in range(3)] == [ADDRESS] * 3
 
 
 class LongReplies(Upstream):

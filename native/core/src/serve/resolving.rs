@@ -20,11 +20,21 @@ use crate::resolver::question::Security;
 use crate::resolver::upstreams::datagrams::Relayed;
 use crate::serve::Server;
 use crate::store::Store;
-use crate::turn::compose_due;
+use crate::turn::{compose_due, Turn};
 use crate::witness::Witness;
 
 /// Time after which resolutions pause, so that new queries are read and cached answers do not wait.
 const SLICE: Duration = Duration::from_micros(300);
+
+/// Receives each waiting client of a finished question, with the reply and its provenance.
+type OnReply<'a> = dyn FnMut(&mut Server, &Waiter, &mut CachedReply, Provenance<'_>) + 'a;
+
+/// The reply to a query on a stream whose question needed no server.
+pub(super) struct ImmediateReply {
+    pub size_octets: usize,
+    pub source: Source,
+    pub is_uncounted: bool,
+}
 
 impl Server {
     /// Read the replies of servers or take the *relayed* ones, and continue their questions.
@@ -44,27 +54,58 @@ impl Server {
 
     /// Continue the questions that are ready, and send the replies to those that finish.
     pub(super) fn run_questions(&mut self, now: Now, witness: &mut dyn Witness) {
-        let Some(mut questions) = self.questions.take_if(|questions| questions.has_ready()) else {
+        if !self.has_ready_questions() {
             return;
-        };
-        let (began, is_readable) = (clock::now(), self.renew().is_ok());
-        let outcome = catch_unwind(AssertUnwindSafe(|| {
-            while questions.has_ready() && clock::elapsed(began) < SLICE {
-                self.run_question(&mut questions, is_readable, now, witness);
-            }
-        }));
-        self.reset();
-        // The questions must survive a panic: the reactor watches their descriptor, and Python
-        // takes over their clients.
-        self.questions = Some(questions);
-        if let Err(panic) = outcome {
-            resume_unwind(panic);
         }
+        let (began, is_readable) = (clock::now(), self.renew().is_ok());
+        let on_reply: &mut OnReply<'_> = &mut |server, waiter, reply, provenance| {
+            server.reply_to(waiter, reply, provenance, now, witness);
+        };
+        self.with_questions(|server, questions| {
+            while questions.has_ready() && clock::elapsed(began) < SLICE {
+                server.run_question(questions, is_readable, now, on_reply);
+            }
+        });
+        self.reset();
         self.write_tally(); // Before a client can know that it was answered.
         let sent = self.outbox.as_mut().map(|outbox| outbox.flush()).unwrap_or_default();
         self.tally.add(Counter::RepliesUdp, sent.replies);
         self.tally.add(Counter::SendFailures, sent.failures);
         self.write_tally();
+    }
+
+    /// Run the question that a query on a stream has just opened, which must be the only one that
+    /// is ready. If it finishes, compose the reply at *offset* of `stream`.
+    pub(super) fn run_new_question(&mut self, offset: usize, now: Now) -> Option<ImmediateReply> {
+        let mut immediate = None;
+        let on_reply: &mut OnReply<'_> = &mut |server, waiter, reply, provenance| {
+            let (mut turn, _, stream) = server.turn(now, false);
+            let room = &mut stream[offset..][..waiter.client.transport.size_octets_max()];
+            let size = compose_reply(&mut turn, waiter, reply, provenance.waited, room);
+            let (source, is_uncounted) = (provenance.source, waiter.is_uncounted);
+            immediate =
+                size.map(|size_octets| ImmediateReply { size_octets, source, is_uncounted });
+        };
+        self.with_questions(|server, questions| {
+            server.run_question(questions, true, now, on_reply)
+        });
+        immediate
+    }
+
+    pub(super) fn has_ready_questions(&self) -> bool {
+        self.questions.as_ref().is_some_and(|questions| questions.has_ready())
+    }
+
+    fn with_questions(&mut self, work: impl FnOnce(&mut Server, &mut Questions)) {
+        let Some(mut questions) = self.questions.take() else { return };
+        let outcome = catch_unwind(AssertUnwindSafe(|| work(self, &mut questions)));
+        // The questions must survive a panic: the reactor watches their descriptor, and Python
+        // takes over their clients.
+        self.questions = Some(questions);
+        if let Err(panic) = outcome {
+            self.reset();
+            resume_unwind(panic);
+        }
     }
 
     /// Apply the policy and resolve; then compose, cache, count and send the reply.
@@ -73,7 +114,7 @@ impl Server {
         questions: &mut Questions,
         is_readable: bool,
         now: Now,
-        witness: &mut dyn Witness,
+        on_reply: &mut OnReply<'_>,
     ) {
         let store = self.store.as_ref();
         let mut is_ours =
@@ -93,7 +134,7 @@ impl Server {
                     let (upstream, waited) = (server.as_deref(), clock::elapsed(waiter.since));
                     let provenance = Provenance { source, upstream, waited };
                     self.release(waiter);
-                    self.reply_to(waiter, &mut reply, provenance, now, witness);
+                    on_reply(self, waiter, &mut reply, provenance);
                 }
             }
             Ok(None) => questions.for_python.fallbacks.push((task, Fallback::Response)),
@@ -179,17 +220,7 @@ impl Server {
             ReplyPath::Datagram(_) => outbox.room(),
             ReplyPath::Stream(_) => &mut stream[..client.transport.size_octets_max()],
         };
-        turn.begin_query(waiter.is_uncounted);
-        turn.count_query(query, client);
-        turn.tally.add_resolved(1, waited);
-        let found = reply.at(now.s, PREFETCH);
-        let decision = turn.answer_pending(query, client, waiter.facts, &found, room);
-        if let Some(Decision::Reply(size)) = decision {
-            turn.tally.add_reply(query, &room[..size]);
-            turn.count_cookie(waiter.facts);
-        }
-        turn.end_query();
-        if let Some(Decision::Reply(size)) = decision {
+        if let Some(size) = compose_reply(&mut turn, waiter, reply, waited, room) {
             let reply = &room[..size];
             match &waiter.back {
                 ReplyPath::Datagram(back) => {
@@ -234,6 +265,32 @@ impl Server {
         }
         work
     }
+}
+
+/// Compose and count the *reply* for *waiter* in *room*. Return its size, or None if the rate limit
+/// drops it.
+fn compose_reply(
+    turn: &mut Turn<'_>,
+    waiter: &Waiter,
+    reply: &mut CachedReply,
+    waited: Duration,
+    room: &mut [u8],
+) -> Option<usize> {
+    let (query, client) = (&waiter.query, &waiter.client);
+    turn.begin_query(waiter.is_uncounted);
+    turn.count_query(query, client);
+    turn.tally.add_resolved(1, waited);
+    let found = reply.at(turn.now.s, PREFETCH);
+    let size = match turn.answer_pending(query, client, waiter.facts, &found, room) {
+        Some(Decision::Reply(size)) => {
+            turn.tally.add_reply(query, &room[..size]);
+            turn.count_cookie(waiter.facts);
+            Some(size)
+        }
+        _ => None,
+    };
+    turn.end_query();
+    size
 }
 
 /// Return the source of the answer to the finished *task*.
