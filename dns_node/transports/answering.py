@@ -240,6 +240,7 @@ class Answering:
         self._lan: NeighbourSource | None = None
         self._pending: list[tuple[Later, bytes, Local, Send]] = []
         self._tickets: dict[int, tuple[Client, Local, Send]] = {}
+        self._flushes: list[Callable[[], None]] | None = None
         self._asked, self._blocked = Sampler(), Sampler()
         self._refused = RefusedClients()
         self._snapshot: ZoneSnapshot | None = None
@@ -792,6 +793,18 @@ class Answering:
 
     def send_resolved(self, replies: "list[TicketReply]") -> None:
         """Pass the *replies* that the native core has resolved to their connections."""
+        flushes = self._flushes = []
+        try:
+            self._pass_replies(replies)
+        finally:
+            self._flushes = None
+            for flush in flushes:
+                try:
+                    flush()
+                except Exception as error:
+                    self.report("replies could not be sent", error)
+
+    def _pass_replies(self, replies: "list[TicketReply]") -> None:
         for ticket, reply, to_log in replies:
             try:
                 client, local, send = self._tickets.pop(ticket)
@@ -804,6 +817,14 @@ class Answering:
                     )
             except Exception as error:  # The other connections still need their replies.
                 self.report("a reply could not be sent", error)
+
+    def after_resolved(self, flush: Callable[[], None]) -> None:
+        """Call *flush* at the end of `send_resolved`, so that a connection's replies share one
+        write. Outside of that method, call it at once."""
+        if self._flushes is None:
+            flush()
+        else:
+            self._flushes.append(flush)
 
     def take_ticket(self, ticket: int, octets: bytes, waited_s: float, handover: object) -> None:
         """Answer the query *octets*, which has *ticket* and falls back to Python. The other

@@ -12,6 +12,7 @@ from twisted.internet.protocol import Factory, Protocol
 from zope.interface import implementer
 
 from dns_node.diagnostics.metrics import INDEX
+from dns_node.transports.answering import Answering
 from dns_node.transports.certificate import Certificate
 from dns_node.transports.sending import write_now
 from dns_node.transports.server_name import HELLO_OCTETS_MAX, join_records, parse_server_name
@@ -50,10 +51,11 @@ class TlsConnection(Protocol):
         self,
         inner: Any,
         context: ssl.SSLContext,
-        counters: Any,
+        answering: Answering,
         sockets: "SocketSet[TlsConnection]",
     ):
-        self._inner, self._context, self._counters = inner, context, counters
+        self._inner, self._context = inner, context
+        self._answering, self._counters = answering, answering.counters
         self._received, self._to_send = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls: Any = None  # Created on the first data, as it takes 50 KiB.
         self._head: bytes | None = b""
@@ -166,7 +168,7 @@ class TlsConnection(Protocol):
         """Decrypt the complete records that were received."""
         parts = []
         try:
-            while self._received.pending or self._tls.pending():
+            while self._received.pending:  # Each read returns all the plaintext of a record.
                 if not (part := self._tls.read(RECORD_OCTETS_MAX)):
                     raise ssl.SSLZeroReturnError
                 parts.append(part)
@@ -241,8 +243,11 @@ class TlsConnection(Protocol):
                 self.abortConnection()
                 return
             # Large replies leave at once, so that a slow client pauses *inner* in time.
-            if not self._is_corked or self._to_send.pending > RECORD_OCTETS_MAX:
+            if self._to_send.pending > RECORD_OCTETS_MAX:
                 self.flush()
+            elif not self._is_corked:
+                self._is_corked = True
+                self._answering.after_resolved(self.flush)
 
     def pauseProducing(self) -> None:  # noqa: N802
         """Stop reading from the client."""
@@ -307,7 +312,7 @@ class TlsFactory(Factory):
     def buildProtocol(self, addr: Any) -> TlsConnection:  # noqa: N802
         """Build the inner protocol for a new connection, and return it wrapped in TLS."""
         inner, context = self._inner.buildProtocol(addr), self._certificate[self._inner.kind.name]
-        return TlsConnection(inner, context, self._inner.answering.counters, self._sockets)
+        return TlsConnection(inner, context, self._inner.answering, self._sockets)
 
     def _serve(self, connections: list[TlsConnection]) -> None:
         """Take each step for all *connections* before the next. The kernel, OpenSSL and the query
