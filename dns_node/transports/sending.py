@@ -2,7 +2,7 @@
 
 This is only for the query path.  It relies on members of Twisted's `tcp.Connection` that
 `ITransport` does not promise: `dataBuffer`, `producerPaused`, `disconnecting`, `connected`,
-`writeSomeData` and `doWrite`.
+`socket` and `doWrite`.
 """
 
 import socket
@@ -30,9 +30,11 @@ def write_now(transport: Any, octets: bytes) -> None:
         transport.write(octets)
         return
     if not (has_unsent(transport) or transport.disconnecting):
-        sent = transport.writeSomeData(octets)
-        # If it fails, the reactor tries again, and closes the connection.
-        octets = octets[sent:] if isinstance(sent, int) else octets
+        try:
+            sent = transport.socket.send(octets)
+        except OSError:
+            sent = 0  # The reactor tries again, and closes the connection if that fails too.
+        octets = octets[sent:]
     if octets:
         transport.write(octets)
         if not (transport.disconnecting or transport.producerPaused):

@@ -420,7 +420,7 @@ class TcpConnection(Protocol):
         if is_pausing:
             self._leave_fast_path()
             self._set_reactor_reading(False)
-        elif not self._is_paused:
+        elif not self._is_paused and (self.factory.fast_path or not self._is_reactor_reading):
             self._choose_reader()
 
     def _choose_reader(self) -> None:
