@@ -235,6 +235,8 @@ class ResolverState:
 
     def route_key(self, question: Question) -> WireName:
         """Return the key of the route for *question*, or the root if it has none."""
+        if not self._routes:
+            return ROOT
         responsible = self.responsible(question, None)
         if responsible.source is Source.SHORT_NAMES_ROUTE:
             return SHORT_NAMES_KEY
