@@ -351,8 +351,9 @@ impl Server {
                 uncounted += turn.uncounted_replies;
                 let mut immediate = None;
                 if immediate_left > 0 && self.has_ready_questions() {
-                    immediate_left -= 1;
                     immediate = self.run_new_question(offset, now);
+                    immediate_left =
+                        if self.has_ready_questions() { 0 } else { immediate_left - 1 };
                 }
                 (turn, _, stream) = self.turn(now, true);
                 let Some(reply) = immediate else {
