@@ -12,6 +12,7 @@ from tests.simulation.cluster import THREADS
 from tests.simulation.damage import Damage
 from tests.simulation.scripted import a_new_generation_survives_a_power_loss
 from tests.simulation.scripted_disks import last_record, recover, start
+from tests.simulation.test_members import put_member
 from tests.simulation.through_leader import submit
 from tests.simulation.writing import lead, write
 
@@ -205,6 +206,22 @@ def test_a_voter_whose_damaged_log_removes_the_only_other_voter_goes_on_alone(ne
     last_record(Damage(cluster, leader))
     assert cluster.boot(leader).journal.gap is None
     recover(cluster, "first")
+
+
+def test_voters_that_a_repair_has_guessed_are_corrected_after_a_second_repair(new_cluster):
+    cluster = start(new_cluster, 3)
+    leader, node, _ = lead(cluster)
+    put_member(cluster, node, "learner")  # As in a promotion, it has its vote before its role.
+    harms = Damage.whole_journal, lambda damage: damage.journal_row(b"log")
+    for key, harm in zip(("one", "two"), harms, strict=True):
+        write(cluster, leader, key)
+        cluster.run_until(cluster.is_equal)
+        cluster.crash(node)
+        harm(Damage(cluster, node))
+        cluster.boot(node)
+        cluster.run(3.0)
+    put_member(cluster, node, "voter")
+    cluster.run_until(lambda: cluster.replicas[node].status().role == "follower", 3.0)
 
 
 @each_log_damage

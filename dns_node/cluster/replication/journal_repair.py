@@ -64,7 +64,7 @@ def read_sound(path: Path, applied: tuple[int, int], rng: Random) -> SoundJourna
     Raises StoreError if the disk fails. LMDB may crash on the file; see `journal_check`."""
     sound, (index, term) = SoundJournal(), applied
     with suppress(JournalDamageError), closing(JournalDisk(path, rng, is_salvaging=True)) as disk:
-        for key in (*_NEEDED, b"memory"):
+        for key in (*_NEEDED, b"memory", b"guessed voters"):
             with suppress(JournalDamageError):
                 sound.values[key] = disk.get(key)
         last = _sound_entry(disk, index)
@@ -136,7 +136,7 @@ def repair_journal(
     values = {
         b"term": vote if vote and vote[0] >= last[0] else (last[0], None),
         b"voters": sorted(voters),
-        b"guessed voters": sound.voters is None,
+        b"guessed voters": sound.voters is None or bool(sound.values.get(b"guessed voters", True)),
         b"memory": sound.values.get(b"memory"),
         b"placeholder": index,
         b"commit": index,
