@@ -187,7 +187,8 @@ def test_d3_the_commit_index_waits_for_the_own_disk_and_follows_it(guard):
     slow = Log(0, 1, 1, 5, 5, durable=4)
     append = AppendEntries(5, 5, 5, 5, ())
     assert guard.receive("1", 5, append, FOLLOWER, slow) == [
-        Deliver("1", AppendEntries(5, 4, 5, 5, ()))
+        Deliver("1", Quiet(5, 4)),
+        SendMessage("1", Ack(6, reset=False, success=True), is_held=True),
     ]
     at_4 = replace(FOLLOWER, commit_index=4)
     assert guard.on_durable(at_4, slow) == []
