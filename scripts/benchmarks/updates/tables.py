@@ -34,9 +34,11 @@ def speed(results: Results) -> str:
         for figure, form in ((attrgetter("rate"), ",.0f"), (attrgetter("total"), ".2f")):
             row.append(format(median(map(figure, rounds)), form))
             row += [_ratio(results, key, reference, figure) for reference in references]
-        rows.append(row)
+        rates = [each.rate for each in rounds]
+        rows.append([*row, f"{min(rates):,.0f} to {max(rates):,.0f}"])
     ratios = ["of other", "of BIND"]
-    return _table(["mean ms", "changes/s", *ratios, "processor ms", *ratios], rows)
+    head = ["mean ms", "changes/s", *ratios, "processor ms", *ratios, "range of changes/s"]
+    return _table(head, rows)
 
 
 def places(results: Results, form: str) -> str:
