@@ -69,7 +69,7 @@ def measure(cluster, *, with_calls: bool = False) -> dict[str, Counter]:
 
     for node, host in cluster.hosts.items():
         _count_timers(host.reactor, counts[node])
-        counts[node]["journal writes"] -= host.replica.journal.flushes()
+        _count_writes(host.replica.journal, counts[node])
     cluster.on_sent, began_s = count_frame, cluster.now_s
     calls = _Calls(cluster, counts)
     sys.setprofile(calls.count if with_calls else None)
@@ -80,8 +80,6 @@ def measure(cluster, *, with_calls: bool = False) -> dict[str, Counter]:
             cluster.run(began_s + number * INTERVAL_S - cluster.now_s)
     finally:
         sys.setprofile(None)
-    for node, replica in cluster.replicas.items():
-        counts[node]["journal writes"] += replica.journal.flushes()
     roles = {"leader": leader, "follower": min(cluster.voters - {leader})}
     if cluster.nodes[3:]:
         roles["edge"] = cluster.nodes[3]
@@ -103,6 +101,16 @@ def _count_timers(reactor, counts: Counter):
         call_later(0, *arguments)
 
     reactor.callLater, reactor.callFromThread = timer, result
+
+
+def _count_writes(journal, counts: Counter):
+    on_durable = journal.on_durable
+
+    def written():
+        counts["journal writes"] += 1
+        on_durable()
+
+    journal.on_durable = written
 
 
 class _Calls:

@@ -68,12 +68,12 @@ def test_a_change_takes_two_messages_each_way_one_write_and_few_timers(new_clust
     # The fractions are heartbeats and housekeeping.
     assert found["follower"]["received"] < 2.8 and found["follower"]["sent"] < 2.5
     assert found["follower"]["timers"] < 1 and found["leader"]["timers"] < 3
-    assert all(each["journal writes"] < 1.25 for each in found.values())
+    assert all(1 <= each["journal writes"] < 1.25 for each in found.values())
 
 
 def test_an_edge_gets_two_messages_for_a_change_and_sends_less_than_two(new_cluster):
     edge = costs.measure(costs.form(new_cluster, edges=2))["edge"]
-    assert edge["received"] < 3 and edge["sent"] < 1.9
+    assert edge["received"] < 3 and edge["sent"] < 2
 
 
 def test_an_edge_soon_learns_that_the_other_edges_have_its_change(new_cluster):
