@@ -5,9 +5,9 @@ Test 1 asks the local node for a record of one zone, test 2 for one of a second
 zone, and test 3 asks each running node in turn. With --chart, each node is
 also measured with fewer queries in flight.
 
-It also CHANGES ONE OF YOUR ZONES: to time changes, it adds temporary records
-and removes them again. Each round makes two revisions and raises the zone's
-serial. Choose the zone with --zone, or change nothing with --rounds 0.
+To time changes, it creates a zone of its own, adds and removes records there,
+and deletes the zone again. Your zones stay as they are, unless you name one
+with --zone. With --rounds 0, it changes nothing.
 
 The DNS_NODE_* variables of "dns-node ctl" apply. Whatever is not measured is
 reported with the reason. The exit status is 1 if a node is missing.
@@ -40,7 +40,6 @@ sys.path[:0] = [HERE, ROOT]
 
 _SECONDS = 2.0
 _ROUNDS = 20
-_TEMPORARY_ZONE = "metrics.example"
 _TIMING = "the timing of changes"
 
 
@@ -100,8 +99,8 @@ def _options() -> argparse.Namespace:
     )
     parser.add_argument(
         "--zone",
-        help="the zone to query and to change (default: if possible, one that is neither a "
-        "reverse zone nor a policy zone)",
+        help="a zone of yours to query and to change; each round raises its serial (default: "
+        "your zones are only queried)",
     )
     parser.add_argument("--json", action="store_true", help="one JSON object, for machines")
     parser.add_argument(
@@ -173,23 +172,28 @@ def _measure(options: argparse.Namespace) -> int:
     from propagation import temporary_zone
     from running_cluster import RunningCluster, find_config
 
-    from dns_node.diagnostics.printable import say
-
     config = find_config(options.config)
     cluster = RunningCluster(config, options.node, options.data_dir, options.member)
     with contextlib.ExitStack() as cleanup:
         control = cleanup.enter_context(contextlib.closing(cluster.control()))
         cluster.check_members(control.members())
-        if options.rounds and options.zone is None and not control.zones():
-            cleanup.enter_context(temporary_zone(control, _TEMPORARY_ZONE))
-            notice = f"The cluster has no zone, so {_TEMPORARY_ZONE} is added until the end."
-            say(notice, stream=sys.stderr if options.json else sys.stdout)
-        _run_tests(cluster, control, options)
+        zones, own_zone = control.zones(), None
+        needs_zone = len(cluster.addresses) > 1 or not zones
+        if options.rounds and options.zone is None and needs_zone:
+            own_zone = f"metrics-{secrets.token_hex(6)}.example."
+            cleanup.enter_context(temporary_zone(control, own_zone))
+        _run_tests(cluster, control, zones or control.zones(), own_zone, options)
     return 0 if cluster.is_complete else 1
 
 
-def _run_tests(cluster: RunningCluster, control: NodeControl, options: argparse.Namespace) -> None:
-    """Measure, print the results, and draw the chart."""
+def _run_tests(
+    cluster: RunningCluster,
+    control: NodeControl,
+    zones: dict[str, str],
+    own_zone: str | None,
+    options: argparse.Namespace,
+) -> None:
+    """Query *zones*, change *own_zone* or else that of --zone, and report the results."""
     import report
 
     from dns_node.diagnostics.printable import say
@@ -197,25 +201,28 @@ def _run_tests(cluster: RunningCluster, control: NodeControl, options: argparse.
     progress = report.Progress()
     tests: list[report.LoadTest] = []
     found = None
-    zones = control.zones()
     first, second = cluster.questions(zones, options.zone)
-    left_out = _left_out(cluster, second, zones[first.name], options.rounds)
+    changed = own_zone or first.name
+    left_out = _left_out(cluster, second, zones.get(changed, ""), options.rounds)
     is_changing = _TIMING not in left_out
-    if is_changing:
+    if own_zone:
+        notice = f"The temporary zone {own_zone.rstrip('.')} is deleted at the end."
+        say(f"{notice}\n", stream=sys.stderr if options.json else sys.stdout)
+    elif is_changing:
         notice = report.paragraph(
-            f"This changes the zone {first.name.rstrip('.') or '.'}: {options.rounds} "
+            f"This changes the zone {changed.rstrip('.') or '.'}: {options.rounds} "
             f"temporary records are added and removed, which makes {2 * options.rounds} "
-            "revisions and raises its serial. "
-            "--zone ZONE chooses another zone, and --rounds 0 changes nothing."
+            "revisions and raises its serial."
         )
         say(f"{notice}\n", stream=sys.stderr if options.json else sys.stdout)
     for test in _load_tests(cluster, first, second, options, progress):
         tests.append(test)
         if not options.json:
             say(f"Test {test.number}: {test.label}, {test.question} at node {test.node}")
-            say(report.rate_line(test.result))
+            if not sys.stdout.isatty():  # Scripts read this line; people have the table.
+                say(report.rate_line(test.result))
     if is_changing:
-        found = _propagation(control, cluster, first.name, options.rounds, progress)
+        found = _propagation(control, cluster, changed, options.rounds, progress)
     if limited := dict.fromkeys(test.node for test in tests if test.result.truncated):
         left_out["the full rate"] = (
             f"is unknown for node {', '.join(limited)}: replies were truncated, as by the response "
@@ -223,12 +230,12 @@ def _run_tests(cluster: RunningCluster, control: NodeControl, options: argparse.
             "the setting rate_limit.exempt."
         )
     if options.json:
-        say(json.dumps(report.as_json(cluster.node, tests, found, first.name, left_out), indent=2))
+        say(json.dumps(report.as_json(cluster.node, tests, found, changed, left_out), indent=2))
     else:
         say(f"\nLatency with {options.in_flight} queries in flight:")
         say(report.load_table(tests))
         if found:
-            say(f"\nChanges of the zone {first.name}")
+            say(f"\nChanges of the zone {changed}")
             say(report.propagation_table(cluster.node, found))
     if left_out:
         lines = [report.paragraph(f"{what} {why}", "  ") for what, why in left_out.items()]
@@ -244,7 +251,7 @@ def _run_tests(cluster: RunningCluster, control: NodeControl, options: argparse.
 def _left_out(
     cluster: RunningCluster, second: Question | None, source: str, rounds: int
 ) -> dict[str, str]:
-    """Return the reason for each part that is not measured. *source* is that of the first zone."""
+    """Return why each part is not measured. *source* is that of the zone to change."""
     from running_cluster import is_managed
 
     reasons = {f"node {node}": why for node, why in cluster.left_out.items()}
@@ -257,7 +264,7 @@ def _left_out(
     elif is_managed(source):
         reasons[_TIMING] = (
             f"needs a zone that the cluster manages itself, but this one's source is {source}. "
-            "Choose one with --zone."
+            "Leave out --zone, or name another one."
         )
     return reasons
 

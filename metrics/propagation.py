@@ -111,15 +111,14 @@ def measure_propagation(
 
 @contextlib.contextmanager
 def temporary_zone(control: Control, zone: str) -> Iterator[None]:
-    """Serve the new *zone* for the duration of the block; it ends with its only record. Raises
-    NotAcknowledged when the node refuses a change."""
-    name = f"www.{zone}"
+    """Serve the new *zone* for the duration of the block. Raises NotAcknowledged when the node
+    refuses a change."""
     with contextlib.ExitStack() as cleanup:
         with _undisturbed():
-            status, text = control.run(f"ADD: {name} 60 A {ADDRESS} wait=all")
+            status, text = control.run(f"ZONE add {zone} ns=ns.{zone} wait=all")
             if status:
                 raise NotAcknowledged(text.strip())
-            cleanup.callback(_remove, control, name)
+            cleanup.callback(_remove_zone, control, zone)
         yield
 
 
@@ -138,6 +137,12 @@ def _remove(control: Control, name: str) -> None:
     status, text = control.run(f"REMOVE: {name} A")
     if status:
         raise NotAcknowledged(f"{name} A could not be removed again: {text.strip()}")
+
+
+def _remove_zone(control: Control, zone: str) -> None:
+    status, text = control.run(f"ZONE remove {zone}")
+    if status:
+        raise NotAcknowledged(f"the zone {zone} could not be removed again: {text.strip()}")
 
 
 def _one_round(

@@ -151,7 +151,7 @@ class RunningCluster:
     def questions(
         self, zones: Mapping[str, str], chosen: str | None
     ) -> tuple[Question, Question | None]:
-        """Return a record of the zone to measure and to change, and one of a second zone (None if
+        """Return a record of the zone to measure, and one of a second zone (None if
         no other answers). *zones* has the source of each zone, and *chosen* is the value of --zone.
         Raises InputError when there is no zone to measure."""
         order = self._zones_in_order(zones)
@@ -170,7 +170,7 @@ class RunningCluster:
         return first, next(found, None)
 
     def _zones_in_order(self, zones: Mapping[str, str]) -> list[str]:
-        """Return *zones*, those that are best suited for temporary records first. Of the sample
+        """Return *zones*, the ordinary ones first. Of the sample
         zones, the one that this node loads is the first, and that of the last node the second."""
         settings = self._launch.settings
         own = _SEED_ZONES[list(settings.nodes).index(self.node) % 3]

@@ -36,7 +36,7 @@ def names(cluster: Cluster) -> set[str]:
 def test_it_prints_a_rate_per_test_and_the_tables_and_leaves_nothing(
     three: Cluster, tmp_path: Path
 ) -> None:
-    before = names(three)
+    before = three.done(0, "ZONE", "list").lines
     done = collect(three, tmp_path, "--seconds", "0.5", "--rounds", "5")
     assert done.returncode == 0, done
     rates = RATE.findall(done.stdout)
@@ -47,7 +47,7 @@ def test_it_prints_a_rate_per_test_and_the_tables_and_leaves_nothing(
         assert re.search(rf"acknowledged to visible +{node} +[\d.]+ +[\d.]+ +[\d.]+ +0$",
                          done.stdout, re.MULTILINE), done.stdout  # fmt: skip
     assert done.stderr == ""
-    assert names(three) == before
+    assert three.done(0, "ZONE", "list").lines == before
 
 
 def test_json_is_one_object_with_the_same_numbers(three: Cluster, tmp_path: Path) -> None:
@@ -68,6 +68,7 @@ def test_ctrl_c_in_the_middle_of_the_propagation_leaves_nothing(
 ) -> None:
     before = names(three)
     words = ["-c", str(three.config_file), "--seconds", "0.1", "--rounds", "100000"]
+    words += ["--zone", "example.com"]
     process = subprocess.Popen([sys.executable, str(SCRIPT), *words], cwd=tmp_path,
                                env=environment(), stdout=subprocess.PIPE,
                                stderr=subprocess.PIPE, text=True)  # fmt: skip
@@ -93,6 +94,24 @@ def test_ctrl_c_in_the_middle_of_the_propagation_leaves_nothing(
             "nothing left",
         )
     assert names(three) == before
+
+
+def test_ctrl_c_removes_the_temporary_zone(three: Cluster, tmp_path: Path) -> None:
+    def zones() -> list[str]:
+        return three.done(0, "ZONE", "list").lines
+
+    before = zones()
+    words = ["-c", str(three.config_file), "--seconds", "0.1", "--rounds", "100000"]
+    with subprocess.Popen(
+        [sys.executable, str(SCRIPT), *words], cwd=tmp_path, env=environment()
+    ) as process:
+        try:
+            eventually(lambda: len(zones()) > len(before), 30, "the temporary zone")
+            process.send_signal(signal.SIGINT)
+            assert process.wait(20) == 130
+        finally:
+            process.kill()
+    assert zones() == before
 
 
 def test_without_a_running_cluster_it_says_so(cluster_of: ClusterOf, tmp_path: Path) -> None:

@@ -90,7 +90,9 @@ def test_every_test_gets_its_line_and_every_temporary_record_is_removed(tmp_path
     added = [line.split()[1] for line in lines if line.startswith("ADD:")]
     removed = [line.split()[1] for line in lines if line.startswith("REMOVE:")]
     assert len(set(added)) == 3 and added == removed
-    assert all(re.fullmatch(r"metrics-[0-9a-f]{12}-\d\.example\.com\.", name) for name in added)
+    made, deleted = (line.split()[1:3] for line in lines if line.startswith("ZONE "))
+    assert (made[0], deleted) == ("add", ["remove", made[1]])
+    assert changed_zones(lines) == {made[1]}
 
 
 def test_json_has_the_rates_and_the_propagation(tmp_path: Path) -> None:
@@ -170,11 +172,11 @@ def test_a_wrong_member_or_zone_changes_nothing(tmp_path: Path, option: str) -> 
 
 @pytest.mark.parametrize(
     ("words", "changed"),
-    [((), {"z.test."}), (("--zone", "8.IP6.arpa"), {"8.ip6.arpa."}),
+    [(("--zone", "z.test"), {"z.test."}), (("--zone", "8.IP6.arpa"), {"8.ip6.arpa."}),
      (("--zone", "a.test"), set()), (("--rounds", "0"), set())],
 )  # fmt: skip
 @pytest.mark.long
-def test_it_names_the_zone_that_it_changes_and_prefers_an_ordinary_one(
+def test_it_changes_the_zone_that_it_is_given_and_names_it(
     tmp_path: Path, words: tuple[str, ...], changed: set[str]
 ) -> None:
     zones = {"8.ip6.arpa.": "-", "a.test.": "secondary, serial 1 there", "b.test.": "-",
@@ -186,6 +188,19 @@ def test_it_names_the_zone_that_it_changes_and_prefers_an_ordinary_one(
     assert (done.returncode, changed_zones(lines)) == (0, changed), done
     assert all(zone.rstrip(".") in done.stderr for zone in changed)
     assert bool(json.loads(done.stdout)["left_out"]) == (not changed)
+
+
+@pytest.mark.long
+def test_it_queries_an_ordinary_zone_and_changes_none_of_them(tmp_path: Path) -> None:
+    zones = {"8.ip6.arpa.": "-", "a.test.": "secondary, serial 1 there", "b.test.": "-",
+             "c.test.": "block-list", "z.test.": "console"}  # fmt: skip
+    with two_nodes(tmp_path, zones) as (config, lines):
+        policy = {"recursion": {"policy": {"zones": [{"name": "b.test"}]}}}
+        config.write_text(json.dumps(json.loads(config.read_text()) | policy))
+        found = json.loads(collect(config, *QUICK).stdout)
+    assert found["tests"][0]["question"].startswith("z.test.")
+    assert changed_zones(lines) == {found["propagation"]["zone"]}
+    assert changed_zones(lines).isdisjoint(zones)
 
 
 @pytest.mark.long
