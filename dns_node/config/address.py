@@ -28,6 +28,13 @@ class Address:
         return self.host in ("0.0.0.0", "::")
 
     @property
+    def base_url(self) -> str:
+        """The URL at which this machine reaches an HTTP listener with this address."""
+        if self.is_wildcard:
+            return f"http://localhost:{self.port}"
+        return f"{'http' if self.is_loopback else 'https'}://{self}"
+
+    @property
     def is_loopback(self) -> bool:
         """Whether *host* is a loopback address or ``localhost``."""
         if self.is_name:

@@ -525,7 +525,7 @@ class LoginLinks:
     async def _link_lines(self, node: NodeSettings, path: str) -> list[str]:
         """Return the link to *path*, and for a container also the link for other machines."""
         place = node.http_loc[0]
-        lines = [_base_url(place) + path]
+        lines = [place.base_url + path]
         if place.is_wildcard and is_in_docker():
             lan = await self._networks.read()
             hosts = [] if lan.is_behind_host else lan.addresses
@@ -535,9 +535,3 @@ class LoginLinks:
             condition = f", if port {place.port} is published" if lan.is_behind_host else ""
             lines.append(f"From another machine{condition}: https://{outside}{path}")
         return lines
-
-
-def _base_url(place: Address) -> str:
-    if place.is_wildcard:
-        return f"http://localhost:{place.port}"
-    return f"{'http' if place.is_loopback else 'https'}://{place}"

@@ -8,6 +8,7 @@ from msgspec import Struct
 from msgspec.structs import asdict
 
 from dns_node.features.monitoring.status_lines import status_lines
+from dns_node.features.monitoring.status_summary import summarize
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -89,8 +90,10 @@ class StatusReport(Result):
 
 def _render_status(report: StatusReport, call: Call) -> VerbReply:
     now_ms = call.api.clock.time_ns() // 1_000_000
-    lines = list(status_lines(report.state, call.api.settings, now_ms, is_full=report.is_full))
-    if missing := ", ".join(map(str, missing_addresses(call.api.launch.node))):
+    state, node, settings = report.state, call.api.launch.node, call.api.settings
+    summary = summarize(state, node, settings, now_ms / 1000) if call.is_for_terminal else {}
+    lines = list(status_lines(state, settings, now_ms, summary, is_full=report.is_full))
+    if missing := ", ".join(map(str, missing_addresses(node))):
         lines.append(f"waiting for addresses that this machine does not have now: {missing}")
     return VerbReply(tuple(lines), REFUSED if report.state.alarms else DONE)
 

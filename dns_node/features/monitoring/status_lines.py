@@ -21,6 +21,12 @@ BRIEF = (
 )  # fmt: skip
 """The keys that STATUS shows without ``full``; with three members they fit on one screen."""
 
+_SUMMARIZED = ("uptime seconds", "records")
+"""The keys whose values the summary has under another key."""
+_FULL_ONLY_AT_TERMINAL = ("term", "digest")
+_PLAIN_WORDS = {"punts": "passed to Python", "janitor": "cache cleanup"}
+"""The terms that a person gets in place of those that scripts read."""
+
 KEY_REMINDER = (
     "the cluster key is not exported; without it no backup restores secrets: "
     "dns-node key export FILE"
@@ -32,16 +38,27 @@ _SINGULAR = {
 
 
 def status_lines(
-    state: NodeStatus, settings: Settings, now_ms: int, *, is_full: bool
+    state: NodeStatus,
+    settings: Settings,
+    now_ms: int,
+    summary: Mapping[str, str],
+    *,
+    is_full: bool,
 ) -> Iterator[str]:
     """Yield the output of STATUS: ``healthy`` or the alarms, then ``key: value`` lines. A table,
-    such as the members, is printed as its row count followed by one line per row."""
+    such as the members, is printed as its row count followed by one line per row. A person gets
+    the *summary* first; for a script it is empty."""
     first, *others = state.alarms or ("healthy",)
     yield first
     yield from (f"alarm: {text}" for text in others)
     if state.refused_clients:
         yield warning_line(state.refused_clients)
-    for key, value in _describe(state, settings, now_ms).items():
+    yield from (f"{key}: {text}" for key, text in summary.items())
+    found = _describe(state, settings, now_ms)
+    if summary:
+        hidden = (*summary, *_SUMMARIZED, *(() if is_full else _FULL_ONLY_AT_TERMINAL))
+        found = _in_plain_words({key: found[key] for key in found if key not in hidden})
+    for key, value in found.items():
         if not is_full and key not in BRIEF:
             continue
         if not isinstance(value, Mapping):
@@ -51,6 +68,17 @@ def status_lines(
         yield f"{key}: {len(rows) if rows or not value else _pairs(value)}"
         for name, row in rows.items():
             yield f"{_SINGULAR.get(key, key)} {name}: {_pairs(row)}"
+
+
+def _in_plain_words(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Return *values* with `_PLAIN_WORDS` in the keys of the workers' and the stages' tables."""
+    found = dict(values)
+    for key in found.keys() & {"workers", "stages"}:
+        found[key] = {
+            _PLAIN_WORDS.get(name, name): {_PLAIN_WORDS.get(each, each): row[each] for each in row}
+            for name, row in found[key].items()
+        }
+    return found
 
 
 def describe_member(member: MemberStatus | None) -> str:
