@@ -116,13 +116,7 @@ class PolicyProcess:
             return {}
         found = {path: read_problem(path) for path in self._directory.glob("*.problem")}
         found |= {self._problem_path(name): problem for name, problem in self._crashes.items()}
-        return {
-            f"policy {path.stem}": AlarmText(
-                each.alarm, f"{self._headline(each)}: {each.cause.page}"
-            )
-            for path, each in found.items()
-            if each
-        }
+        return {f"policy {path.stem}": self._alarm(each) for path, each in found.items() if each}
 
     def working_feeds(self) -> set[str]:
         """Return the names of the feeds that have not failed. A failure does not count if the local
@@ -142,15 +136,17 @@ class PolicyProcess:
     def _problem_path(self, name: str) -> Path:
         return problem_path(self._directory, self._feeds[name].apex)
 
-    def _headline(self, problem: FeedProblem) -> str:
-        """Return what fails, for the page, which knows a downloaded list by its URL."""
+    def _alarm(self, problem: FeedProblem) -> AlarmText:
+        """Return the alarm about *problem*. People know a downloaded list by its URL."""
+        text, headline = problem.alarm, f"policy zone {problem.zone} is not updated"
         for zone in self._start["zones"]:
             if zone["name"] == problem.zone and (url := zone.get("url")):
-                if zone.get("has_services"):
-                    return f"The definitions of services at {url} can't be loaded"
                 kind = "allow" if zone.get("is_allow_list") else "block"
-                return f"The {kind} list {url} can't be updated"
-        return f"The policy zone {problem.zone} is not updated"
+                headline = f"{kind} list {url} can't be updated"
+                if zone.get("has_services"):
+                    headline = f"definitions of services at {url} can't be loaded"
+                text = f"the {headline}: {problem.cause}"
+        return AlarmText(text, f"The {headline}: {problem.cause.page}")
 
     def feed(
         self,
@@ -274,6 +270,6 @@ class PolicyProcess:
         feed.on_crash(now_s)
         cause = AlarmText(f"the process that loads it {what}. Any earlier rules stay in force")
         problem = FeedProblem(name, cause.as_hint(), feed.entry.get("url", ""))
-        _log.error("%s; trying again in %.0f s", problem.alarm, feed.backoff_s)
+        _log.error("%s; trying again in %.0f s", self._alarm(problem), feed.backoff_s)
         self._crashes[name] = problem
         write_problem(self._problem_path(name), problem)

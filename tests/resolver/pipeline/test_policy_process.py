@@ -130,6 +130,7 @@ def test_a_list_that_kills_the_process_backs_off_and_stops_no_other(process, clo
         run_until(clock, lambda: process.pid is None)
     (alarm,) = process.problems().values()
     assert url in alarm and "memory" in alarm and len(table_in(directory)) == 1
+    assert large["name"] not in alarm
 
 
 def test_the_alarm_about_a_crash_ends_with_the_next_refresh(process, clock, tmp_path):
