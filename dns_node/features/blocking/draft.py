@@ -84,6 +84,8 @@ class Draft(SettingsDraft):
         self._named: DeviceRules | None = None
         self.other_clients = ""
         """The other clients of the view that is edited although the call names only a device."""
+        self._is_view_implied = False
+        """Whether a view is edited although the call names only a device."""
         self._heir: DeviceSection | None = None
         """The edited device, if its rules are still stored under an address that it was seen at."""
         view, device = self._select(clients, call.body)
@@ -108,6 +110,7 @@ class Draft(SettingsDraft):
             return device.view, rules
         view_name, self._records = give_view(self, device, view_name)
         self._named = device.rules
+        self._is_view_implied = self.has_layers and not clients.view
         self._note_sharing(is_view_named=bool(clients.view))
         views = read_shared(VIEWS, parse_setting(find_setting(VIEWS), json.dumps(self[VIEWS])))
         return _find_view(views, view_name), None
@@ -128,6 +131,13 @@ class Draft(SettingsDraft):
             self.side_effect = Message.warning(
                 "would_lift_shared_rules", text, hint, view=self.label(), clients=self.other_clients
             )
+
+    def warn_of_later_devices(self) -> None:
+        """Warn if an exception for the only device of a view will also apply to later ones."""
+        if self._is_view_implied and not self.other_clients:
+            text = "this exception belongs to {view}, so devices that join it later get it too"
+            hint = Hint(". For this device only, UNDO this and add the word alone", page=".")
+            self.notes.append(Message.warning("view_inherits", text, hint, view=self.label()))
 
     def note_overriding(self, groups: Iterable[Group], hint: str = _ADD_KEEP) -> None:
         """Like `note_lifting`, for an edit that also lifts own rules of the higher *groups*. *hint*

@@ -112,6 +112,13 @@ def test_a_rule_for_a_listed_device_is_for_its_view_unless_it_is_for_the_device_
     assert is_refused(home, "BLOCK c.example alone")
 
 
+def test_an_exception_for_the_only_device_of_a_view_warns_that_it_is_the_views(home):
+    home.do("VIEW add solo", "DEVICE set Laptop view=solo")
+    assert home.do("ALLOW a.example device=Laptop")
+    assert not home.do("ALLOW b.example device=Laptop alone")
+    assert not home.do("ALLOW c.example view=solo")
+
+
 def test_more_time_for_one_device_leaves_the_bedtime_of_its_view_to_the_others(home):
     home.do(f"{BEDTIME} view=young", "BLOCKING more-time device=Phone", "BLOCKING pause")
     assert blocked_for(home, "a.example") == ["Tablet"]

@@ -92,6 +92,7 @@ def allow(draft: Draft, wanted: requests.NameRule) -> None:
         blocked = _current_names(group.blocked_names, draft.now_s)
         warn_of_precedence(draft, group, "blocks", blocked, names)
     note_exception(draft, names, keeps_own_rules=wanted.keep_own_rules)
+    draft.warn_of_later_devices()
 
 
 def remove_names(draft: Draft, wanted: requests.NameRemoval) -> None:
