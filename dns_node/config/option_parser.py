@@ -20,14 +20,14 @@ SUBCOMMANDS = (
     "  dns-node backup FILE                 back up a node, which may be running\n"
     "  dns-node restore FILE -n ID -c FILE  start a new cluster from a backup\n"
     "  dns-node recover ...                 last resort: start a new cluster from one node\n"
-    "  dns-node import SOURCE               import the zones of another nameserver\n"
+    "  dns-node import SOURCE               move from BIND, NSD, Knot DNS, PowerDNS,\n"
+    "                                       Pi-hole, AdGuard Home, dnsmasq or Unbound\n"
     "  dns-node import-keys ZONE FILE...    sign a zone with the keys of another nameserver\n"
-    "  dns-node resolver --scenario FILE    run only a resolver, for scripted tests\n"
     "  dns-node query [@SERVER] NAME [TYPE] query a server and show the reply\n"
     "  dns-node completion bash|zsh|fish    print the completion script of a shell\n"
     "Each has its own --help. If several nodes are running, select one with -n ID."
 )
-"""The list of subcommands in ``dns-node --help``."""
+"""The subcommands in ``dns-node --help``. It leaves out ``resolver``, which is for tests."""
 
 
 class _Parser(argparse.ArgumentParser):
@@ -56,7 +56,7 @@ def add_node_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("-c", "--config", metavar="FILE", help="the configuration file")
     given = os.environ.get
     parser.set_defaults(node=given("DNS_NODE_ID") or None, config=given("DNS_NODE_CONFIG") or None)
-    parser.add_argument("--data-dir", metavar="DIR", help="overrides data_dir")
+    parser.add_argument("--data-dir", metavar="DIR", help="where the node keeps its data")
 
 
 def home() -> str:

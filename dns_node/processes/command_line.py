@@ -32,16 +32,22 @@ from dns_node.system.launch import SupervisedNode
 from dns_node.system.sockets import without_unavailable_ipv6
 from dns_node.version import describe_version
 
+_EXAMPLES = """examples:
+  dns-node -z example.com.zone         serve a zone file on this machine
+  dns-node -n 0 -c dns-config.json     start node 0 of a configured cluster
+  dns-node ctl STATUS                  see whether the running node is healthy
+  dns-node ctl ADD: www.example.com A 192.0.2.7"""
+
 
 def node_parser() -> ArgumentParser:
     """Return the parser for the command line that starts a node."""
     parser = new_parser(
         "dns-node",
-        "Run one node of the nameserver cluster. Without -c and --join: a cluster of one on\n"
-        "127.0.0.1:10053, with its console here and its web page on http://127.0.0.1:8080. It\n"
-        "serves the zone file of -z, or else zone-files/zf0.txt.",
+        "Run a nameserver and resolver, alone or as one node of a cluster. Without -c and\n"
+        "--join, it answers on 127.0.0.1:10053, has its web page on http://127.0.0.1:8080,\n"
+        "and serves the zone file of -z, or else zone-files/zf0.txt.",
     )
-    parser.epilog = SUBCOMMANDS
+    parser.epilog = f"{_EXAMPLES}\n\n{SUBCOMMANDS}"
     add_node_options(parser)
     parser.add_argument(
         "-z", "--zone", metavar="ZONEFILE", action="append", default=[],
@@ -50,25 +56,27 @@ def node_parser() -> ArgumentParser:
     parser.add_argument(
         "-s", "--silent", action="store_true", help="no start-up lines and no console prompt"
     )
-    parser.add_argument("--workers", metavar="N", type=int, help="overrides workers")
     parser.add_argument(
+        "--workers", metavar="N", type=int, help="the number of processes that answer queries"
+    )
+    joining = parser.add_argument_group("to join a cluster (MEMBER add prints the command)")
+    joining.add_argument(
         "--join",
         metavar="HOST:PORT",
         help=f"a member's raft address: join its cluster, without -n as an edge; {JOIN.variable} "
         "may contain HOST:PORT/TOKEN",
     )
-    parser.add_argument(
+    joining.add_argument(
         "--token-file", metavar="FILE",
         help="with --join: the file whose first line is the join token that MEMBER add printed on "
              f"a member, - for standard input; else {TOKEN.variable} or a prompt",
     )  # fmt: skip
-    parser.add_argument(
+    joining.add_argument(
         "--found-or-join", nargs=2, metavar=("SECRET", "JOIN"), default=(),
-        help="without data and without --join: if all voters are there and empty, found a cluster "
-             "with the founding secret in the file SECRET; if they have one, join it with "
-             "HOST:PORT/TOKEN in the file JOIN",
+        help="for Kubernetes: if no voter has data, found a cluster with the secret in the file "
+             "SECRET; otherwise join it with HOST:PORT/TOKEN in the file JOIN",
     )  # fmt: skip
-    parser.add_argument(
+    joining.add_argument(
         "--raft-loc", metavar="HOST:PORT",
         help=f"where other nodes reach this one (default with --join: {JOINER_RAFT_LOC})",
     )  # fmt: skip
