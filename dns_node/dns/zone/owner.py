@@ -213,6 +213,12 @@ def describe_owner(owner: Owner) -> str:
     return f"this cluster (made with {compose_owner(owner) or 'an earlier release'})"
 
 
+def describe_owner_of(apex: WireName, owner: Owner) -> str:
+    """Like `describe_owner`, for a message that is not stored. A zone that was created from a
+    template or an upload has no file that a user could edit."""
+    return "this cluster" if is_upload(owner, apex) else describe_owner(owner)
+
+
 def anonymize_owner(description: str, *, keeps_host: bool = False) -> str:
     """Return a result of `describe_owner` without the names of servers, accounts and catalogs."""
     if description.startswith("the DirectAdmin server"):
@@ -223,7 +229,7 @@ def anonymize_owner(description: str, *, keeps_host: bool = False) -> str:
 def belonging(apex: WireName, owner: Owner) -> Message:
     """Return the sentence "The zone *apex* belongs to *owner*", for messages to users."""
     text = "The zone {zone:public} belongs to {source:owner}."
-    return Message.quoting(text, zone=name_text(apex), source=describe_owner(owner))
+    return Message.quoting(text, zone=name_text(apex), source=describe_owner_of(apex, owner))
 
 
 def upload_path(apex: WireName) -> str:

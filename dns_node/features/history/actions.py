@@ -218,7 +218,17 @@ def _in_words(row: HistoryRow) -> Iterator[str]:
             yield _note_in_words(key)
         else:
             yield from _lines(replace(nothing, keys=(key,)))
-    yield from map(_other_in_words, row.others)
+    yield from (_other_in_words(text) for text in row.others if not _is_implied(text, row))
+
+
+def _is_implied(text: str, row: HistoryRow) -> bool:
+    """Return whether the event *text* is the upload with which *row* creates or deletes a zone.
+    A zone from a template is loaded as an upload too."""
+    event = parse_event(text)
+    if not isinstance(event, FileEvent) or not _UPLOAD.fullmatch(event.source.path):
+        return False
+    zones = (each for each in row.zones if each.apex == event.source.origin)
+    return any(not (each.zone_id_before and each.zone_id_after) for each in zones)
 
 
 def _resolver_order_in_words(order: KeyDiff) -> Iterator[str]:

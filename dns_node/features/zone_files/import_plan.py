@@ -19,7 +19,7 @@ from dns_node.dns.zone.node_row import (
 )
 from dns_node.dns.zone.nodes import ZoneNodes
 from dns_node.dns.zone.nsec_chain import without_signing
-from dns_node.dns.zone.owner import describe_owner, owner_of
+from dns_node.dns.zone.owner import describe_owner_of, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader, ZoneSnapshot
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -186,7 +186,9 @@ def _choose_import(
         not is_asked and _is_shared(snapshot, key.origin, digest)
     ):
         return _whole(key, contents, digest, "adopt", may_stage)
-    return ImportPlan(None, _conflict(key.path, name, describe_owner(owner_of(zone))))
+    return ImportPlan(
+        None, _conflict(key.path, name, describe_owner_of(key.origin, owner_of(zone)))
+    )
 
 
 def _has_expired(snapshot: LmdbSnapshot, known: SourceHeader) -> bool:

@@ -6,7 +6,7 @@ must therefore delegate it, unless the same account owns both zones.
 
 from dns_node.diagnostics.messages import Message
 from dns_node.dns.zone.apex import public_suffix
-from dns_node.dns.zone.owner import Panel, describe_owner, owner_of
+from dns_node.dns.zone.owner import Panel, describe_owner_of, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.wire.names import ancestors, labels, name_text, parent
 from dns_node.wire.rrset import WireName
@@ -40,5 +40,5 @@ def rejection_reason(snapshot: ZoneSnapshot, apex: WireName, account: str) -> st
         "add NS records for {name:public} there first",
         name=name,
         zone=name_text(top),
-        source=describe_owner(owner),
+        source=describe_owner_of(top, owner),
     )

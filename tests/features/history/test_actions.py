@@ -6,6 +6,7 @@ import json
 import pytest
 
 from dns_node.cluster.operations.records import Replace
+from dns_node.dns.zone.owner import belonging, owner_of
 from dns_node.features.history import actions as history
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.wire.names import parse_name
@@ -141,3 +142,13 @@ def test_orders_to_the_resolver_are_described_with_their_name(client, line):
     assert status == 200
     [sentence] = found["revisions"][0]["description"]
     assert "bad.example" in sentence and "{" not in sentence
+
+
+def test_a_zone_from_a_template_is_neither_an_import_nor_a_files(node, client):
+    status, made = client.ask("POST", "/v1/zones", {"name": "made.test"})
+    assert status == 200, made
+    (found,) = client.ask("GET", "/v1/history?zone=made.test")[1]["revisions"]
+    assert "made.test" in str(found["description"]) and "file" not in str(found["description"])
+    apex = parse_name("made.test")
+    with node.store.snapshot() as snapshot:
+        assert "file" not in str(belonging(apex, owner_of(snapshot.zone(apex))))

@@ -16,7 +16,7 @@ from dns_node.dns.zone.nodes import ZoneNodes
 from dns_node.dns.zone.owner import (
     Secondary,
     compose_owner,
-    describe_owner,
+    describe_owner_of,
     has_own_serials,
     is_listed_as,
     owner_of,
@@ -162,7 +162,7 @@ class Fetcher:
         with self._store.snapshot() as snapshot:
             header = snapshot.zone(wanted.apex)
         if header is not None and not is_listed_as(header, wanted.owner):
-            name, owner = name_text(wanted.apex), describe_owner(owner_of(header))
+            name, owner = name_text(wanted.apex), describe_owner_of(wanted.apex, owner_of(header))
             what = f"it belongs to {owner}. To make it a secondary zone, delete the zone here first"
             raise ForeignZone(AlarmText.with_hints(what, console=f"(ZONE remove {name})"))
         if header is None and primary in self._answering:
