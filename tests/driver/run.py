@@ -205,9 +205,13 @@ class Run:
         self.check_at_rest()
         for primary in site.primaries:
             primary.is_down = False
+        for zone in ZONES:  # A manual rollover rightly waits for the operator, with an alarm.
+            site.say(site.nodes[0], f"DNSSEC {zone} automatic")
         if rules.find_alarms(site):
             world().clock.sleep(60)
         if rules.find_alarms(site):
+            self.pass_time(2 * DAY_S)
+        if "rollover" in rules.find_alarms(site):  # Its next step waits for the registry.
             self.pass_time(2 * DAY_S)
         site.wait_until(partial(rules.find_alarms, site), "every alarm ends", AWAKE_S)
         self.check_at_rest()
