@@ -47,6 +47,7 @@ PACKAGES = {
     "drill": "ldnsutils",
     "faketime": "faketime",
     "git": "git",
+    "groff": "groff-base",
     "haproxy": "haproxy",
     "inadyn": "inadyn",
     "ip": "iproute2",

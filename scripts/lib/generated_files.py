@@ -15,6 +15,9 @@ from dns_node.wire.compression import COMPRESSED_NAMES, RDATA_NAMES
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrtypes import TYPES
 from scripts.lib import native_sources, reference
+from scripts.lib.man_page import man_page
+from scripts.lib.metric_list import metric_list
+from scripts.lib.sample_configuration import sample_configuration
 
 ROOT = Path(__file__).resolve().parents[2]
 INDENT = "    "
@@ -123,6 +126,9 @@ def _whole(compose: Callable[[], Iterable[str]], _: str) -> str:
 
 FILES: dict[str, Callable[[str], str]] = {
     "Dockerfile": partial(_whole, root_dockerfile),
+    "deploy/dns-config.sample.json": partial(_whole, sample_configuration),
+    "deploy/dns-node.8": partial(_whole, man_page),
+    "docs/reference/metrics.md": partial(_whole, metric_list),
     "native/core/src/rrtypes.rs": partial(_whole, record_types_for_rust),
     "native/core/src/counter_table.rs": partial(_whole, counters_for_rust),
     "native/core/src/config.rs": lambda _: native_sources.settings(),
