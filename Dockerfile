@@ -16,13 +16,13 @@ COPY . /src
 WORKDIR /src
 ENV PATH=/uv/bin:$PATH \
     SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt \
-    UV_BUILD_CONSTRAINT="/src/deploy/requirements/build.txt /src/deploy/requirements/node.js.txt"
+    UV_BUILD_CONSTRAINT="/src/deploy/requirements/build.txt /src/deploy/requirements/manual.txt /src/deploy/requirements/node.js.txt"
 RUN python3 -m pip install --target /uv --require-hashes -r deploy/requirements/installer.txt
 # This runs no shell script of the checkout, which may have lost its mode and line ends on Windows.
 RUN [ -d wheels ] || { \
         apt-get install -y --no-install-recommends cargo gcc git libc6-dev \
         && uv build --wheel --out-dir wheels \
-        && ls dns_node/page/page.js; \
+        && ls dns_node/page/page.js dns_node/page/manual.zip; \
     }
 # Bytecode is checked by hash, because builders round or replace the times of files.
 RUN python3 -m venv --without-pip /opt/dns-node \

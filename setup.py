@@ -1,4 +1,4 @@
-"""Adds what is made from a checkout to the package: the web page, the commit and build notes."""
+"""Adds what is made from a checkout to the package: web page, manual, commit and build notes."""
 
 import os
 import platform
@@ -18,29 +18,42 @@ from setuptools_rust import build_rust
 HERE = Path(__file__).resolve().parent
 WEB = HERE / "web"
 PAGE = HERE / "dns_node" / "page" / "page.js"
+MANUAL = PAGE.with_name("manual.zip")
 NATIVE_MODULE = HERE / "dns_node" / "_native.abi3.so"
 INSTALL_AGAIN = "then run `pip install -v .` again and restart the node"
 
 
-def needs_page() -> bool:
-    """Return whether the page is missing or older than its sources."""
-    sources = (path for path in WEB.rglob("*") if "node_modules" not in path.parts)
+def is_outdated(built: Path, folder: Path) -> bool:
+    """Return whether the file *built* is missing or older than its sources in *folder*."""
+    sources = (path for path in folder.rglob("*") if "node_modules" not in path.parts)
     changed_s = max((path.stat().st_mtime for path in sources if path.is_file()), default=0.0)
-    return changed_s > (PAGE.stat().st_mtime if PAGE.exists() else 0.0)
+    return changed_s > (built.stat().st_mtime if built.exists() else 0.0)
+
+
+def needs_page() -> bool:
+    """Return whether the page must be built."""
+    return is_outdated(PAGE, WEB)
+
+
+def needs_manual() -> bool:
+    """Return whether the manual must be built.  A build of the page deletes the manual."""
+    docs = HERE / "docs"
+    return docs.is_dir() and (needs_page() or is_outdated(MANUAL, docs))
 
 
 def locked_versions(group: str) -> list[str]:
     """Return the requirements in the lock file of *group*, without their checksums."""
     lock = HERE / "deploy" / "requirements" / f"{group}.txt"
-    return re.findall(r"^\S+==\S+", lock.read_text(encoding="utf-8"), re.MULTILINE)
+    return re.findall(r"^(\S+==.+?) *\\$", lock.read_text(encoding="utf-8"), re.MULTILINE)
 
 
 def build_requirements() -> list[str]:
-    """Return the package with Node.js if it is needed, and has a wheel for this machine."""
+    """Return the packages that are needed to build the manual and the page on this machine."""
+    requirements = locked_versions("manual") if needs_manual() else []
     has_wheel = platform.machine() in ("x86_64", "aarch64") and sys.maxsize > 2**32
     if has_wheel and needs_page() and not shutil.which("npm"):
-        return locked_versions("node.js")
-    return []
+        requirements += locked_versions("node.js")
+    return requirements
 
 
 def find_npm() -> tuple[list[str], dict[str, str]]:
@@ -85,6 +98,19 @@ def update_page() -> str:
     return "" if PAGE.exists() else "the source archive has no page; get a checkout"
 
 
+def update_manual() -> str:
+    """Build the manual if necessary.  Return '', or why there is no current manual."""
+    if not needs_manual():
+        return "" if MANUAL.exists() else "the source archive has no manual; get a checkout"
+    MANUAL.unlink(missing_ok=True)
+    with tempfile.TemporaryDirectory(prefix="dns-node-manual-") as site:
+        command = sys.executable, HERE / "scripts/lib/manual/build.py", site, MANUAL
+        if subprocess.run(command).returncode == 0:
+            return ""
+    sys.stderr.write("warning: the package will have no manual\n")
+    return "MkDocs failed; correct the error that it prints"
+
+
 def native_problem() -> str:
     """Return why setuptools-rust has left the native module out, with the remedy."""
     if shutil.which(os.environ.get("CARGO", "cargo")):
@@ -101,7 +127,7 @@ def has_current_native_module() -> bool:
     return subprocess.run(command, cwd=HERE, env={}, capture_output=True).returncode == 0
 
 
-def write_notes(package: Path, page_problem: str) -> None:
+def write_notes(package: Path, page_problem: str, manual_problem: str) -> None:
     """Record in the built *package* what dns_node/build_notes.py reads.  pip hides warnings."""
     build_notes = runpy.run_path(str(HERE / "dns_node" / "build_notes.py"))
     notes = {"native-sources": build_notes["checksum"](HERE / "native")}
@@ -109,6 +135,8 @@ def write_notes(package: Path, page_problem: str) -> None:
         notes["no-native"] = f"the native module is not built: {native_problem()}; {INSTALL_AGAIN}"
     if page_problem:
         notes["no-page"] = f"not built: {page_problem}; {INSTALL_AGAIN}"
+    if manual_problem:
+        notes["no-manual"] = f"{manual_problem}; {INSTALL_AGAIN}"
     folder = package / build_notes["FOLDER_NAME"]
     folder.mkdir(exist_ok=True)
     for name, text in notes.items():
@@ -143,6 +171,7 @@ class BuildPackage(build_py):
     def run(self) -> None:
         """Build the package."""
         page_problem = update_page()
+        manual_problem = "" if page_problem else update_manual()
         super().run()
         if self.editable_mode:
             return
@@ -151,15 +180,16 @@ class BuildPackage(build_py):
             shutil.rmtree(package / "page", ignore_errors=True)
         self.run_command("build_ext")  # The notes depend on its result.
         write_commit(package)
-        write_notes(package, page_problem)
+        write_notes(package, page_problem, manual_problem)
 
 
 class BuildArchive(sdist):
-    """Adds the built page and the commit to the archive of the sources."""
+    """Adds the built page, the manual and the commit to the archive of the sources."""
 
     def run(self) -> None:
-        """Build the page, whose sources are not in the archive, and then the archive."""
-        update_page()
+        """Build the page and the manual, whose sources are left out, and then the archive."""
+        if not update_page():
+            update_manual()
         super().run()
 
     def make_release_tree(self, base_dir: str, files: list[str]) -> None:

@@ -1,8 +1,7 @@
 """Notes that a build leaves for the node: which sources it used, and why a part is missing.
 
-setup.py writes them into the package.  In a checkout, scripts/build-native and scripts/build-page
-write them into the virtual environment.  setup.py runs this file, so it imports only the standard
-library.
+setup.py writes them into the package.  In a checkout, the build scripts write them into the virtual
+environment.  setup.py runs this file, so it imports only the standard library.
 """
 
 import sys
@@ -32,6 +31,11 @@ def native_problem() -> str:
 def page_problem() -> str:
     """Return why the web page could not be built, with the remedy; '' if no build has failed."""
     return _read("no-page")
+
+
+def manual_problem() -> str:
+    """Return why the manual could not be built, with the remedy; '' if no build has failed."""
+    return _read("no-manual")
 
 
 def expected_sources() -> str:

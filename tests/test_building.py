@@ -1,4 +1,4 @@
-"""setup.py and scripts/build-page on machines that lack a tool, and what the node then knows."""
+"""setup.py and the build scripts on machines that lack a tool, and what the node then knows."""
 
 import os
 import shutil
@@ -18,7 +18,7 @@ FILES = (
     "setup.py", "setup.cfg", "pyproject.toml", "README.md", "LICENSE", "scripts/build-page",
     "deploy/requirements/node.js.txt", "native/binding/Cargo.toml", "native/binding/src/lib.rs",
     "dns_node/__init__.py", "dns_node/version.py", "dns_node/build_notes.py",
-    "dns_node/native_module.py",
+    "dns_node/native_module.py", "deploy/requirements/manual.txt", "scripts/build-manual",
 )  # fmt: skip
 NODE = """#!/bin/sh
 [ "$1" = build.js ] || [ "$1" = install.js ] || exec node install.js # as esbuild's script does
@@ -97,6 +97,15 @@ def test_only_a_native_module_of_the_same_sources_is_used(checkout, tools):
             assert evaluate(package, "bool(native_module.find_module())") == str(module == own)
 
 
+def test_a_failed_manual_is_noted_and_leaves_the_page_in_the_package(checkout, tools):
+    write(checkout / "docs/README.md")
+    write(checkout / "scripts/lib/manual/build.py", "raise SystemExit(1)")
+    package = install(checkout, tools)
+    assert (package / "page/page.js").exists()
+    assert evaluate(package, "build_notes.page_problem()") == ""
+    assert "MkDocs" in evaluate(package, "build_notes.manual_problem()")
+
+
 @pytest.mark.needs("native")
 def test_the_package_takes_the_current_native_module_of_the_checkout(checkout, tools):
     shutil.rmtree(checkout / "native")
@@ -119,3 +128,23 @@ def test_a_checkout_notes_a_failed_page_until_it_is_built(checkout, failing, cau
     assert cause in note.read_text()
     assert subprocess.call(script, env=variables) == 0
     assert not note.exists()
+
+
+def test_a_checkout_notes_a_failed_manual_and_builds_it_again_only_after_a_change(checkout):
+    launches = checkout / "launches"
+    write(checkout / "dns-node", f'#!/bin/sh\necho >>"{launches}"\n[ -z "$OFFLINE" ]\n')
+    write(checkout / ".venv/bin/python", '#!/bin/sh\nmkdir -p dns_node/page; touch "$3"\n')
+    write(checkout / "scripts/lib/manual/build.py")
+    write(checkout / "docs/README.md")
+    note = checkout / ".venv/no-manual"
+
+    def build(offline=""):
+        command = checkout / "scripts/build-manual", "--if-needed"
+        status = subprocess.call(command, env=os.environ | {"OFFLINE": offline})
+        return status, note.exists(), launches.read_text().count("\n")
+
+    assert build(offline="1") == (1, True, 1)
+    assert build() == (0, False, 2)
+    assert build(offline="1") == (0, False, 2)
+    write(checkout / "docs/README.md", "new")
+    assert build() == (0, False, 3)

@@ -36,7 +36,8 @@ build_python_packages() {
         --config-setting=--build-option=--plat-name="linux_$machine" --out-dir "$built" "$source"
     cp "$built"/*.tar.gz "$dist/"
     wheel=$(echo "$built"/*.whl)
-    for part in dns_node/_native.abi3.so dns_node/page/page.js; do # one may be left out silently
+    # One of these may be left out silently.
+    for part in dns_node/_native.abi3.so dns_node/page/page.js dns_node/page/manual.zip; do
         python -m zipfile --list "$wheel" | grep "^$part " >&2 || { say "no $part"; exit 1; }
     done
 }
@@ -77,6 +78,9 @@ build_debian_package() (
     cp -r deploy/failover deploy/debian/dns-config.json "$root/usr/share/dns-node/"
     chmod -R u=rwX,go=rX "$root/usr/share/dns-node"
     install -m644 LICENSE "$root/usr/share/doc/dns-node/copyright"
+    install -Dm644 -t "$root/usr/share/doc/dns-node/examples" deploy/dns-config.sample.json
+    install -Dm644 -t "$root/usr/share/man/man8" deploy/dns-node.8
+    gzip -9n "$root/usr/share/man/man8/dns-node.8"
     install -m755 deploy/debian/pre* deploy/debian/post* "$root/DEBIAN/"
     install -m644 deploy/debian/conffiles "$root/DEBIAN/"
     sed "s/@VERSION@/$version/; s/@ARCHITECTURE@/$architecture/

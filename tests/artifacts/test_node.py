@@ -215,6 +215,10 @@ def test_it_serves_the_web_page(node):
     assert node.get(f"/{script}") == (ROOT / "dns_node/page/page.js").read_bytes()
 
 
+def test_it_serves_the_manual(node):
+    assert b'id="ports"' in node.get("/manual/reference/security.html")
+
+
 def test_a_schedule_follows_a_time_zone_by_the_old_name_that_browsers_report(node):
     node.wait_for("games.example.net", ["192.0.2.1"])
     start = datetime.now(UTC) + timedelta(hours=4.5)  # In India, this was an hour ago.

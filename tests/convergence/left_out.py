@@ -25,6 +25,9 @@ LEFT_OUT = {
         "GET /", "GET /page.js", "GET /openid", "GET /v1/openapi.json", "GET /health/live",
         "GET /health/ready", "GET /v1/name-servers", "POST /v1/read/zone",
         "POST /v1/read/replacement", "POST /v1/read/display", "GET /v1/jobs", "GET /v1/jobs/{id}",
+        "GET /manual/index.html", "GET /manual/tutorials/{name}", "GET /manual/guides/{name}",
+        "GET /manual/reference/{name}", "GET /manual/development/{name}",
+        "GET /manual/assets/{name}", "GET /manual/search/{name}",
     ),
     "They list entries; the test checks answers, and the report of each device's rules.": (
         "GET /v1/blocking/catalog", "GET /v1/blocking/services",

@@ -81,6 +81,9 @@ PUBLIC = {
     "GET /", "GET /page.js", "GET /v1/openapi.json", "GET /health/live", "GET /health/ready",
     "GET /health/write", "POST /v1/session", "POST /v1/session/link", "GET /openid",
     "GET /v1/session/openid", "POST /v1/session/openid", "PUT /v1/session/openid",
+    "GET /manual/index.html", "GET /manual/tutorials/{name}", "GET /manual/guides/{name}",
+    "GET /manual/reference/{name}", "GET /manual/development/{name}", "GET /manual/assets/{name}",
+    "GET /manual/search/{name}",
 }  # fmt: skip
 """The routes that need no account."""
 

@@ -1,16 +1,19 @@
-"""Serves the web page from the files that `scripts/build-page` puts into ``dns_node/page``."""
+"""Serves the web page and the manual, which the build scripts put into ``dns_node/page``."""
 
 import gzip
+import html
 from base64 import b64encode
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from functools import lru_cache
 from hashlib import sha256
 from pathlib import Path
 from typing import Final
+from zipfile import BadZipFile, ZipFile
 
 import msgspec
 
-from dns_node.build_notes import page_problem
+from dns_node.build_notes import manual_problem, page_problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.openid.actions import RETURN_PATH
 from dns_node.service.actions.action import Access, action
@@ -39,6 +42,19 @@ _FAILED: Final = b"""<!doctype html>
 Everything else works, such as the <a href="/v1/openapi.json">HTTP interface</a>.</p>
 </html>
 """
+_NO_MANUAL: Final = """<!doctype html>
+<html lang="en"><meta charset="utf-8"><title>dns-node manual</title>
+<p>{}. The same pages are in the folder <code>docs</code> of the source code.</p>
+</html>
+"""
+_MANUAL_TYPES: Final = {
+    ".css": "text/css; charset=utf-8",
+    ".html": _HTML,
+    ".js": _SCRIPT,
+    ".json": "application/json",
+    ".png": "image/png",
+    ".webp": "image/webp",
+}
 
 
 class Build(msgspec.Struct, forbid_unknown_fields=True):
@@ -140,3 +156,50 @@ def _read(changed_ns: tuple[int, ...]) -> Page:
 async def return_page(call: Call) -> WithHeaders:
     """Return the web page to a browser that comes back from the identity provider."""
     return await front_page(call)
+
+
+def _manual_file(call: Call, name: str) -> WithHeaders:
+    """Return the reply with the file *name* of the manual, read from its archive."""
+    try:
+        with ZipFile(FOLDER / "manual.zip") as archive:
+            compressed = archive.read(f"{name}.gz")
+    except KeyError:
+        raise ActionError.of(
+            Code.NOT_FOUND, "The manual has no such page.", "See /manual/index.html."
+        ) from None
+    except (OSError, BadZipFile):
+        return _why_no_manual()
+    content_type = _MANUAL_TYPES.get(Path(name).suffix, "text/plain; charset=utf-8")
+    # The theme has style attributes, but the manual shows no text that users have entered.
+    policy = _policy("style-src 'self' 'unsafe-inline'")
+    return _as_accepted(call, compressed, content_type, policy)
+
+
+def _why_no_manual() -> WithHeaders:
+    why = "The manual is not built yet. It is built after the web page, so try again in a minute"
+    if problem := manual_problem() or page_problem():
+        why = f"The manual could not be built: {html.escape(problem)}"
+    text = _NO_MANUAL.format(why).encode()
+    return WithHeaders(Text(text, _HTML), (*_HEADERS, _policy("script-src 'none'")))
+
+
+def _manual_action(path: str) -> Callable[[Call], Awaitable[WithHeaders]]:
+    """Return the action that serves *path* of the manual, which may end in the variable `name`."""
+
+    async def manual_file(call: Call) -> WithHeaders:
+        """Return a file of the manual."""
+        return _manual_file(call, path.format_map(call.path))
+
+    manual_file.__name__ = f"manual_{Path(path).parent.name or 'index'}"
+    route = f"GET /manual/{path}"
+    return action(route, Text, right=Access.ANYBODY, query=AnyQuery, content="*/*")(manual_file)
+
+
+# The first two segments of a route can't be variables, so each folder of the site has its own.
+manual_index = _manual_action("index.html")
+manual_tutorials = _manual_action("tutorials/{name}")
+manual_guides = _manual_action("guides/{name}")
+manual_reference = _manual_action("reference/{name}")
+manual_development = _manual_action("development/{name}")
+manual_assets = _manual_action("assets/{name}")
+manual_search = _manual_action("search/{name}")

@@ -1,4 +1,4 @@
-"""What browsers get of the web page."""
+"""What browsers get of the web page, and in place of a missing manual."""
 
 import asyncio
 import gzip
@@ -61,3 +61,11 @@ def test_a_browser_keeps_a_program_only_under_the_name_of_its_build(built: Path)
 def test_who_accepts_no_compression_gets_none() -> None:
     for endpoint in (page.front_page, page.program):
         assert ask(endpoint, accepted="identity")[0] == ask(endpoint)[0]
+
+
+def test_a_missing_manual_is_explained_with_the_note_of_its_build(
+    built: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("sys.prefix", str(built))
+    (built / "no-manual").write_text("see <log>")
+    assert "see &lt;log&gt;" in ask(page.manual_index, accepted="identity")[0]
