@@ -2,6 +2,7 @@
 `release_contents.py VERSION ROOT`, where ROOT is the root of its file system."""
 
 import json
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -70,7 +71,15 @@ def page_packages() -> Iterator[Package]:
             yield "npm", name, version
 
 
+def manual_packages() -> Iterator[Package]:
+    """Yield the theme of the manual, whose scripts and styles are part of the site."""
+    lock = (HOME / "deploy/requirements/manual.txt").read_text()
+    for name, version in re.findall(r"^(mkdocs-material)==(\S+)", lock, re.MULTILINE):
+        yield "pypi", name, version
+
+
 if __name__ == "__main__":
     release, image = sys.argv[1], Path(sys.argv[2])
     inside = {*debian_packages(image), *python_packages(image), *crates(), *page_packages()}
+    inside.update(manual_packages())
     print(json.dumps(bill_of_materials(release, inside), indent=1))

@@ -124,4 +124,6 @@ def on_post_page(output: str, page: Page, config: MkDocsConfig) -> str:
         return f'<script src="{"../" * page.url.count("/")}{name}"></script>'
 
     output = ASSET_FOLDER.sub("assets/", output)
+    # The theme leaves this dialog without a name for screen readers.
+    output = output.replace('class="md-search" ', 'class="md-search" aria-label="Search" ')
     return re.sub(r"<script>(.*?)</script>", script_file, output, flags=re.DOTALL)
