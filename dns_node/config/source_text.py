@@ -14,7 +14,7 @@ _NOT_JSON: Final = re.compile(
     r"""
     "(?:[^"\\\n]|\\.)*"                     # a string stays as it is
     | (?://|\#)[^\n]* | /\*.*?\*/           # a comment
-    | ,(?=(?:\s|(?://|\#)[^\n]*|/\*.*?\*/)*[\]}])  # a comma after the last item
+    | ,(?=(?:\s|(?://|\#)[^\n]*+|(?>/\*.*?\*/))*[\]}])  # a comma after the last item
     """,
     re.VERBOSE | re.DOTALL,
 )

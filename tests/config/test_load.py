@@ -370,6 +370,12 @@ def test_what_looks_like_a_comment_in_a_text_is_text(tmp_path):
     assert found.identity.version == "a // b, /* c */ #}"
 
 
+@pytest.mark.parametrize("comment", [b'# "a": [1],\n', b"// {}\n", b"/* a */ /* ] */\n"])
+def test_a_bracket_in_a_comment_does_not_end_the_object(comment, tmp_path):
+    octets = CLEAN.replace(b"2\n", b"2,\n" + comment + b'"identity": {"version": "a"} /* b */\n')
+    assert load(written(tmp_path, "c.json", octets)).identity.version == "a"
+
+
 def test_a_mistake_after_comments_is_named_with_its_place(tmp_path):
     path = written(
         tmp_path, "c.json", b"// one\n/* two\n three */\n" + CLEAN.replace(b"2\n", b"two")
