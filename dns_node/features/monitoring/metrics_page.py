@@ -197,7 +197,7 @@ def _process_families(status: NodeStatus) -> Iterator[Metric]:
         for name, documentation, number in (
             ("pause_recent_seconds", "Longest pause of the node process in the last 10 seconds",
              pauses["recent pause ms"] / 1000),
-            ("pause_recent_cpu_seconds", "CPU time that the node process used in such a pause",
+            ("pause_recent_cpu_seconds", "Most CPU time in one pause in the last 10 seconds",
              pauses["recent own ms"] / 1000),
             ("pauses_total", "Pauses of the node process over 50 ms", pauses["over 50 ms"]),
             ("pauses_busy_total", "Pauses in which the node process used the CPU for over 50 ms",

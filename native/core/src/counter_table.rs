@@ -49,7 +49,7 @@ pub enum Counter {
     RateSlipped,
     /// Answers that rate_limit would drop or replace if it were on.
     RateNoted,
-    /// Answers in those three that exceeded rate_limit.octets_per_s.
+    /// Answers that exceeded rate_limit.octets_per_s.
     RateOctets,
     /// Queries with a well-formed COOKIE option.
     CookieQueries,
@@ -73,7 +73,7 @@ pub enum Counter {
     RecursionInFlight,
     /// Replies to questions that were resolved.
     RecursionAnswered,
-    /// Of these, replies resolved by the native core alone.
+    /// Replies resolved by the native core alone.
     RecursionNative,
     /// Questions that shared the resolution of an equal one.
     RecursionJoined,
@@ -185,7 +185,7 @@ pub enum Counter {
     StageSenderOver,
     /// Queries whose answer a policy replaced, cached ones too.
     RecursionBlocked,
-    /// Of these, queries that got a cached SERVFAIL.
+    /// Queries that got a cached SERVFAIL.
     MessageCacheFailures,
     /// Questions answered from the RRset cache, without asking a server or the shared cache.
     RrsetCacheHits,
