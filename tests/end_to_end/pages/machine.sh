@@ -49,6 +49,7 @@ systemctl() {
     local pid=/var/lib/dns-node/$2.pid
     case $1 in
         daemon-reload) ;;
+        disable) [ $2 != --now ] || systemctl stop $3 ;;
         enable) [ $2 != --now ] || start_services "${@:3}" ;;
         kill) kill -s ${3#--signal=} $(</var/lib/dns-node/$4.pid) ;;
         restart) systemctl stop $2 && systemctl start $2 ;;

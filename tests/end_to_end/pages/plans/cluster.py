@@ -31,10 +31,12 @@ PLANS = {
                 mkdir -p /etc/zones
                 zone_file example.org >/etc/zones/example.org.zone
             """,
+            "systemctl disable": "systemctl start dns-node",
         },
         after={
             "export PATH=": "env -u DNS_NODE_ID -u DNS_NODE_CONFIG dns-node ctl ZONE list",
             "systemctl enable --now dns-node@0": "soon has_member '^2 *voter'; back_to_one_node",
+            "systemctl disable": "test -z \"$(ss -Hlnu 'sport = :53' src 192.0.2.1)\"",
         },
         own_words={
             "./dns-node --query-loc": "echo exit | env -u DNS_NODE_CONFIG ./dns-node --query-loc"
@@ -79,7 +81,11 @@ PLANS = {
         before={
             "./dns-node -n 0": "go_to_a_clone",
             # The Debian package starts its node on loopback.
-            '    "0": {': "install_the_service 127.0.0.1",
+            "$ ctl MEMBER add": """
+                install_the_service 127.0.0.1
+                configure '.nodes."0" += {raft_loc: "192.0.2.1:4321", query_loc: "192.0.2.1:53"}'
+                systemctl restart dns-node
+            """,
             "install -m600": "go_to_the_second_machine; add_the_user",
         },
         after={
@@ -88,14 +94,12 @@ PLANS = {
             "$ dig @127.0.0.1 -p 10063": "soon has_address 10063 www.example.net 192.0.2.8",
             "$ ctl -n 0 STATUS": "has_address 10073 www.example.net 192.0.2.8",
             "unalias": "exit_in_all_terminals",
-            '    "0": {': "systemctl restart dns-node",
             "install -m600": "come_back",
             "$ ctl LOGIN": """
                 ctl SETUP page | grep 'ssh .*127.0.0.1:8080'
                 soon curl -f http://127.0.0.1:8080/health/ready
             """,
         },
-        files={'    "0": {': "/etc/dns-node/dns-config.json"},
         own_words={"./dns-node -n": "in_a_terminal ./dns-node -n"},
     ),
     "guides/members.md": Plan(

@@ -18,7 +18,7 @@ add_the_node_again() {
     go_to_the_second_machine
     systemctl stop dns-node
     rm -r /var/lib/dns-node/node-1
-    sed -i "s/TOKEN=.*/TOKEN=$token/" /etc/dns-node/node.env
+    sed -i "/JOIN=/s|/.*|/$token|" /etc/dns-node/node.env
     systemctl start dns-node
     come_back
     soon has_member '^1 *voter'
