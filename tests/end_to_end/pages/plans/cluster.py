@@ -58,7 +58,6 @@ PLANS = {
         before={
             "$ ctl WHY github.com": "start_internet; configure 'del(.access)'; ctl RELOAD",
             "$ ctl WHY www.bad.example": "ctl BLOCK add bad.example",
-            "ctl LOGIN anna reset": "ctl ACCOUNT add anna operator",
         },
         after={
             "ctl NTA add": "soon answers 192.0.2.1 www.badsig.example",
@@ -95,7 +94,8 @@ PLANS = {
             "$ ctl -n 0 STATUS": "has_address 10073 www.example.net 192.0.2.8",
             "unalias": "exit_in_all_terminals",
             "install -m600": "come_back",
-            "$ ctl LOGIN": """
+            "$ ctl MEMBER list": """
+                ctl LOGIN | grep http://127.0.0.1:8080/
                 ctl SETUP page | grep 'ssh .*127.0.0.1:8080'
                 soon curl -f http://127.0.0.1:8080/health/ready
             """,
@@ -136,7 +136,6 @@ PLANS = {
     "guides/backup.md": Plan(
         before={
             "$ dns-node key export": "type_passphrases",
-            "$ api -X POST": TOKEN,
             "$ ctl HISTORY": "make_a_mistake",
             "$ ctl UNDO example.com": "make_more_mistakes",
             "$ dns-node restore": "lose_the_node",
@@ -158,7 +157,6 @@ PLANS = {
         own_words={
             "UNDO 27": "UNDO $MISTAKE",
             "2026-12-22 18:00:00": "$(date -ud @$GOOD '+%F %T')",
-            "2026-12-22T18:00:00Z": "$(date -ud @$GOOD +%FT%TZ)",
             "2026-12-20T18:00:00Z": "$BACKED_UP",
             "# says what will be lost": "|| [ \\$? = 1 ]",
             "dns-node -n 0 -c rehearsal.json": "echo exit | dns-node -n 0 -c rehearsal.json",
@@ -218,7 +216,6 @@ PLANS = {
         needs=chaos.NEEDS,
         before={"scripts/chaos --minutes": "go_to_a_checkout; hide_other_chaos_runs"},
         own_words={"--minutes 5": "--minutes 0.01 --seed 1"},
-        left_out={"not linearizable:": SHOWN},
         checked={
             "scripts/chaos --minutes 20": Check("tests/chaos makes these runs", "check_options"),
             "scripts/chaos --minutes 2 ": Check("a short run may lose nothing", "check_options"),

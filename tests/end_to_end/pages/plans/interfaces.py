@@ -18,7 +18,6 @@ PLANS = {
             "$ ctl ZONE list": "ip address add 203.0.113.5/32 dev lo; save_a_zone da1_e3e7…",
             "$ dns-node import": "install_directdnsonly",
         },
-        files={"SETTINGS directadmin.servers": "servers.txt"},
         configured=('"nodes"',),
         left_out={'echo "action=rewrite': "there is no DirectAdmin", "$ docker compose": NO_ENGINE},
     ),

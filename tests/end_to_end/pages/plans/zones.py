@@ -4,7 +4,6 @@ from tests.end_to_end.pages.plan import (
     FOR_ANOTHER_PROGRAM,
     INTERNET,
     SHOWN,
-    TOKEN,
     Plan,
 )
 
@@ -37,7 +36,7 @@ PLANS = {
         },
         after={"dig @192.0.2.53": "systemctl stop named"},
         configured=('"zone_files"',),
-        left_out={"warning: conflict": SHOWN, '"zone_files": [{"file": "parked': SHOWN},
+        left_out={'"zone_files": [{"file": "parked': SHOWN},
     ),
     "guides/records.md": Plan(
         after={"ctl SETTINGS round_robin": "ctl SETTINGS round_robin default"}
@@ -63,7 +62,6 @@ PLANS = {
     "guides/delegations.md": Plan(
         before={
             "$ ctl DELEGATE lab.example.com": "ctl ADD: db.lab.example.com 300 A 192.0.2.7",
-            "api -X": TOKEN,
         },
     ),
     "guides/views.md": Plan(
@@ -75,7 +73,6 @@ PLANS = {
                 ip address add 192.0.2.102/24 dev lo
                 tests_python -m http.server -b 192.0.2.102 80 >/dev/null 2>&1 </dev/null &
             """,
-            "api -X PUT": TOKEN,
         },
     ),
     "guides/dnssec.md": Plan(
