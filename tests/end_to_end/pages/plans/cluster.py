@@ -31,10 +31,12 @@ PLANS = {
                 mkdir -p /etc/zones
                 zone_file example.org >/etc/zones/example.org.zone
             """,
+            "systemctl disable": "systemctl start dns-node",
         },
         after={
             "export PATH=": "env -u DNS_NODE_ID -u DNS_NODE_CONFIG dns-node ctl ZONE list",
             "systemctl enable --now dns-node@0": "soon has_member '^2 *voter'; back_to_one_node",
+            "systemctl disable": "test -z \"$(ss -Hlnu 'sport = :53' src 192.0.2.1)\"",
         },
         own_words={
             "./dns-node --query-loc": "echo exit | env -u DNS_NODE_CONFIG ./dns-node --query-loc"
@@ -56,7 +58,6 @@ PLANS = {
         before={
             "$ ctl WHY github.com": "start_internet; configure 'del(.access)'; ctl RELOAD",
             "$ ctl WHY www.bad.example": "ctl BLOCK add bad.example",
-            "ctl LOGIN anna reset": "ctl ACCOUNT add anna operator",
         },
         after={
             "ctl NTA add": "soon answers 192.0.2.1 www.badsig.example",
@@ -79,7 +80,11 @@ PLANS = {
         before={
             "./dns-node -n 0": "go_to_a_clone",
             # The Debian package starts its node on loopback.
-            '    "0": {': "install_the_service 127.0.0.1",
+            "$ ctl MEMBER add": """
+                install_the_service 127.0.0.1
+                configure '.nodes."0" += {raft_loc: "192.0.2.1:4321", query_loc: "192.0.2.1:53"}'
+                systemctl restart dns-node
+            """,
             "install -m600": "go_to_the_second_machine; add_the_user",
         },
         after={
@@ -88,14 +93,13 @@ PLANS = {
             "$ dig @127.0.0.1 -p 10063": "soon has_address 10063 www.example.net 192.0.2.8",
             "$ ctl -n 0 STATUS": "has_address 10073 www.example.net 192.0.2.8",
             "unalias": "exit_in_all_terminals",
-            '    "0": {': "systemctl restart dns-node",
             "install -m600": "come_back",
-            "$ ctl LOGIN": """
+            "$ ctl MEMBER list": """
+                ctl LOGIN | grep http://127.0.0.1:8080/
                 ctl SETUP page | grep 'ssh .*127.0.0.1:8080'
                 soon curl -f http://127.0.0.1:8080/health/ready
             """,
         },
-        files={'    "0": {': "/etc/dns-node/dns-config.json"},
         own_words={"./dns-node -n": "in_a_terminal ./dns-node -n"},
     ),
     "guides/members.md": Plan(
@@ -132,7 +136,6 @@ PLANS = {
     "guides/backup.md": Plan(
         before={
             "$ dns-node key export": "type_passphrases",
-            "$ api -X POST": TOKEN,
             "$ ctl HISTORY": "make_a_mistake",
             "$ ctl UNDO example.com": "make_more_mistakes",
             "$ dns-node restore": "lose_the_node",
@@ -154,7 +157,6 @@ PLANS = {
         own_words={
             "UNDO 27": "UNDO $MISTAKE",
             "2026-12-22 18:00:00": "$(date -ud @$GOOD '+%F %T')",
-            "2026-12-22T18:00:00Z": "$(date -ud @$GOOD +%FT%TZ)",
             "2026-12-20T18:00:00Z": "$BACKED_UP",
             "# says what will be lost": "|| [ \\$? = 1 ]",
             "dns-node -n 0 -c rehearsal.json": "echo exit | dns-node -n 0 -c rehearsal.json",
@@ -214,7 +216,6 @@ PLANS = {
         needs=chaos.NEEDS,
         before={"scripts/chaos --minutes": "go_to_a_checkout; hide_other_chaos_runs"},
         own_words={"--minutes 5": "--minutes 0.01 --seed 1"},
-        left_out={"not linearizable:": SHOWN},
         checked={
             "scripts/chaos --minutes 20": Check("tests/chaos makes these runs", "check_options"),
             "scripts/chaos --minutes 2 ": Check("a short run may lose nothing", "check_options"),
