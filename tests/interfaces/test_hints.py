@@ -168,7 +168,7 @@ def test_a_common_suffix_does_not_make_names_alike() -> None:
 @pytest.mark.parametrize(
     ("name", "meant", "clear_name"),
     [
-        ("secondary", "transfers.secondaries", "secondary.example"),
+        ("secondary", "ZONE add-secondary", "secondary.example"),
         ("db.lab", "LOAD", "lab"),
         ("a.example.zone", "LOAD", "example.zone"),
     ],

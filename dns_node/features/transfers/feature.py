@@ -1,6 +1,6 @@
 """Declares the transfers feature and its components."""
 
-from dns_node.features.transfers import actions, missing_keys, root_copy
+from dns_node.features.transfers import actions, root_copy, setting_warnings
 from dns_node.features.transfers.actions import SecondaryZoneActions
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.exchange import TransferServer
@@ -16,7 +16,7 @@ FEATURE = Feature(
     "transfers",
     (
         actions,
-        missing_keys,
+        setting_warnings,
         root_copy,
         TransferServer,
         SecondaryZones,

@@ -41,7 +41,7 @@ _CLUSTER: Final = "cluster"
 """The source of a zone that was created or uploaded, and has no file that users could edit."""
 _OPTIONS: Final = (*NAMES, FORCE)
 _MISTAKEN_NAMES: Final = {
-    "secondary|slave": "For a secondary zone, see: HELP transfers.secondaries",
+    "secondary|slave": "For a secondary zone, write: ZONE add-secondary ZONE PRIMARY",
     "forward|stub": "To forward a domain, see: HELP ROUTE",
     "primary|master": "For a primary zone, write only its domain after ZONE add.",
     "reverse": "For a reverse zone, write a network like 192.0.2.0/24.",
@@ -87,7 +87,7 @@ ZONE: Final = Verb(
     "A new zone gets SOA and NS records, and the records of a template from the setting "
     "zone_templates. Repeat ns= for each name server. A network such as 192.0.2.0/24 stands for "
     "its reverse zone. To create a zone from a file, use LOAD. Secondary (slave) zones are "
-    "listed in the setting transfers.secondaries.\n\n"
+    "kept in the setting transfers.secondaries, which explains their options.\n\n"
     "UNDO brings a deleted zone back. With view=NAME, remove keeps the zone and deletes only the "
     "differences of that view; without a zone, its differences in all zones.",
     rank=110,

@@ -39,8 +39,8 @@ _TERMS: Final = {
     "allow-update update-policy grant tsig-keygen": "For rights and keys, see HELP ACCOUNT.",
     "also-notify": "See HELP transfers.notify.",
     "secondary secondaries slave primary primaries master masters transfer ixfr": (
-        "To serve a secondary zone, see HELP transfers.secondaries and HELP RETRANSFER. To let "
-        "other servers copy zones, see HELP transfers.rules and HELP transfers.notify."
+        "To serve a secondary zone, use ZONE add-secondary, and see HELP transfers.secondaries. "
+        "To let other servers copy zones, see HELP transfers.rules and HELP transfers.notify."
     ),
     "notify": "Each change sends NOTIFY by itself; see HELP transfers.notify.",
     "recover force-new-cluster quorum majority": (

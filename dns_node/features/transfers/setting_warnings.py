@@ -1,15 +1,19 @@
-"""Warns when the settings for transfers name a TSIG key that does not exist."""
+"""Warns when the settings for transfers name a missing TSIG key, or a zone of another owner."""
 
 from collections.abc import Iterator
 
 from dns_node.cluster.operations.secrets import TSIG_SECRETS
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.secondary_servers import parse_secondary
 from dns_node.config.shared_settings import read_shared
 from dns_node.diagnostics.messages import Hint, Message
+from dns_node.dns.zone.owner import is_secondary
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
 from dns_node.service.reports.consequences import ITEMS_NAMED, Consequence
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.key_names import canonical_key_name
+from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.rrset import WireName
 
 
 @warning(Occasion.SETTINGS_CHANGED)
@@ -31,10 +35,34 @@ def warn_of_missing_keys(change: AcceptedChange) -> Iterator[Message]:
             )
 
 
+@warning(Occasion.SETTINGS_CHANGED)
+def warn_of_existing_zones(change: AcceptedChange) -> Iterator[Message]:
+    """Yield a warning for each new secondary zone that exists here with another owner."""
+    for diff in change.history.settings if change.history else ():
+        if diff.key != SECONDARIES:
+            continue
+        added = _transferred_zones(diff.after) - _transferred_zones(diff.before)
+        headers = ((apex, change.snapshot.zone(apex)) for apex in added)
+        existing = (apex for apex, header in headers if header and not is_secondary(header))
+        for apex in sorted(existing)[:ITEMS_NAMED]:
+            yield Message.warning(
+                "secondary_exists",
+                "{zone:name} is not transferred while a zone of that name exists here.",
+                Hint("ZONE remove deletes that zone.", page="Delete that zone first."),
+                zone=name_text(apex),
+            )
+
+
 @warning(Occasion.DRY_RUN)
-def preview_missing_keys(change: AcceptedChange) -> Iterator[Consequence]:
-    """Yield the warnings of `warn_of_missing_keys` for a dry run."""
+def preview_warnings(change: AcceptedChange) -> Iterator[Consequence]:
+    """Yield the warnings of this module for a dry run."""
     yield from warn_of_missing_keys(change)
+    yield from warn_of_existing_zones(change)
+
+
+def _transferred_zones(stored: str | None) -> set[WireName]:
+    entries = read_shared(SECONDARIES, stored)
+    return {parse_name(each.zone) for each in entries if not each.own_catalog}
 
 
 def _keys_in(setting: str, stored: str | None) -> set[str]:
