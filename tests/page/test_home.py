@@ -158,7 +158,7 @@ def test_a_bar_leads_to_the_queries_of_its_time(person: Person, api: Ask) -> Non
     eventually(lambda: api("GET", "/v1/statistics")["history"]["sum"]["queries"], 30, "a count")
     person.open("home", "30d")
     person.page.get_by_role("group", name="Memory").wait_for()
-    plot = person.page.get_by_role("group", name="Queries per second")
+    plot = person.page.get_by_role("group", name="Queries per 6 hours")
     plot.press("ArrowLeft")
     plot.press("Enter")
     person.page.locator(".no-log").wait_for()

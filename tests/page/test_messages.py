@@ -8,6 +8,12 @@ from tests.page.browser import Ask, Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
 
+HAS_COLOUR_OF_ERRORS = """element => {
+    const error = Object.assign(document.createElement("span"), {className: "problems"});
+    element.append(error);
+    return getComputedStyle(element).color === getComputedStyle(error).color;
+}"""
+
 
 def test_a_form_that_ignores_its_reply_still_shows_the_warning(person: Person) -> None:
     person.open("resolver")
@@ -32,6 +38,8 @@ def test_a_warning_is_a_question_before_publishing_and_a_result_after(person: Pe
         person.answer()
     [warning] = (each for each in sent.value.json()["messages"] if each["severity"] == "warning")
     assert person.wait_live().count(warning["text"]) == 1
+    assert not page.locator(".tray.result").evaluate(HAS_COLOUR_OF_ERRORS)
+    assert not person.find_barriers("color-contrast")
 
 
 def test_a_problem_has_the_wording_for_the_page(person: Person) -> None:

@@ -4,7 +4,7 @@ import { ApiError, ask, begin, findMe, linkProblems, may, me, readsAll } from ".
 import { follow, stop } from "./live";
 import { Problems, problemsOf } from "./parts/loading";
 import { hadSession, Login } from "./parts/login";
-import { Health, Navigation, SkipLink } from "./parts/navigation";
+import { GuideLink, Health, Navigation, SkipLink } from "./parts/navigation";
 import { isOfferingPassword, Notices } from "./parts/notices";
 import { OpenQuestion, isConfirmed } from "./parts/question";
 import { accountOf, ResetPassword } from "./parts/reset_password";
@@ -89,6 +89,7 @@ function App() {
             {t.search.label} <kbd>/</kbd>
           </button>
         )}
+        <GuideLink topic={current} />
         {readsAll() && <Health />}
         <button class="quiet" popovertarget="me">
           {me.value.display_name}

@@ -1,6 +1,7 @@
 // Makes an account or changes one; its token or login link is shown once.
 import { useState } from "preact/hooks";
-import { ApiError, ask, get, me, ONLY_NEW, type Account } from "../api";
+import { ApiError, ask, get, me, ONLY_NEW, readsAll, type Account, type Status } from "../api";
+import { certbotCredentials } from "../dns_address";
 import { t } from "../texts";
 import { Dialog } from "./dialog";
 import { Problems, useAction } from "./loading";
@@ -26,6 +27,9 @@ function roleOf(rules: string[]): [role: string, zone: string] {
   const role = Object.keys(RULES).find((each) => RULES[each]?.replace("ZONE", () => zone) === rules.join("\n"));
   return [role ?? roles.custom, zone];
 }
+
+/** The roles of programs that send dynamic updates or transfer zones. */
+const WITH_KEYS = [roles.certificates, roles.zone, roles.server, roles.custom];
 
 const SHORTEST_S = "600";
 
@@ -79,7 +83,11 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
   const share = async () => {
     const question = { title: t.access.newKeySure(name), lines: [t.access.newKeyMeans], yes: t.access.newKey };
     if (account?.has_tsig && !(await isConfirmed(question))) return;
+    const isForCertbot = role === roles.certificates;
+    // This comes first: after the key is made, no failure may keep it from being shown.
+    const status = isForCertbot && readsAll() ? await get<Status>("/v1/status") : undefined;
     const { tsig } = await put<{ tsig: string }>({ tsig: "" });
+    if (isForCertbot) return setSecret({ title: t.access.tsig, help: t.access.certbotHelp, text: certbotCredentials(status, tsig) });
     const [algorithm, key, text] = tsig.split(":");
     setSecret({ title: t.access.tsig, help: t.access.tsigHelp, text: `key "${key}" { algorithm ${algorithm}; secret "${text}"; };` });
   };
@@ -100,7 +108,9 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const isForPerson = event.submitter?.id === "person";
+    const isWithKey = event.submitter?.id === "with-key";
     void run(async () => {
+      if (isWithKey) return share();
       // Saving the rules of another nameserver must not replace its key.
       if (role === roles.server && !(account?.has_tsig && firstRole === role)) return share();
       await save(!account && !isForPerson);
@@ -175,15 +185,12 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
             <button type="button" disabled={isBusy} onClick={() => run(renew)}>
               {t.access.newToken}
             </button>
-            {account.has_tsig && <button type="button" disabled={isBusy} onClick={() => run(share)}>{t.access.newKey}</button>}
+            {(account.has_tsig || WITH_KEYS.includes(role)) && <button type="button" disabled={isBusy} onClick={() => run(share)}>{t.access.newKey}</button>}
           </div>
         ) : (
           <div class="tools">
-            {role !== roles.parent && (
-              <button class="main" disabled={isBusy}>
-                {role === roles.server ? t.access.forServer : t.access.forProgram}
-              </button>
-            )}
+            {role !== roles.parent && role !== roles.server && <button class="main" disabled={isBusy}>{t.access.forProgram}</button>}
+            {WITH_KEYS.includes(role) && <button id="with-key" class={role === roles.server ? "main" : ""} disabled={isBusy}>{t.access.forServer}</button>}
             {role !== roles.server && (
               <button id="person" class={role === roles.parent ? "main" : ""} disabled={isBusy}>
                 {t.access.forPerson}

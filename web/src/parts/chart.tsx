@@ -45,7 +45,7 @@ export function Sparkline({ points, read }: { points: Point[]; read: Series["rea
   const values = readAll(points, read);
   return (
     <svg class="sparkline" viewBox={`0 0 ${points.length} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
-      <path d={linePath(values, Math.max(...values.map(Number)) || 1)} />
+      {values.filter((value) => value !== null).length > 2 && <path d={linePath(values, Math.max(...values.map(Number)) || 1)} />}
     </svg>
   );
 }
@@ -68,7 +68,7 @@ export function Chart(props: Props) {
   const columns = series.map(({ read }) => readAll(points, read));
   const values = points.map((_, n) => columns.map((column) => column[n] ?? null));
   const upTo = (row: (number | null)[], end?: number) => row.slice(0, end).reduce<number>((sum, value) => sum + (value ?? 0), 0);
-  const most = scaleUnit * roundUp(Math.max(...(hasLines ? values.flat().map(Number) : values.map((row) => upTo(row)))) / scaleUnit);
+  const most = scaleUnit * roundUp(Math.max(scaleUnit, ...(hasLines ? values.flat().map(Number) : values.map((row) => upTo(row)))) / scaleUnit);
   const bar = (n: number, from: number, size: number, inset = 0) => `M${n + inset} ${HEIGHT - from}v${-size}h${1 - 2 * inset}v${size}z`;
   // In a small chart, gaps between the bars would shimmer.
   const gap = series.length > 1 ? 0.1 : 0;
@@ -91,7 +91,7 @@ export function Chart(props: Props) {
     <section class="card graph">
       <header>
         <h2>{label}</h2>
-        {(series.length > 1 || hasLines) && series.map(({ label, kind }) => <small key={kind} class={`key ${kind}`}>{label}</small>)}
+        {(series.length > 1 || hasLines) && series.map(({ label, kind }, k) => (hasLines || columns[k]!.some(Boolean)) && <small key={kind} class={`key ${kind}`}>{label}</small>)}
         {series.length > 1 && !hasLines && points.some(({ missing }) => missing.length) && <small class="key away">{t.home.away}</small>}
       </header>
       <div class="scale" aria-hidden="true">

@@ -3,6 +3,7 @@ import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { get, may, readsAll, type Status } from "../api";
 import type { KnownList } from "../blocking";
+import { digCommand } from "../dns_address";
 import { changes } from "../live";
 import { link } from "../route";
 import { changeSetup, type Instruction, type Setup } from "../setup";
@@ -226,10 +227,7 @@ function Connect({ setup, reload }: { setup: Setup; reload: () => void }) {
 
 function ZoneSteps({ setup }: { setup: Setup }) {
   const [zone, record, question] = t.home.steps;
-  const port =
-    useLoad(() => get<Status>("/v1/status"), [])
-      .value?.dns[0]?.split(":")
-      .at(-1) ?? "53";
+  const status = useLoad(() => get<Status>("/v1/status"), []).value;
   return (
     <>
       <h2>{t.home.first}</h2>
@@ -237,8 +235,7 @@ function ZoneSteps({ setup }: { setup: Setup }) {
         <li>{may("create") ? <a href={link("zones")}>{zone}</a> : zone}</li>
         <li>{record}</li>
         <li>
-          {question}{" "}
-          <code>{`dig @${location.hostname}${port === "53" ? "" : ` -p ${port}`} www.example.com`}</code>
+          {question} <code>{digCommand(status, "www.example.com")}</code>
         </li>
       </ol>
       <Instructions of={setup.listening} />

@@ -6,6 +6,7 @@ import { PROVIDER, visitProvider } from "../provider";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { Problems, problemsOf, useLoad } from "./loading";
+import { GuideLink } from "./navigation";
 
 /** Whether somebody was logged in on this page, and has not logged out. */
 export const hadSession = signal(false);
@@ -62,6 +63,7 @@ export function Login() {
         <p class="dim">{t.login.help}</p>
         <code>dns-node ctl LOGIN {t.login.account}</code>
         <p class="dim">{t.login.forgotten}</p>
+        <GuideLink topic="login" />
       </form>
     </main>
   );

@@ -1,5 +1,6 @@
-// The parts of the header that lead elsewhere: the skip link, the screens, and the node's health.
+// The parts of the header that lead elsewhere: the skip link, screens, guide and node's health.
 import { useEffect, useState } from "preact/hooks";
+import { guideOf, type Topic } from "../guides";
 import { alarms, isConnected } from "../live";
 import { link, route } from "../route";
 import { refused } from "../setup";
@@ -86,6 +87,22 @@ export function Navigation({ screens, current }: { screens: Name[]; current: Nam
         ))}
       </div>
     </nav>
+  );
+}
+
+/** The link to the guide for the screen. On a phone, it is a question mark. */
+export function GuideLink({ topic }: { topic: Topic }) {
+  return (
+    <a
+      class="guide"
+      href={guideOf(topic, route.value)}
+      target="_blank"
+      rel="noopener"
+      title={texts.header.guide}
+      aria-label={texts.header.help}
+    >
+      {texts.header.help}
+    </a>
   );
 }
 

@@ -194,6 +194,13 @@ function Log({ filters }: { filters: Filters }) {
   };
   const rows = (queries: Query[]) => (
     <div class="rows" onPointerMove={() => (aimedAt.current = Date.now())}>
+      <div class="row-head query-row">
+        <span>{t.queries.time}</span>
+        <span class="client">{t.queries.fields.client[0]}</span>
+        <span class="data">{log.question}</span>
+        <span class="source">{log.source}</span>
+        <span>{t.queries.result}</span>
+      </div>
       {queries.map((query) => (
         <Row key={keyOf(query)} query={query} isOpen={query === opened} onClick={() => setOpened(query === opened ? undefined : query)} onNamed={(name) => rename(query, name)} />
       ))}

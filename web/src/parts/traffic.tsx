@@ -8,7 +8,7 @@ import { change } from "../settings";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { Chart, Sparkline, type Series } from "./chart";
-import { Contents, Empty, Problems, useAction, useLoad } from "./loading";
+import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 
 type History = Found["history"];
@@ -26,6 +26,7 @@ const cached = ({ cache_hits, cache_misses }: Counts) => share(cache_hits, cache
 const hitsOfBoth = ({ cache_hits, rrset_cache_hits }: Counts) => cache_hits + rrset_cache_hits;
 const cachedInBoth = (counts: Counts) => share(hitsOfBoth(counts), Math.max(hitsOfBoth(counts), counts.cache_hits + counts.cache_misses));
 const blockedShare = ({ blocked, queries }: Counts) => share(Math.min(blocked, queries), queries);
+const usesCache = (counts: Counts) => hitsOfBoth(counts) + counts.cache_misses > 0;
 const duration = (us: number | null) => (us === null ? "–" : t.duration(us));
 
 /** Each cache is asked only for what the one before it lacks. */
@@ -35,8 +36,11 @@ const CACHES: Series[] = [
   { kind: "shared", label: texts.charts.caches.shared, read: (counts) => share(counts.shared_cache_hits, counts.shared_cache_hits + counts.shared_cache_misses) },
 ];
 
-/** *first* is shown above the figures, and the *children* between the figures and the charts. */
-export function Traffic({ first, children }: { first: ComponentChildren; children: ComponentChildren }) {
+type Props = { first: ComponentChildren; children: ComponentChildren; firstQuery: ComponentChildren; isBlocking: boolean | undefined };
+
+/** *first* is shown above the figures, and the *children* between the figures and the charts.
+ * *firstQuery* takes the place of the charts while there are no queries. */
+export function Traffic({ first, children, firstQuery, isBlocking }: Props) {
   const [, asked = "", node = ""] = route.value;
   const span = Object.hasOwn(t.home.spans, asked) ? asked : "24h";
   const found = useLoad(() => get<Found>("/v1/statistics", { span, node }), [span, node, changes.value.find(({ settings }) => settings?.includes(SWITCH))]);
@@ -69,7 +73,7 @@ export function Traffic({ first, children }: { first: ComponentChildren; childre
           const silent = history.nodes.filter(({ problem }) => problem);
           return (
             <>
-              {answered && <Figures of={history} rate={(rates?.["queries_udp"] ?? 0) + (rates?.["queries_tcp"] ?? 0)} />}
+              {answered && <Figures of={history} isBlocking={isBlocking} rate={(rates?.["queries_udp"] ?? 0) + (rates?.["queries_tcp"] ?? 0)} />}
               {silent.map(({ id, problem }) => <p key={id} class="warning silent" title={problem}>{t.home.silent(id)}</p>)}
             </>
           );
@@ -78,8 +82,12 @@ export function Traffic({ first, children }: { first: ComponentChildren; childre
       {children}
       {answered && (
         <>
-          {!answered.sum.queries && <Empty>{t.home.noQueries}</Empty>}
-          <Charts of={answered} />
+          {!answered.sum.queries && (
+            <div class="empty first-query">
+              <b>{t.home.noQueries}</b> {firstQuery && texts.next.query} {firstQuery}
+            </div>
+          )}
+          <Charts of={answered} isBlocking={isBlocking} />
           <TopLists of={answered} reload={found.reload} />
         </>
       )}
@@ -87,7 +95,7 @@ export function Traffic({ first, children }: { first: ComponentChildren; childre
   );
 }
 
-function Figures({ of: { sum, points }, rate }: { of: History; rate: number }) {
+function Figures({ of: { sum, points }, rate, isBlocking }: { of: History; rate: number; isBlocking: boolean | undefined }) {
   const p99 = sum.latency_p99_us;
   const figures: [string, string, ComponentChildren, Series["read"]][] = [
     [t.home.queries, short(sum.queries), t.home.now(short(rate)), ({ queries }, seconds) => queries / seconds],
@@ -95,9 +103,10 @@ function Figures({ of: { sum, points }, rate }: { of: History; rate: number }) {
     [t.home.cache, percent(cachedInBoth(sum)), t.home.hits(short(hitsOfBoth(sum))), cachedInBoth],
     [t.home.median, duration(sum.latency_p50_us), p99 && (p99 < MEASURED_US_MAX ? t.home.slowest(duration(p99)) : t.home.slow), ({ latency_p50_us }) => latency_p50_us],
   ];
+  const isShown = { [t.home.blocked]: isBlocking || sum.blocked > 0, [t.home.cache]: usesCache(sum) };
   return (
     <section class="figures">
-      {figures.map(([label, value, more, read]) => (
+      {figures.filter(([label]) => isShown[label] ?? true).map(([label, value, more, read]) => (
         <div key={label}>
           <p>{label}</p>
           <strong>{value}</strong>
@@ -109,25 +118,32 @@ function Figures({ of: { sum, points }, rate }: { of: History; rate: number }) {
   );
 }
 
-function Charts({ of: { points, nodes, step_s, sum } }: { of: History }) {
+function Charts({ of: { points, nodes, step_s, sum }, isBlocking }: { of: History; isBlocking: boolean | undefined }) {
   // A node that does not answer is named above the charts: it would hatch all of them.
   const shown = points.map((point) => ({ ...point, missing: point.missing.filter((id) => !nodes.some((node) => node.id === id && node.problem)) }));
   const axis = { points: shown, step: step_s };
   const iso = (at_s: number) => new Date(at_s * 1000).toISOString();
   const toQueries = (result?: string) =>
     may("resolver") ? ({ at_s }: Point) => queriesLink({ since: iso(at_s), until: iso(at_s + step_s), result }) : undefined;
-  const caches = CACHES.filter(({ kind }) => kind !== "shared" || sum.shared_cache_hits + sum.shared_cache_misses > 0);
+  const caches = CACHES.filter(({ read }) => points.some((point) => point.counts && read(point.counts, point.seconds, point) !== null));
   const memory: Series = { kind: "memory", label: texts.charts.memory, read: (_counts, _seconds, { memory_octets }) => memory_octets };
   const memoryMax = Math.max(0, ...points.map(({ memory_octets }) => memory_octets ?? 0));
   const labels = { ...t.home.results, blocked: t.home.blocked };
-  const results = RESULTS.map((kind): Series => ({ kind, label: labels[kind], read: (counts, seconds) => counts.results[kind] / seconds }));
+  const results = RESULTS.map((kind): Series => ({ kind, label: labels[kind], read: (counts) => counts.results[kind] }));
+  // With an even top, the middle of the scale is a whole number too.
+  const counted = { ...axis, unit: short, scaleUnit: 2 };
   return (
     <div class="graphs">
       {sum.queries > 0 && (
         <>
-          <Chart {...axis} label={t.home.traffic} unit={short} series={results} linkOf={toQueries()} />
-          <Chart {...axis} label={t.home.blocked} unit={percent} series={[{ kind: "blocked", label: t.home.blocked, read: blockedShare }]} linkOf={toQueries("blocked")} />
-          <Chart {...axis} label={texts.charts.hitRates} unit={percent} series={caches} hasLines linkOf={toQueries()} />
+          <Chart {...counted} label={texts.charts.per(t.home.queries, step_s)} series={results} linkOf={toQueries()} />
+          {sum.blocked > 0 && <Chart {...counted} label={texts.charts.per(t.home.blocked, step_s)} series={[{ kind: "blocked", label: t.home.blocked, read: ({ blocked }) => blocked }]} linkOf={toQueries("blocked")} />}
+          {!sum.blocked && isBlocking === false && usesCache(sum) && may("settings") && (
+            <p class="empty">
+              <b>{texts.next.notBlocking}</b> <a href={link("blocking")}>{texts.next.block}</a>
+            </p>
+          )}
+          {usesCache(sum) && <Chart {...axis} label={texts.charts.hitRates} unit={percent} series={caches} hasLines linkOf={toQueries()} />}
           <Chart {...axis} label={t.home.latency} unit={duration} series={[{ kind: "noerror", label: t.home.latency, read: ({ latency_p99_us }) => latency_p99_us }]} linkOf={toQueries()} />
         </>
       )}
@@ -167,7 +183,7 @@ function TopLists({ of: { top, nodes, sum }, reload }: { of: History; reload: ()
         </div>
       )}
       <p class="dim">
-        {keeps ? (sum.queries ? t.home.sampled : t.home.willList) : t.home.noNames}{" "}
+        {keeps ? (top.names.length ? t.home.sampled : t.home.willList) : t.home.noNames}{" "}
         {may("settings") && <button class="quiet" disabled={isBusy} onClick={() => run(turn)}>{keeps ? t.home.stopKeeping : t.home.keep}</button>}
       </p>
       <Problems of={problems} />
@@ -176,11 +192,11 @@ function TopLists({ of: { top, nodes, sum }, reload }: { of: History; reload: ()
 }
 
 function Top({ title, entries }: { title: string; entries: Entry[] }) {
+  if (!entries.length) return null;
   const most = Math.max(1, ...entries.map(({ value }) => value));
   return (
     <section class="card">
       <h2>{title}</h2>
-      {!entries.length && <p class="dim">{t.home.none}</p>}
       {entries.map(({ text, href, value, shown }) => (
         <a key={text} href={href} title={text} style={{ backgroundSize: `${(100 * value) / most}% 100%` }}>
           <span>{text}</span> <span class="number">{shown}</span>

@@ -1,6 +1,6 @@
 // The nodes with their figures, and the backups.
 import { useEffect, useState } from "preact/hooks";
-import { ask, get, may, type JoinToken, type Member, type Statistics, type Status } from "../api";
+import { ApiError, ask, get, may, type JoinToken, type Member, type Statistics, type Status } from "../api";
 import { Backends } from "../parts/backends";
 import { Backups } from "../parts/backups";
 import { Certificate } from "../parts/certificate";
@@ -17,12 +17,13 @@ const READINGS = [t.cluster.queries, t.cluster.latency, t.cluster.memory, t.clus
 
 export function Cluster() {
   const found = useLoad(async () => {
-    const [{ members }, status, { members: figures }] = await Promise.all([
+    const [{ members }, status, { members: figures }, obstacle] = await Promise.all([
       get<{ members: Member[] }>("/v1/members"),
       get<Status>("/v1/status"),
       get<Statistics>("/v1/stats"),
+      findObstacle(),
     ]);
-    return { members, status, figures: new Map(figures.map((each) => [each.id, each.figures])) };
+    return { members, status, obstacle, figures: new Map(figures.map((each) => [each.id, each.figures])) };
   }, []);
   useEffect(() => {
     const timer = setInterval(found.reload, RELOAD_MS);
@@ -54,6 +55,7 @@ export function Cluster() {
       </header>
       <Problems of={problems} />
       {token && <NewNode key={token.token} token={token} members={found.value?.members ?? []} onClose={() => setToken(undefined)} />}
+      {found.value && !found.problems.length && <Availability {...found.value} />}
       <Contents of={found}>
         {({ members, status, figures }) => (
           <table class="stacked">
@@ -80,7 +82,7 @@ export function Cluster() {
                   </td>
                   {may("members") && (
                     <td class="number actions">
-                      {member.role === "voter" && member.id !== status.leader && (
+                      {member.role === "voter" && member.connected !== false && status.leader && member.id !== status.leader && (
                         <button class="quiet" aria-label={`${t.cluster.lead} ${member.id}`} onClick={() => lead(member.id)}>
                           {t.cluster.lead}
                         </button>
@@ -101,6 +103,29 @@ export function Cluster() {
       <Certificate />
       <Backups />
     </section>
+  );
+}
+
+/** Return why this node would not accept a change now, or nothing if it would. */
+async function findObstacle(): Promise<string | undefined> {
+  try {
+    await get("/health/write");
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.status !== 503) throw error;
+    return error.message;
+  }
+}
+
+/** Says whether changes work, and how many voters they need. */
+function Availability({ members, obstacle }: { members: Member[]; obstacle: string | undefined }) {
+  const voters = members.filter(({ role }) => role === "voter");
+  const connected = voters.filter((member) => member.connected !== false).length;
+  // The leader may reach voters that this node does not.
+  const hasCount = voters.length > 1 && (obstacle || connected > voters.length / 2);
+  return (
+    <p class={`availability ${obstacle ? "stopped" : connected < voters.length ? "reduced" : ""}`} role="status">
+      <b>{obstacle ? t.cluster.stopped : t.cluster.works}</b> {obstacle} {hasCount && t.cluster.voters(connected, voters.length)} {obstacle && t.cluster.stillAnswers}
+    </p>
   );
 }
 

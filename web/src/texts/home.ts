@@ -5,6 +5,8 @@ export const texts = {
     skip: "Skip to the contents",
     menu: (screen: string) => `${screen}, choose another screen`,
     unknown: "The state of the node is unknown",
+    help: "Help",
+    guide: "Open the guide for this screen in a new tab",
   },
   notices: {
     stale:
@@ -40,9 +42,23 @@ export const texts = {
       "The primary server’s version replaces the one here, even if its serial is lower.",
     transferred: "The zone was transferred.",
   },
+  zones: {
+    all: (total: number) =>
+      total > 1 ? `Show all ${total.toLocaleString("en")} zones` : "Open Zones",
+    changed: (time: string, who?: string) => `Last change: ${time}${who ? `, by ${who}` : ""}`,
+  },
+  next: {
+    query: "Send one, and the charts appear here:",
+    notBlocking: "This resolver blocks nothing.",
+    block: "Choose a block list",
+  },
   charts: {
+    per: (what: string, seconds: number) => {
+      const [number, unit] = seconds < 3600 ? [seconds / 60, "minute"] : [seconds / 3600, "hour"];
+      return `${what} per ${number === 1 ? unit : `${number} ${unit}s`}`;
+    },
     hitRates: "Cache hit rates",
-    caches: { message: "Message", rrset: "RRset", shared: "Shared" },
+    caches: { message: "Whole replies", rrset: "Records", shared: "Shared cache" },
     memory: "Memory",
     showQueries: "Show these queries",
   },

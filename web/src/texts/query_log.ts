@@ -27,6 +27,7 @@ export const texts = {
   },
   answeredBy: (node: string) => `Node ${node} answered.`,
   searching: "Searching the log…",
+  question: "Name and type",
   answer: "Answer",
   source: "Source",
   duration: "Time taken",
