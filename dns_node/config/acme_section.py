@@ -96,7 +96,7 @@ class AcmeSection:
 
     names: tuple[str, ...] = setting(
         _names(),
-        "The names in the certificate for HTTPS and encrypted DNS. Certificate files take "
+        "The certificate for HTTPS and encrypted DNS covers these names. Certificate files take "
         "precedence.",
         [],
         is_live=True,
@@ -112,7 +112,7 @@ class AcmeSection:
     )
     email: str | None = setting(
         optional(Shape("an e-mail address", _read_email)),
-        "The address at which the authority can reach you.",
+        "The certificate authority can reach you at this address.",
         None,
         is_live=True,
         since=8,
@@ -135,7 +135,7 @@ class AcmeSection:
     )
     external_account: ExternalAccount | None = setting(
         optional(section_shape(ExternalAccount)),
-        "The credentials for external account binding, if the authority requires it.",
+        "The `key_id` and `password` for external account binding, if the authority requires it.",
         None,
         is_live=True,
         since=8,

@@ -11,16 +11,16 @@ class AlarmsSection:
 
     webhook: str | None = setting(
         optional(web_address(login_since=17)),
-        "The URL to which each node sends a POST request when an alarm begins or ends. Slack, "
-        "Discord, ntfy, Gotify and Alertmanager get their own formats. Accounts that may read the "
-        "settings can see the URL.",
+        "Each node posts to this URL when an alarm begins or ends. Slack, Discord, ntfy, Gotify "
+        "and Alertmanager get their own formats. Accounts that may read the settings can see the "
+        "URL.",
         None,
         is_live=True,
     )
     ignored_networks: tuple[str, ...] = setting(
         list_of(client_network()),
-        "Connected private networks whose clients are refused on purpose, so that the web page, "
-        "STATUS and the log don't warn about them.",
+        "The web page, STATUS and the log don't warn about refused clients in these connected "
+        "private networks.",
         [],
         is_live=True,
         since=9,

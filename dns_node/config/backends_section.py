@@ -201,13 +201,14 @@ class BackendsSection:
 
     servers: tuple[BackendSection, ...] = setting(
         _backends(),
-        "The backends. A new one gets all its zones at once.",
+        "Nameservers and databases to which the cluster writes its zones. A new one gets all its "
+        "zones at once.",
         [],
         is_live=True,
     )
     check_every: str = setting(
         duration(),
-        "How often to compare all contents of a backend. Changes that others have made there are "
+        "How often to compare a backend with the zones. Changes that others made there are "
         "reported and undone.",
         "10m",
         is_live=True,

@@ -98,9 +98,8 @@ SETTINGS = {setting.name: setting for setting in (RECORDS_PER_TYPE, TYPES_PER_NA
 QUIET = ClusterSetting(
     "quiet",
     boolean(),
-    "Whether the cluster sends nothing to other servers: no NOTIFY, no zones to backends, no "
-    "alarms to a webhook. True after a restore from a backup; set it to false when the cluster "
-    "replaces the old one.",
+    "Send no NOTIFY, no zones to backends and no alarms to a webhook. A restore from a backup "
+    "turns this on. Turn it off when the cluster replaces the old one.",
     False,
 )
 """The setting that suppresses all messages to other servers. The state machine does not read it. It

@@ -58,8 +58,8 @@ class DirectAdminSection:
 
     servers: tuple[DirectAdminServer, ...] = setting(
         list_of(section_shape(DirectAdminServer)),
-        "Servers whose lists of domains are checked. Zones whose domain is gone are removed, but "
-        "never many at once (`limits.mass_delete_percent`).",
+        "Servers whose lists of domains are checked. Zones whose domain is gone are removed, "
+        "within `limits.mass_delete_percent`.",
         [],
         is_live=True,
     )
@@ -72,9 +72,8 @@ class DirectAdminSection:
     )
     has_owner_check: bool = setting(
         boolean(),
-        "Whether a server that wants to create a subdomain is told which user owns the parent "
-        "domain (DirectAdmin 1.59 and later). Otherwise it is told only that the parent domain "
-        "exists.",
+        "Tell a server that creates a subdomain which user owns the parent domain (DirectAdmin "
+        "1.59 and later), not only that it exists.",
         True,
         is_live=True,
     )

@@ -56,7 +56,7 @@ class Http:
     )
     key: str | None = setting(
         optional(pem_file()),
-        "The private key of the certificate; null: it is in the same file.",
+        "The certificate's private key, if it is not in the same file.",
         None,
         is_live=True,
     )

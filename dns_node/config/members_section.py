@@ -19,15 +19,15 @@ class MembersSection:
     )
     sites: dict[str, tuple[str, ...]] = setting(
         by_name(list_of(text("the id of a node"))),
-        'Which nodes are at which site, for example `{"paris": ["0", "1"]}`. `STATUS` then tells '
-        "you if the loss of a site would stop changes.",
+        "The names of your sites, each with the ids of its nodes. `STATUS` then tells you if the "
+        "loss of a site would stop changes.",
         {},
         is_live=True,
     )
     edge_absence_s_max: int = setting(
         whole(10, 31_536_000, "seconds"),
-        "How long an edge with a generated id may be absent before the cluster removes it. The "
-        "edge can come back at any time if its join token is still valid.",
+        "The cluster removes an edge with a generated id after this absence. The edge can return "
+        "while its join token is valid.",
         86_400,
         is_live=True,
     )

@@ -132,14 +132,13 @@ class RouteSection:
     )
     tls: bool = setting(
         boolean(),
-        "Whether servers that are not URLs are queried over TLS (RFC 7858), on port 853 unless "
-        "another port is given.",
+        "Use TLS (RFC 7858) for servers that are not URLs, by default on port 853.",
         False,
         is_live=True,
     )
     validation: bool = setting(
         boolean(),
-        "false: answers are not validated, as under a negative trust anchor.",
+        "Whether answers are validated (DNSSEC).",
         True,
         is_live=True,
         since=SETS_SINCE,
@@ -355,16 +354,16 @@ class RecursionSection:
     )
     reserve_upstreams: tuple[Upstream, ...] = setting(
         list_of(upstream()),
-        "The resolvers that are asked only while all of `recursion.upstreams` fail. Routes, and "
-        "views with their own upstreams, don't use them.",
+        "Resolvers that are asked only while all upstreams fail. Routes, and views with their own "
+        "upstreams, don't use them.",
         [],
         is_live=True,
         since=9,
     )
     bootstrap: tuple[Upstream, ...] = setting(
         list_of(bootstrap_server()),
-        "The resolvers that look up the host names in upstreams and routes. If the list is empty, "
-        "the node asks the machine's other resolvers, and then the root servers.",
+        "These resolvers look up the host names in upstreams and routes. Without any, the node "
+        "asks the machine's other resolvers, then the root servers.",
         [],
         is_live=True,
         since=7,
@@ -395,7 +394,7 @@ class RecursionSection:
     )
     routes: tuple[RouteSection, ...] = setting(
         route_list(),
-        "Other servers for certain domains.",
+        "Send the queries for certain domains to other servers.",
         [],
         is_live=True,
     )

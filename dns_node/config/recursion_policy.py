@@ -171,7 +171,7 @@ class PolicySection:
     )
     resolved_special_names: tuple[str, ...] = setting(
         list_of(whole_domain()),
-        "These names and all names below them are resolved even if they are special.",
+        "These special-use names, and all names below them, are resolved like any other.",
         [],
         is_live=True,
     )
@@ -191,12 +191,14 @@ class PolicySection:
         is_live=True,
     )
     private_networks: tuple[str, ...] = setting(
-        list_of(network()), "The internal networks.", PRIVATE_NETWORKS, is_live=True
+        list_of(network()),
+        "The networks that rebinding protection treats as internal.",
+        PRIVATE_NETWORKS,
+        is_live=True,
     )
     private_names: tuple[str, ...] = setting(
         list_of(whole_domain()),
-        "Answers for these names and all names below them may contain internal addresses. Answers "
-        "for names with a route always may.",
+        "Rebinding protection skips these names, all names below them, and names with a route.",
         [],
         is_live=True,
     )
@@ -278,7 +280,7 @@ class PolicySection:
     )
     blocking_addresses: tuple[str, ...] = setting(
         list_of(_blocking_address()),
-        "The addresses of blocked names if `blocking_mode` is `address`.",
+        "Blocked names get these addresses in the blocking mode `address`.",
         [],
         is_live=True,
         since=9,
@@ -307,7 +309,7 @@ class PolicySection:
     )
     filter_aaaa_names: tuple[str, ...] = setting(
         list_of(whole_domain()),
-        "Domains whose AAAA records are removed from resolved answers.",
+        "Resolved answers for these domains have no AAAA records.",
         [],
         is_live=True,
         since=LAYERS_SINCE,

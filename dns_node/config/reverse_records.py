@@ -78,7 +78,7 @@ def _zone_list() -> Shape:
 REVERSE_RECORDS: Final = ClusterSetting(
     "reverse_records",
     _zone_list(),
-    "The zones whose A and AAAA records get PTR records.",
+    "The cluster keeps PTR records for the A and AAAA records in these zones.",
     [],
     since=8,
 )

@@ -67,26 +67,29 @@ class AutoZones:
 
     enabled: bool = setting(
         boolean(),
-        "Whether such zones are created. You can also write `false` for the whole section.",
+        "Create a zone when a new record belongs to none.",
         True,
         is_live=True,
     )
     name_servers: tuple[str, ...] = setting(
         list_of(name_server(), least=1),
-        "The NS records of new zones. The first server is also the SOA's MNAME. `{zone}` stands "
-        "for the zone's name. The default, localhost, is used only while all nodes listen on "
-        "loopback addresses alone.",
+        "The NS records of new zones; the first is also the SOA's MNAME. `{zone}` stands for the "
+        "zone's name. The default, localhost, applies only while all nodes listen on loopback "
+        "alone.",
         ["localhost."],
         is_live=True,
     )
     rname: str = setting(
         mailbox(),
-        "The SOA's RNAME: the mailbox of the person responsible, as a name or an e-mail address.",
+        "The e-mail address in a new zone's SOA record (RNAME), with `@` or as a domain name.",
         "hostmaster.{zone}",
         is_live=True,
     )
     ttl_s: int = setting(
-        whole(0, SECOND_MAX, "seconds"), "The TTL of SOA and NS.", 3600, is_live=True
+        whole(0, SECOND_MAX, "seconds"),
+        "How long resolvers may cache a new zone's SOA and NS records.",
+        3600,
+        is_live=True,
     )
     negative_ttl_s: int = setting(
         whole(0, SECOND_MAX, "seconds"),
@@ -95,11 +98,22 @@ class AutoZones:
         is_live=True,
     )
     refresh_s: int = setting(
-        whole(1, SECOND_MAX, "seconds"), "The SOA's REFRESH.", 3600, is_live=True
+        whole(1, SECOND_MAX, "seconds"),
+        "How often secondary servers check a new zone for changes (SOA REFRESH).",
+        3600,
+        is_live=True,
     )
-    retry_s: int = setting(whole(1, SECOND_MAX, "seconds"), "The SOA's RETRY.", 600, is_live=True)
+    retry_s: int = setting(
+        whole(1, SECOND_MAX, "seconds"),
+        "How long secondary servers wait after a failed check (SOA RETRY).",
+        600,
+        is_live=True,
+    )
     expire_s: int = setting(
-        whole(1, SECOND_MAX, "seconds"), "The SOA's EXPIRE.", 1_209_600, is_live=True
+        whole(1, SECOND_MAX, "seconds"),
+        "How long secondary servers keep answering without a successful check (SOA EXPIRE).",
+        1_209_600,
+        is_live=True,
     )
 
 
@@ -160,8 +174,8 @@ class General:
 
     workers: int = setting(
         whole(0, 256),
-        "The number of worker processes that answer DNS; 0 means one per usable processor core, "
-        "or fewer if memory is short. More workers than that may take a restart.",
+        "How many processes answer DNS. 0 means one per usable processor core, or fewer if memory "
+        "is short. More than that may need a restart.",
         0,
         is_live=True,
     )
@@ -185,26 +199,27 @@ class General:
     )
     auto_zones: AutoZones = setting(
         _auto_zones(),
-        "The zone that is created when you add a record whose name is in no zone.",
+        "The zone that is created when you add a record whose name is in no zone. `false` for the "
+        "whole section turns this off.",
         {},
     )
     zone_templates: dict[str, tuple[str, ...]] = setting(
         by_name(list_of(text("a record", size_max=4096))),
-        "Named lists of records for zones that are created with `ZONE add` or over HTTP. `{zone}` "
-        "stands for the name of the zone.",
+        "Named lists of records that a new zone can start with. `{zone}` stands for the zone's "
+        "name.",
         {},
         is_live=True,
     )
     default_ttl_s: int = setting(
         whole(0, SECOND_MAX, "seconds"),
-            "The TTL of a record that is added without one, if the name has no record of "
-            "that type yet.", 3600,
+        "Applies to a record that is added without a TTL, if its name has no record of that type.",
+        3600,
         is_live=True,
-    )  # fmt: skip
+    )
     round_robin: bool = setting(
         boolean(),
-        "Whether the A and AAAA records in answers from the cluster's zones vary in order. Answers "
-        "from the resolver always vary.",
+        "Vary the order of A and AAAA records in answers from the cluster's zones. The resolver "
+        "always does.",
         False,
         is_live=True,
         since=10,
@@ -270,7 +285,12 @@ class General:
         {},
     )
     kv: Kv = setting(section_shape(Kv), "Limits of the key-value protocol.", {})
-    identity: Identity = setting(section_shape(Identity), "How a node identifies itself.", {})
+    identity: Identity = setting(
+        section_shape(Identity),
+        "How a node identifies itself. If a key is null, its query gets REFUSED; without "
+        "`server_id`, there is no NSID.",
+        {},
+    )
     history: History = setting(section_shape(History), "How long changes are remembered.", {})
     backups: BackupsSection = setting(section_shape(BackupsSection), "Regular backups.", {})
     backends: BackendsSection = setting(

@@ -85,8 +85,8 @@ class SecondarySection:
     zone: str = setting(ZONE_NAME, "The name of the zone.", is_live=True)
     primaries: tuple[Upstream, ...] = setting(
         list_of(_primary(), least=1),
-        "The servers that have the zone, as IP addresses. The next one is asked if one does not "
-        "answer.",
+        "The IP addresses of the servers that have the zone. If one does not answer, the next is "
+        "asked.",
         is_live=True,
     )
     key: str | None = setting(

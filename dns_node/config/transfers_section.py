@@ -48,31 +48,30 @@ class TransfersSection:
 
     rules: tuple[str, ...] = setting(
         list_of(text("a rule", size_max=TRANSFER_RULE_OCTETS_MAX)),
-        "What clients without a TSIG key may do. The rules are written like those of accounts, for "
-        "example `allow transfer on example.com from 192.0.2.53`. Source addresses can be spoofed "
-        "over UDP, so give keys to clients that change records.",
+        "What clients without a TSIG key may do, such as `allow transfer on example.com from "
+        "192.0.2.53`. The syntax is that of accounts' rules. UDP source addresses can be spoofed, "
+        "so give keys to clients that change records.",
         [],
         is_live=True,
     )
     update_wait: str = setting(
         choice("node", "quorum", "all"),
-        "When a dynamic update is answered: once this node serves it, once a majority does, or "
-        "once all nodes that are reachable do.",
+        "A dynamic update is answered once it is served by this node (`node`), a majority "
+        "(`quorum`) or all reachable nodes (`all`).",
         "all",
         is_live=True,
     )
     notify: tuple[str, ...] = setting(
         secondary_servers(),
-        "Secondary servers that are notified of changed zones. `key` signs the messages, and `on`"
-        " limits them to some zones.",
+        "These servers are notified of changed zones. `key` signs the messages, and `on` limits "
+        "the zones: `192.0.2.53 key ns2 on example.com`.",
         [],
         is_live=True,
     )
     notify_ns: bool = setting(
         boolean(),
-        "Whether the servers in a zone's NS records are notified too. This takes effect once there "
-        "is any rule that allows transfers. The nodes themselves and the server in the SOA record "
-        "are left out.",
+        "Also notify the servers in a zone's NS records, once any rule allows transfers. The "
+        "nodes and the server in the SOA record are left out.",
         True,
         is_live=True,
     )
@@ -85,9 +84,8 @@ class TransfersSection:
     )
     secondaries: tuple[SecondarySection, ...] = setting(
         secondaries(),
-        "Secondary zones, which are transferred from other nameservers. A zone that is removed "
-        "from the list is kept, and becomes editable here. An item is like "
-        '`{"zone": "example.com", "primaries": ["192.0.2.1"]}`.',
+        "Zones that are transferred from other nameservers. A zone that you remove from the list "
+        "is kept, and becomes editable.",
         [],
         is_live=True,
     )

@@ -172,22 +172,22 @@ class Logging:
     )
     ignored_clients: tuple[str, ...] = setting(
         list_of(network_or_device()),
-        "Clients that are left out of the query logs and the top lists.",
+        "The query logs and top lists leave out these clients.",
         [],
         is_live=True,
         since=7,
     )
     uncounted_clients: tuple[str, ...] = setting(
         list_of(network_or_device()),
-        "Clients that are left out of the statistics: totals, charts and top lists. The query "
-        "logs, alarms and Prometheus still include them.",
+        "Totals, charts and top lists leave out these clients. The query logs, alarms and "
+        "Prometheus still include them.",
         [],
         is_live=True,
         since=15,
     )
     ignored_names: tuple[str, ...] = setting(
         list_of(plain_name(domain_name(), "An entry includes all names below it.")),
-        "Names that are left out of the query logs and the top lists, with all names below them.",
+        "The query logs and top lists leave out these names and all names below them.",
         [],
         is_live=True,
         since=7,

@@ -12,7 +12,7 @@ class ZoneChecksSection:
 
     daily: bool = setting(
         boolean(),
-        "Whether the leader checks every zone once a day, and raises alarms for mistakes.",
+        "The leader checks every zone once a day, and raises alarms for mistakes.",
         False,
         is_live=True,
         since=8,
@@ -26,8 +26,8 @@ class ZoneChecksSection:
     )
     allowed_networks: tuple[str, ...] = setting(
         list_of(network()),
-        "Internal networks whose name servers a check may query. Without an entry, it sends "
-        "queries only to public addresses.",
+        "Checks may query name servers in these internal networks. Otherwise they query only "
+        "public addresses.",
         [],
         is_live=True,
         since=8,
