@@ -43,9 +43,10 @@ const readAll = (points: Point[], read: Series["read"]) => points.map((point) =>
 /** The course of one figure, without axes. */
 export function Sparkline({ points, read }: { points: Point[]; read: Series["read"] }) {
   const values = readAll(points, read);
+  if (values.filter((value) => value !== null).length < 3) return null;
   return (
     <svg class="sparkline" viewBox={`0 0 ${points.length} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
-      {values.filter((value) => value !== null).length > 2 && <path d={linePath(values, Math.max(...values.map(Number)) || 1)} />}
+      <path d={linePath(values, Math.max(...values.map(Number)) || 1)} />
     </svg>
   );
 }

@@ -90,7 +90,7 @@ export function Navigation({ screens, current }: { screens: Name[]; current: Nam
   );
 }
 
-/** The link to the guide for the screen. On a phone, it is a question mark. */
+/** The link to the guide for the screen. In a narrow window, it is a question mark. */
 export function GuideLink({ topic }: { topic: Topic }) {
   return (
     <a

@@ -143,11 +143,11 @@ function Charts({ of: { points, nodes, step_s, sum }, isBlocking }: { of: Histor
               <b>{texts.next.notBlocking}</b> <a href={link("blocking")}>{texts.next.block}</a>
             </p>
           )}
-          {usesCache(sum) && <Chart {...axis} label={texts.charts.hitRates} unit={percent} series={caches} hasLines linkOf={toQueries()} />}
+          {hitsOfBoth(sum) > 0 && <Chart {...axis} label={texts.charts.hitRates} unit={percent} series={caches} hasLines linkOf={toQueries()} />}
           <Chart {...axis} label={t.home.latency} unit={duration} series={[{ kind: "noerror", label: t.home.latency, read: ({ latency_p99_us }) => latency_p99_us }]} linkOf={toQueries()} />
         </>
       )}
-      {memoryMax > 0 && <Chart {...axis} label={memory.label} unit={t.octets} series={[memory]} scaleUnit={memoryMax > 1000 * 2 ** 20 ? 2 ** 30 : 2 ** 20} />}
+      {memoryMax > 0 && (sum.queries > 0 || points.filter(({ memory_octets }) => memory_octets).length > 2) && <Chart {...axis} label={memory.label} unit={t.octets} series={[memory]} scaleUnit={memoryMax > 1000 * 2 ** 20 ? 2 ** 30 : 2 ** 20} />}
     </div>
   );
 }

@@ -48,7 +48,7 @@ export const texts = {
     changed: (time: string, who?: string) => `Last change: ${time}${who ? `, by ${who}` : ""}`,
   },
   next: {
-    query: "Send one, and the charts appear here:",
+    query: "Send a query, and the charts appear within a minute:",
     notBlocking: "This resolver blocks nothing.",
     block: "Choose a block list",
   },
