@@ -3,10 +3,11 @@
 import re
 import shlex
 import subprocess
+from typing import Any
 
 import pytest
 
-from tests.end_to_end.cluster import ROOT
+from tests.end_to_end.cluster import ROOT, Cluster
 from tests.end_to_end.waiting import eventually
 from tests.page.browser import Ask, Person
 from tests.test_documents import anchors_of
@@ -75,6 +76,20 @@ def test_home_lists_the_zones_that_changed_last_without_reading_all(person: Pers
     assert page.locator("main").evaluate("it => it.scrollWidth <= it.clientWidth")
     person.click(rows.first.get_by_role("link").first)
     page.get_by_role("heading", name="c.test").wait_for()
+
+
+def test_a_viewer_sees_the_zones_and_is_offered_no_change(
+    person: Person, browser: Any, cluster: tuple[Cluster, list[int]]
+) -> None:
+    person.cluster.done(0, "ACCOUNT", "add", "watcher", "allow", "read")
+    viewer, refused = Person(browser, *cluster, account="watcher"), []
+    viewer.page.on("response", lambda reply: reply.status == 403 and refused.append(reply.url))
+    viewer.page.reload()
+    viewer.page.locator(".recent-zones").wait_for()
+    viewer.wait_loaded()
+    assert not viewer.page.get_by_role("button", name=re.compile("Undo|backup|setup")).count()
+    assert not refused
+    viewer.context.close()
 
 
 def test_each_screen_links_to_a_guide_of_its_own(person: Person) -> None:

@@ -165,6 +165,7 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
             {t.access.resetTotp}
           </label>
         )}
+        {!account && role === roles.certificates && <small>{t.access.whichSecret}</small>}
         <Problems of={problems} />
         {existing && (
           <button type="button" onClick={() => onEdit(existing)}>
