@@ -46,21 +46,21 @@ class EncryptedDns:
 
     certificate: str | None = setting(
         optional(pem_file()),
-        "The certificate, followed by those of its issuers. It is read again when it changes. "
-        "null: the one in `http.certificate`, else the one from `acme`, else the node's own.",
+        "The certificate, followed by those of its issuers. It is read again when it changes. The "
+        "default is `http.certificate`, else the one from `acme`, else the node's own.",
         None,
         is_live=True,
     )
     key: str | None = setting(
         optional(pem_file()),
-        "The private key of the certificate; null: it is in the same file.",
+        "The certificate's private key, if it is not in the same file.",
         None,
         is_live=True,
     )
     name: str | None = setting(
         optional(_resolver_name()),
-        "The name of the resolver, as in its certificate. Clients that may use the resolver find "
-        "its encrypted addresses by it (RFC 9462). null: they are not told.",
+        "The resolver's name in its certificate. If it is set, the resolver's clients can "
+        "discover its encrypted addresses (RFC 9462).",
         None,
         is_live=True,
     )

@@ -11,15 +11,15 @@ class ResourceLimits:
 
     tcp_connections: int = setting(
         whole(1, 1_000_000),
-        "TCP connections that a node has open at once. At the limit, a new one replaces the one "
-        "that has been idle longest in the network with the most connections.",
+        "How many TCP connections a node keeps open. At the limit, a new one replaces the longest "
+        "idle one of the network with the most connections.",
         1000,
         is_live=True,
     )
     tcp_connections_per_address: int = setting(
         whole(1, 1_000_000),
-        "TCP connections from one IPv4 address or IPv6 /64 at once. At the limit, a new one "
-        "replaces the one that has been idle longest.",
+        "How many TCP connections one IPv4 address or IPv6 /64 may have. At the limit, a new one "
+        "replaces the longest idle one.",
         100,
         is_live=True,
     )
@@ -29,34 +29,32 @@ class ResourceLimits:
     )  # fmt: skip
     disk_reserve_mib: int = setting(
         whole(0, 1_048_576, "MiB"),
-        "A node with less free disk space than this accepts no changes and lets another node lead. "
-        "If a tenth of the file system is less than this, the tenth applies. 0: no limit.",
+        "A node with less free disk space accepts no changes and lets another node lead. The "
+        "reserve is at most a tenth of the file system. 0 means none.",
         256,
         is_live=True,
     )
     mass_delete_percent: int = setting(
         whole(1, 100, "percent"),
-        "A change needs `force` if it removes at least 100 records and more than this percentage "
-        "of a zone, or at least 3 zones and more than this percentage of all zones. 100: `force` "
-        "is never needed.",
+        "A change needs confirmation (`force`) if it removes more than this share of a zone (at "
+        "least 100 records) or of all zones (at least 3). 100 turns this off.",
         50,
         is_live=True,
     )
     zone_file_records: int = setting(
         whole(1, 1_000_000_000),
-        "Records in one zone file, including generated and included ones. A larger file is "
-        "refused.",
+        "A zone file with more records is refused. Generated and included records count.",
         5_000_000,
         is_live=True,
     )
     zone_file_mib: int = setting(
         whole(1, 1_048_576, "MiB"),
-        "Size of one zone file, including the files that it includes. A larger file is refused.",
+        "A larger zone file is refused. Included files count.",
         512,
         is_live=True,
     )  # fmt: skip
     zone_file_s: int = setting(
         whole(1, 86_400, "seconds"),
-        "Processor time for reading one zone file. A file that takes longer is refused.", 300,
+        "A zone file that takes more processor time to read is refused.", 300,
         is_live=True,
     )  # fmt: skip

@@ -223,7 +223,7 @@ class QuestionLimitsSection:
     )  # fmt: skip
     questions_per_known_client: int = setting(
         whole(1, 60_000),
-        "The same for a client that has proved its address, by using TCP or a valid cookie.",
+        "Questions resolved at once for a client that has proved its address with TCP or a cookie.",
         2000,
         is_live=True,
     )
@@ -235,31 +235,33 @@ class QuestionLimitsSection:
     )
     negative_answers_per_s: int = setting(
         whole(1, 1_000_000),
-        "Negative answers (the name or type does not exist) and failures that one client may "
-        "cause per second in one zone. Above the limit, the client gets only cached answers for "
-        "that zone. Raise it for a mail server that queries block lists.",
+        "Negative answers and failures that one client may cause per second in one zone. Above "
+        "that, it gets only cached answers for the zone. Raise it for a mail server that queries "
+        "block lists.",
         100,
         is_live=True,
     )
     discard_ms: int = setting(
         whole(100, 60_000, "milliseconds"),
-        "An answer over UDP that takes longer than this is cached but not sent, since the client "
-        "has retried or asked elsewhere by then.",
+        "A slower answer over UDP is cached but not sent, since the client has retried or asked "
+        "elsewhere by then.",
         1900,
         is_live=True,
     )
-    queries: int = setting(whole(4, 200), "Queries to servers for one question.", 50, is_live=True)
+    queries: int = setting(
+        whole(4, 200), "How many queries the resolver may send for one question.", 50, is_live=True
+    )
     queries_per_alias: int | None = setting(
         optional(whole(0, 20)),
-        "Additional queries for each alias (CNAME) that a question follows; null: 6, or 0 if "
-        "`queries` differs from its default.",
+        "Additional queries for each alias (CNAME) that a question follows. The default is 6, or "
+        "0 if you have changed `queries`.",
         None,
         is_live=True,
         since=10,
     )
     received_kib: int = setting(
         whole(4, 1024, "KiB"),
-        "Total size of all replies to the queries for one question.",
+        "How much data the resolver may receive for one question.",
         64,
         is_live=True,
     )
@@ -290,45 +292,51 @@ class Cache:
         whole(0, 300, "seconds"), "Shorter TTLs are raised to this value.", 0, is_live=True
     )
     ttl_max_s: int = setting(
-        whole(1, TTL_S_MAX, "seconds"), "TTLs are capped at this value.", 86_400, is_live=True
+        whole(1, TTL_S_MAX, "seconds"),
+        "Longer TTLs are lowered to this value.",
+        86_400,
+        is_live=True,
     )
     negative_ttl_max_s: int = setting(
         whole(1, 86_400, "seconds"),
-        "How long negative answers are cached at most (RFC 2308).",
+        "The longest time to cache that a name or type does not exist (RFC 2308).",
         3600,
         is_live=True,
     )
     failure_ttl_s: int = setting(
-        whole(1, 300, "seconds"), "How long failures are cached (RFC 9520).", 5, is_live=True
+        whole(1, 300, "seconds"),
+        "How long the resolver waits before it retries a failed question (RFC 9520).",
+        5,
+        is_live=True,
     )
     stale_max_s: int = setting(
         whole(0, 259_200, "seconds"),
-        "How long expired answers may still be served when no server can be reached (RFC 8767); 0: "
-        "never.",
+        "How long expired answers may be served while no server can be reached (RFC 8767). 0 "
+        "turns this off.",
         86_400,
         is_live=True,
     )
     prefetch: bool = setting(
         boolean(),
-        "Whether answers in use are refreshed before they expire.",
+        "Refresh answers in use before they expire, so that clients don't wait.",
         True,
         is_live=True,
     )
     prefetch_uses: int = setting(
         whole(1, 1_000_000),
-        "How often an answer must have been used since it was cached to be refreshed.",
+        "A cached answer is refreshed only after this many uses.",
         1,
         is_live=True,
     )
     prefetch_percent: int = setting(
         whole(1, 90, "percent"),
-        "An answer is refreshed when it is used while at most this part of its TTL is left.",
+        "An answer is refreshed if it is used with at most this share of its TTL left.",
         10,
         is_live=True,
     )
     persistent: bool = setting(
         boolean(),
-        "Whether a node that stops saves its cache in the data directory for the next start.",
+        "Save the cache in the data directory when the node stops, for the next start.",
         True,
         is_live=True,
     )
@@ -340,8 +348,8 @@ class RecursionSection:
 
     mode: str = setting(
         choice("recursive", "forwarding", "parallel"),
-        "`recursive`: from the root servers down; `forwarding`: ask the best upstream; "
-        "`parallel`: ask several upstreams at once and take the first good answer.",
+        "`recursive` starts at the root servers, `forwarding` asks the best upstream, and "
+        "`parallel` asks several and takes the first good answer.",
         "recursive",
         is_live=True,
     )
@@ -370,18 +378,18 @@ class RecursionSection:
     )
     upstream_tls: bool = setting(
         boolean(),
-        "Whether upstreams that are not URLs are queried over TLS (RFC 7858), on port 853 unless "
-        "another port is given. Those with a name after `#`, or with port 853, always are.",
+        "Use TLS (RFC 7858) for upstreams that are not URLs, by default on port 853. Those with a "
+        "name after `#`, or with port 853, always use it.",
         False,
         is_live=True,
     )
     parallel_upstreams: int = setting(
-        whole(1, 16), "How many upstreams `parallel` asks at once.", 3, is_live=True
+        whole(1, 16), "How many upstreams the mode `parallel` asks at once.", 3, is_live=True
     )
     fallback: bool = setting(
         boolean(),
-        "Whether questions are resolved from the root when no upstream answers within 1.5 seconds. "
-        "Those queries are sent in clear text, and bypass the filter of an upstream.",
+        "Resolve from the root when no upstream answers within 1.5 seconds. These queries are not "
+        "encrypted, and bypass an upstream's filter.",
         False,
         is_live=True,
     )
@@ -412,31 +420,34 @@ class RecursionSection:
         [],
         is_live=True,
     )
-    ipv4: bool = setting(boolean(), "Whether servers are queried over IPv4.", True, is_live=True)
-    ipv6: bool = setting(boolean(), "Whether servers are queried over IPv6.", True, is_live=True)
+    ipv4: bool = setting(boolean(), "Query other servers over IPv4.", True, is_live=True)
+    ipv6: bool = setting(boolean(), "Query other servers over IPv6.", True, is_live=True)
     qname_minimisation: bool = setting(
         boolean(),
-        "Whether servers are told only as much of a name as they need (RFC 9156).",
+        "Tell each server only as much of a name as it needs (RFC 9156).",
         True,
         is_live=True,
     )
     mixed_case: bool = setting(
         boolean(),
-        "Whether queried names get random upper and lower case, which the reply must repeat. This "
-        "makes forged replies harder.",
+        "Send names in random upper and lower case, which the reply must repeat. This makes "
+        "forgery harder.",
         True,
         is_live=True,
     )
     cookies: bool = setting(
-        boolean(), "Whether servers are sent cookies (RFC 7873).", True, is_live=True
+        boolean(),
+        "Send DNS cookies (RFC 7873), which make forged replies harder.",
+        True,
+        is_live=True,
     )
     validation: bool = setting(
-        boolean(), "Whether answers are validated (DNSSEC).", True, is_live=True
+        boolean(), "Check DNSSEC signatures, and reject forged answers.", True, is_live=True
     )
     aggressive_nsec: bool = setting(
         boolean(),
-        "Whether validated NSEC and NSEC3 records in the cache are used to answer other questions "
-        "that they cover, without asking a server (RFC 8198).",
+        "Use validated NSEC and NSEC3 records in the cache to answer other questions that they "
+        "cover (RFC 8198).",
         True,
         is_live=True,
         since=10,

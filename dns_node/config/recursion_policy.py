@@ -164,8 +164,8 @@ class PolicySection:
 
     special_names: bool = setting(
         boolean(),
-        "Whether special-use names (localhost, test, onion, …) and the locally served zones "
-        "(10.in-addr.arpa, home.arpa, …) are answered by the node itself (RFC 6303, RFC 6761).",
+        "The node itself answers for special-use names (localhost, test, onion, …) and locally "
+        "served zones (10.in-addr.arpa, home.arpa, …). See RFC 6303 and RFC 6761.",
         True,
         is_live=True,
     )
@@ -177,16 +177,16 @@ class PolicySection:
     )
     resolve_short_names: bool = setting(
         boolean(),
-        "Whether the addresses of names without a dot are looked up on the Internet. false: such a "
-        "name gets NXDOMAIN, unless a zone, a local name or a route answers for it.",
+        "Look up the addresses of names without a dot on the Internet. Otherwise they get "
+        "NXDOMAIN, unless a zone, local name or route answers.",
         True,
         is_live=True,
         since=16,
     )
     rebinding_protection: bool = setting(
         boolean(),
-        "Whether addresses in `private_networks` are removed from resolved answers, so that names "
-        "on the Internet can't lead to internal hosts.",
+        "Remove addresses in `private_networks` from resolved answers, so that names on the "
+        "Internet can't lead to internal hosts.",
         False,
         is_live=True,
     )
@@ -204,8 +204,8 @@ class PolicySection:
     )
     dns64: Networks = setting(
         list_of(dns64_prefix()),
-        "The prefixes for the IPv6 addresses that are given to names with only IPv4 addresses (RFC "
-        "6147), in the cluster's zones too. Only clients in `access.recursion` get them.",
+        "Names with only IPv4 addresses get IPv6 addresses in these prefixes (RFC 6147), in the "
+        "cluster's zones too. Only clients in `access.recursion` get them.",
         [],
         is_live=True,
     )
@@ -223,7 +223,7 @@ class PolicySection:
     )
     block_lists_refresh_s: int = setting(
         whole(60, 7 * 86_400, "seconds"),
-        "How often to load the lists again.",
+        "The time between two downloads of each list.",
         86_400,
         is_live=True,
     )
@@ -265,15 +265,16 @@ class PolicySection:
     )
     services_url: str | None = setting(
         optional(services_source()),
-        "The definitions of services; null: AdGuard's, loaded only while a service is blocked.",
+        "The URL of the list of services that can be blocked. The default is AdGuard's, loaded "
+        "only while a service is blocked.",
         None,
         is_live=True,
         since=9,
     )
     blocking_mode: str = setting(
         choice("nxdomain", "nodata", "null", "refused", "address"),
-        "The answer for a blocked name. `null` is 0.0.0.0 or ::, and `address` stands for "
-        "`blocking_addresses`. It does not apply to `zones`.",
+        "The answer for a blocked name: `null` gives 0.0.0.0 or ::, and `address` gives "
+        "`blocking_addresses`. It does not apply to `recursion.policy.zones`.",
         "nxdomain",
         is_live=True,
         since=9,
@@ -295,14 +296,14 @@ class PolicySection:
     )
     pause_keeps_own_rules: bool = setting(
         boolean(),
-        "Whether the pause leaves the rules of views and devices in force.",
+        "Keep the rules of views and devices in force while blocking is paused.",
         False,
         is_live=True,
         since=LAYERS_SINCE,
     )
     filter_aaaa: bool = setting(
         boolean(),
-        "Whether AAAA records are removed from all resolved answers.",
+        "Remove AAAA records from all resolved answers, so that clients use IPv4.",
         False,
         is_live=True,
         since=LAYERS_SINCE,
@@ -316,37 +317,37 @@ class PolicySection:
     )
     safe_search: bool = setting(
         boolean(),
-        "Whether search engines and YouTube are made to hide adult content.",
+        "Make search engines and YouTube hide adult content.",
         False,
         is_live=True,
         since=6,
     )
     safe_search_youtube: bool = setting(
         boolean(),
-        "Whether safe search includes YouTube's restricted mode.",
+        "With safe search, also turn on YouTube's restricted mode.",
         True,
         is_live=True,
         since=9,
     )
     canary_domains: bool = setting(
         boolean(),
-        "Whether clients for which names are blocked are told not to bypass the resolver with "
-        "Firefox's DNS over HTTPS or with iCloud Private Relay.",
+        "Tell clients with blocking not to bypass the resolver through Firefox's DNS over HTTPS "
+        "or iCloud Private Relay.",
         True,
         is_live=True,
         since=6,
     )
     time_zone: str | None = setting(
         optional(time_zone()),
-        "The time zone of all schedules; null: UTC.",
+        "Schedules follow this time zone, such as `Europe/Oslo`. The default is UTC.",
         None,
         is_live=True,
         since=6,
     )
     rewrite_signed: bool = setting(
         boolean(),
-        "Whether block lists and policy zones also hold for signed answers when the client asks "
-        "for signatures (DO). With false, any client can reach blocked names in signed zones.",
+        "Apply block lists and policy zones even if a client asks for signatures (DO). Otherwise "
+        "any client can reach blocked names in signed zones.",
         True,
         is_live=True,
     )

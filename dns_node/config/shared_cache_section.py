@@ -45,7 +45,7 @@ class SharedCacheSection:
     )  # fmt: skip
     username: str | None = setting(
         optional(text("a user name")),
-        "The user at Redis; null: the default one.",
+        "The Redis user, if not the default one.",
         None,
         is_live=True,
     )
@@ -56,7 +56,10 @@ class SharedCacheSection:
         is_live=True,
     )
     sentinel_password_file: str | None = setting(
-        optional(file_path("a file")), "The same for the Sentinels.", None, is_live=True
+        optional(file_path("a file")),
+        "The file with the password for the Sentinels.",
+        None,
+        is_live=True,
     )
     tls: bool = setting(
         boolean(),
@@ -66,7 +69,7 @@ class SharedCacheSection:
     )
     ca_file: str | None = setting(
         optional(file_path("a PEM file")),
-        "The certificates that may sign those of the servers; null: those of the system.",
+        "The authorities that may sign the servers' certificates, if not the system's.",
         None,
         is_live=True,
     )

@@ -69,15 +69,14 @@ class Access:
 
     query: Networks = setting(
         list_of(_client()),
-        "Clients that get answers; others get REFUSED.",
+        "Only these addresses and networks get answers. Others get REFUSED.",
         ["any"],
         is_live=True,
     )
     recursion: Networks = setting(
         list_of(_client()),
-        "Clients for which names outside the cluster's zones are resolved. All others get a "
-        "referral or REFUSED. If `127.0.0.1` is among them, so are the addresses in `query_loc`: "
-        "they are those of the machine itself.",
+        "These clients may look up names outside the cluster's zones. Others get a referral or "
+        "REFUSED. `127.0.0.1` includes the node's own addresses in `query_loc`.",
         ["127.0.0.0/8", "::1"],
         is_live=True,
     )
@@ -112,7 +111,7 @@ class Access:
     )
     kv: Networks | None = setting(
         optional(list_of(client_network())),
-        "Clients that may use the key-value protocol; null: only loopback.",
+        "Networks that may use the key-value protocol. By default, only loopback may.",
         None,
         is_live=True,
     )
@@ -141,31 +140,31 @@ class Logging:
     )
     keep_queries: bool = setting(
         boolean(),
-        "Keep the cluster's query log: each node stores the queries that it answers in its data "
-        "directory. false: each node deletes those that it has.",
+        "Each node stores the queries that it answers in its data directory. Turning this off "
+        "deletes them.",
         False,
         is_live=True,
         since=7,
     )
     query_log_days: int = setting(
         whole(1, 365, "days"),
-        "How long the cluster's query log keeps a query.",
+        "Older queries are deleted from the cluster's query log.",
         7,
         is_live=True,
         since=7,
     )
     query_log: str | None = setting(
         optional(file_path("a file", is_per_node=True)),
-        "The file for a log of all queries, one JSON object per line; null: no log. It never "
-        "delays answers: queries that can't be written in time are left out and counted.",
+        "A file to log all queries to, one JSON object per line. It never delays answers: queries "
+        "that can't be written in time are left out and counted.",
         None,
         is_live=True,
     )
     query_log_mib: int = setting(
         whole(0, 1_048_576, "MiB"),
-        "Disk space on each node for the cluster's query log. The file `query_log` and its "
-        "predecessors, FILE.1 to FILE.4, may take as much; it rotates when it reaches a fifth of "
-        "this. 0: no limit and no rotation, for use with logrotate.",
+        "Disk space on each node for the cluster's query log. The file `query_log` with FILE.1 to "
+        "FILE.4 may take as much, and rotates at a fifth of it. 0 means no limit and no rotation, "
+        "as logrotate needs.",
         1024,
         is_live=True,
         since=7,
@@ -194,14 +193,13 @@ class Logging:
     )
     top_lists: bool = setting(
         boolean(),
-        "Keep the most frequent clients and names for 30 days. false: the statistics keep no "
-        "clients or names, and each node deletes those that it has.",
+        "Keep the most frequent clients and names for 30 days. Turning this off deletes them.",
         True,
         is_live=True,
     )
     dnstap: str | None = setting(
         optional(file_path("a UNIX socket")),
-        "The UNIX socket of a dnstap collector (Frame Streams); null: none.",
+        "The UNIX socket of a dnstap collector (Frame Streams).",
         None,
         is_live=True,
     )
@@ -227,13 +225,13 @@ class Identity:
 
     version: str | None = setting(
         optional(text()),
-        "The answer to `version.bind` CHAOS TXT; null: REFUSED.",
+        "The answer to a CHAOS TXT query for `version.bind`.",
         "dns-node",
         is_live=True,
     )
     server_id: str | None = setting(
         optional(_server_id()),
-        "The answer to `id.server` CHAOS TXT and NSID (RFC 5001); null: REFUSED and no NSID.",
+        "The answer to a CHAOS TXT query for `id.server`, and the NSID (RFC 5001).",
         "{id}",
         is_live=True,
     )

@@ -207,6 +207,8 @@ class Run:
             primary.is_down = False
         for zone in ZONES:  # A manual rollover rightly waits for the operator, with an alarm.
             site.say(site.nodes[0], f"DNSSEC {zone} automatic")
+        if "zone files" in rules.find_alarms(site):  # So does a file whose change was undone.
+            site.say(0, f"LOAD {FOLDER / 'followed.zone'}")
         if rules.find_alarms(site):
             world().clock.sleep(60)
         if rules.find_alarms(site):

@@ -23,6 +23,7 @@ from dns_node.features.references.feature import FEATURE as REFERENCES
 from dns_node.features.resolver.feature import FEATURE as RESOLVER
 from dns_node.features.reverse.feature import FEATURE as REVERSE
 from dns_node.features.serving.feature import FEATURE as SERVING
+from dns_node.features.settings import secondary_verb
 from dns_node.features.settings.feature import FEATURE as SETTINGS
 from dns_node.features.setup.feature import FEATURE as SETUP
 from dns_node.features.statistics.feature import FEATURE as STATISTICS
@@ -68,6 +69,7 @@ FEATURES: Final = (
     REFERENCES,  # After VIEWS, whose rewrites may create zones.
     ZONE_CHECKS,
     ZONE_FILES,
+    Feature("secondary_verb", (secondary_verb,)),  # HELP lists it after the other forms of ZONE.
     BACKENDS,
     DIRECTADMIN,
     IMPORTING,

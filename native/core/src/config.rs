@@ -65,11 +65,10 @@ impl Default for WorkerSettings {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct Access {
-    /// Clients that get answers; others get REFUSED.
+    /// Only these addresses and networks get answers. Others get REFUSED.
     pub query: Networks,
-    /// Clients for which names outside the cluster's zones are resolved. All others get a referral
-    /// or REFUSED. If `127.0.0.1` is among them, so are the addresses in `query_loc`: they are
-    /// those of the machine itself.
+    /// These clients may look up names outside the cluster's zones. Others get a referral or
+    /// REFUSED. `127.0.0.1` includes the node's own addresses in `query_loc`.
     pub recursion: Networks,
     /// This node's default for `access.recursion`. Unlike that key in a file, it yields to the
     /// cluster's setting. The container image lists the private networks here.
@@ -83,7 +82,7 @@ pub struct Access {
     /// That client's view applies, including its private zones. From others, these EDNS options are
     /// ignored.
     pub routers: Networks,
-    /// Clients that may use the key-value protocol; null: only loopback.
+    /// Networks that may use the key-value protocol. By default, only loopback may.
     pub kv: Option<Networks>,
 }
 
@@ -105,26 +104,25 @@ impl Default for Access {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct ResourceLimits {
-    /// TCP connections that a node has open at once. At the limit, a new one replaces the one that
-    /// has been idle longest in the network with the most connections.
+    /// How many TCP connections a node keeps open. At the limit, a new one replaces the longest
+    /// idle one of the network with the most connections.
     pub tcp_connections: u32,
-    /// TCP connections from one IPv4 address or IPv6 /64 at once. At the limit, a new one replaces
-    /// the one that has been idle longest.
+    /// How many TCP connections one IPv4 address or IPv6 /64 may have. At the limit, a new one
+    /// replaces the longest idle one.
     pub tcp_connections_per_address: u32,
     /// A TCP connection without a query for this long is closed.
     pub tcp_idle_s: u32,
-    /// A node with less free disk space than this accepts no changes and lets another node lead. If
-    /// a tenth of the file system is less than this, the tenth applies. 0: no limit.
+    /// A node with less free disk space accepts no changes and lets another node lead. The reserve
+    /// is at most a tenth of the file system. 0 means none.
     pub disk_reserve_mib: u32,
-    /// A change needs `force` if it removes at least 100 records and more than this percentage of a
-    /// zone, or at least 3 zones and more than this percentage of all zones. 100: `force` is never
-    /// needed.
+    /// A change needs confirmation (`force`) if it removes more than this share of a zone (at least
+    /// 100 records) or of all zones (at least 3). 100 turns this off.
     pub mass_delete_percent: u32,
-    /// Records in one zone file, including generated and included ones. A larger file is refused.
+    /// A zone file with more records is refused. Generated and included records count.
     pub zone_file_records: u32,
-    /// Size of one zone file, including the files that it includes. A larger file is refused.
+    /// A larger zone file is refused. Included files count.
     pub zone_file_mib: u32,
-    /// Processor time for reading one zone file. A file that takes longer is refused.
+    /// A zone file that takes more processor time to read is refused.
     pub zone_file_s: u32,
 }
 
@@ -147,27 +145,27 @@ impl Default for ResourceLimits {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct RateLimit {
-    /// Whether answers are limited. `log` limits nothing, but logs and counts the answers that
-    /// would have been limited.
+    /// Limit UDP answers, so that attackers can't use the node to flood others. `log` only logs and
+    /// counts what would be limited.
     pub mode: String,
-    /// Identical answers per second to one netblock; 0: no limit. Answers about nonexistent names,
-    /// wildcard matches and delegated names are counted per zone, not per name.
+    /// Identical answers per second to one netblock; 0 means no limit. Nonexistent names, wildcard
+    /// matches and delegated names are counted per zone.
     pub answers_per_s: u32,
-    /// Errors (REFUSED, FORMERR, SERVFAIL, …) per second to one netblock; 0: no limit.
+    /// Errors (REFUSED, FORMERR, SERVFAIL, …) per second to one netblock; 0 means no limit.
     pub errors_per_s: u32,
-    /// By how many octets per second the replies to one netblock may exceed its queries in total;
-    /// 0: no limit. Each reply above the limit is replaced by a short one (see `slip`).
+    /// By how many octets per second the replies to one netblock may exceed its queries; 0 means no
+    /// limit. Further replies are replaced by short ones (see `slip`).
     pub octets_per_s: u32,
-    /// One in this many answers above `answers_per_s` is replaced by a short one (BADCOOKIE for
-    /// clients with cookies, otherwise TC), so that real clients can retry; the others are dropped.
-    /// 0: all are dropped. Errors above `errors_per_s` are always dropped. Above `octets_per_s`,
-    /// clients without cookies get TC for every reply, unless this is 0.
+    /// One in this many answers above `answers_per_s` gets a short reply (TC, or BADCOOKIE with
+    /// cookies), so that real clients can retry. The rest are dropped, as are errors above
+    /// `errors_per_s`. Above `octets_per_s`, clients without cookies always get TC. 0 drops these
+    /// replies too.
     pub slip: u32,
-    /// The size of a netblock of IPv4 clients.
+    /// IPv4 clients that share this many bits form one netblock.
     pub ipv4_prefix: u32,
-    /// The size of a netblock of IPv6 clients.
+    /// IPv6 clients that share this many bits form one netblock.
     pub ipv6_prefix: u32,
-    /// Networks without limits. TCP, and clients with a valid cookie, are never limited.
+    /// These networks are never limited. Nor are TCP and clients with a valid cookie.
     pub exempt: Networks,
 }
 
@@ -190,7 +188,7 @@ impl Default for RateLimit {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct Cookies {
-    /// Whether clients get DNS cookies.
+    /// DNS cookies let clients prove their address, and detect forged replies.
     pub enabled: bool,
     /// The age at which the cluster renews the secret for its cookies (RFC 7873 section 7.1).
     /// Clients notice nothing.
@@ -210,32 +208,32 @@ impl Default for Cookies {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct RecursionSection {
-    /// `recursive`: from the root servers down; `forwarding`: ask the best upstream; `parallel`:
-    /// ask several upstreams at once and take the first good answer.
+    /// `recursive` starts at the root servers, `forwarding` asks the best upstream, and `parallel`
+    /// asks several and takes the first good answer.
     pub mode: String,
-    /// Whether upstreams that are not URLs are queried over TLS (RFC 7858), on port 853 unless
-    /// another port is given. Those with a name after `#`, or with port 853, always are.
+    /// Use TLS (RFC 7858) for upstreams that are not URLs, by default on port 853. Those with a
+    /// name after `#`, or with port 853, always use it.
     pub upstream_tls: bool,
-    /// How many upstreams `parallel` asks at once.
+    /// How many upstreams the mode `parallel` asks at once.
     pub parallel_upstreams: u32,
-    /// Whether questions are resolved from the root when no upstream answers within 1.5 seconds.
-    /// Those queries are sent in clear text, and bypass the filter of an upstream.
+    /// Resolve from the root when no upstream answers within 1.5 seconds. These queries are not
+    /// encrypted, and bypass an upstream's filter.
     pub fallback: bool,
-    /// Whether servers are queried over IPv4.
+    /// Query other servers over IPv4.
     pub ipv4: bool,
-    /// Whether servers are queried over IPv6.
+    /// Query other servers over IPv6.
     pub ipv6: bool,
-    /// Whether servers are told only as much of a name as they need (RFC 9156).
+    /// Tell each server only as much of a name as it needs (RFC 9156).
     pub qname_minimisation: bool,
-    /// Whether queried names get random upper and lower case, which the reply must repeat. This
-    /// makes forged replies harder.
+    /// Send names in random upper and lower case, which the reply must repeat. This makes forgery
+    /// harder.
     pub mixed_case: bool,
-    /// Whether servers are sent cookies (RFC 7873).
+    /// Send DNS cookies (RFC 7873), which make forged replies harder.
     pub cookies: bool,
-    /// Whether answers are validated (DNSSEC).
+    /// Check DNSSEC signatures, and reject forged answers.
     pub validation: bool,
-    /// Whether validated NSEC and NSEC3 records in the cache are used to answer other questions
-    /// that they cover, without asking a server (RFC 8198).
+    /// Use validated NSEC and NSEC3 records in the cache to answer other questions that they cover
+    /// (RFC 8198).
     pub aggressive_nsec: bool,
     /// How much the questions of clients may cost.
     pub limits: QuestionLimitsSection,
@@ -277,23 +275,23 @@ pub struct QuestionLimitsSection {
     pub questions: u32,
     /// Questions from one client that the node resolves at once, over all workers.
     pub questions_per_client: u32,
-    /// The same for a client that has proved its address, by using TCP or a valid cookie.
+    /// Questions resolved at once for a client that has proved its address with TCP or a cookie.
     pub questions_per_known_client: u32,
     /// Questions about one name and type that the node resolves at once, over all workers.
     pub questions_per_name: u32,
-    /// Negative answers (the name or type does not exist) and failures that one client may cause
-    /// per second in one zone. Above the limit, the client gets only cached answers for that zone.
-    /// Raise it for a mail server that queries block lists.
+    /// Negative answers and failures that one client may cause per second in one zone. Above that,
+    /// it gets only cached answers for the zone. Raise it for a mail server that queries block
+    /// lists.
     pub negative_answers_per_s: u32,
-    /// An answer over UDP that takes longer than this is cached but not sent, since the client has
-    /// retried or asked elsewhere by then.
+    /// A slower answer over UDP is cached but not sent, since the client has retried or asked
+    /// elsewhere by then.
     pub discard_ms: u32,
-    /// Queries to servers for one question.
+    /// How many queries the resolver may send for one question.
     pub queries: u32,
-    /// Additional queries for each alias (CNAME) that a question follows; null: 6, or 0 if
-    /// `queries` differs from its default.
+    /// Additional queries for each alias (CNAME) that a question follows. The default is 6, or 0 if
+    /// you have changed `queries`.
     pub queries_per_alias: Option<u32>,
-    /// Total size of all replies to the queries for one question.
+    /// How much data the resolver may receive for one question.
     pub received_kib: u32,
     /// How long resolving one question may take.
     pub time_ms: u32,
@@ -326,22 +324,22 @@ pub struct Cache {
     pub rrsets_mib: u32,
     /// Shorter TTLs are raised to this value.
     pub ttl_min_s: u32,
-    /// TTLs are capped at this value.
+    /// Longer TTLs are lowered to this value.
     pub ttl_max_s: u32,
-    /// How long negative answers are cached at most (RFC 2308).
+    /// The longest time to cache that a name or type does not exist (RFC 2308).
     pub negative_ttl_max_s: u32,
-    /// How long failures are cached (RFC 9520).
+    /// How long the resolver waits before it retries a failed question (RFC 9520).
     pub failure_ttl_s: u32,
-    /// How long expired answers may still be served when no server can be reached (RFC 8767); 0:
-    /// never.
+    /// How long expired answers may be served while no server can be reached (RFC 8767). 0 turns
+    /// this off.
     pub stale_max_s: u32,
-    /// Whether answers in use are refreshed before they expire.
+    /// Refresh answers in use before they expire, so that clients don't wait.
     pub prefetch: bool,
-    /// How often an answer must have been used since it was cached to be refreshed.
+    /// A cached answer is refreshed only after this many uses.
     pub prefetch_uses: u32,
-    /// An answer is refreshed when it is used while at most this part of its TTL is left.
+    /// An answer is refreshed if it is used with at most this share of its TTL left.
     pub prefetch_percent: u32,
-    /// Whether a node that stops saves its cache in the data directory for the next start.
+    /// Save the cache in the data directory when the node stops, for the next start.
     pub persistent: bool,
 }
 
@@ -371,15 +369,15 @@ pub struct SharedCacheSection {
     pub kind: String,
     /// The name under which the Sentinels watch Redis.
     pub service: String,
-    /// The user at Redis; null: the default one.
+    /// The Redis user, if not the default one.
     pub username: Option<String>,
     /// The file whose first line is the password for Redis. It is read at each connection.
     pub password_file: Option<String>,
-    /// The same for the Sentinels.
+    /// The file with the password for the Sentinels.
     pub sentinel_password_file: Option<String>,
     /// Whether to connect with TLS and check the certificates, those of Sentinels too.
     pub tls: bool,
-    /// The certificates that may sign those of the servers; null: those of the system.
+    /// The authorities that may sign the servers' certificates, if not the system's.
     pub ca_file: Option<String>,
     /// How long a query waits for the shared cache at most, before other servers are asked.
     pub wait_ms: u32,
@@ -404,43 +402,44 @@ impl Default for SharedCacheSection {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct PolicySection {
-    /// Whether special-use names (localhost, test, onion, …) and the locally served zones
-    /// (10.in-addr.arpa, home.arpa, …) are answered by the node itself (RFC 6303, RFC 6761).
+    /// The node itself answers for special-use names (localhost, test, onion, …) and locally served
+    /// zones (10.in-addr.arpa, home.arpa, …). See RFC 6303 and RFC 6761.
     pub special_names: bool,
-    /// Whether the addresses of names without a dot are looked up on the Internet. false: such a
-    /// name gets NXDOMAIN, unless a zone, a local name or a route answers for it.
+    /// Look up the addresses of names without a dot on the Internet. Otherwise they get NXDOMAIN,
+    /// unless a zone, local name or route answers.
     pub resolve_short_names: bool,
-    /// Whether addresses in `private_networks` are removed from resolved answers, so that names on
-    /// the Internet can't lead to internal hosts.
+    /// Remove addresses in `private_networks` from resolved answers, so that names on the Internet
+    /// can't lead to internal hosts.
     pub rebinding_protection: bool,
-    /// The prefixes for the IPv6 addresses that are given to names with only IPv4 addresses (RFC
-    /// 6147), in the cluster's zones too. Only clients in `access.recursion` get them.
+    /// Names with only IPv4 addresses get IPv6 addresses in these prefixes (RFC 6147), in the
+    /// cluster's zones too. Only clients in `access.recursion` get them.
     pub dns64: Networks,
-    /// How often to load the lists again.
+    /// The time between two downloads of each list.
     pub block_lists_refresh_s: u32,
-    /// The definitions of services; null: AdGuard's, loaded only while a service is blocked.
+    /// The URL of the list of services that can be blocked. The default is AdGuard's, loaded only
+    /// while a service is blocked.
     pub services_url: Option<String>,
-    /// The answer for a blocked name. `null` is 0.0.0.0 or ::, and `address` stands for
-    /// `blocking_addresses`. It does not apply to `zones`.
+    /// The answer for a blocked name: `null` gives 0.0.0.0 or ::, and `address` gives
+    /// `blocking_addresses`. It does not apply to `recursion.policy.zones`.
     pub blocking_mode: String,
     /// Until this time, block lists and `blocked_names` block nothing, in any view. Schedules, safe
     /// search and `zones` stay in force.
     pub paused_until: Option<String>,
-    /// Whether the pause leaves the rules of views and devices in force.
+    /// Keep the rules of views and devices in force while blocking is paused.
     pub pause_keeps_own_rules: bool,
-    /// Whether AAAA records are removed from all resolved answers.
+    /// Remove AAAA records from all resolved answers, so that clients use IPv4.
     pub filter_aaaa: bool,
-    /// Whether search engines and YouTube are made to hide adult content.
+    /// Make search engines and YouTube hide adult content.
     pub safe_search: bool,
-    /// Whether safe search includes YouTube's restricted mode.
+    /// With safe search, also turn on YouTube's restricted mode.
     pub safe_search_youtube: bool,
-    /// Whether clients for which names are blocked are told not to bypass the resolver with
-    /// Firefox's DNS over HTTPS or with iCloud Private Relay.
+    /// Tell clients with blocking not to bypass the resolver through Firefox's DNS over HTTPS or
+    /// iCloud Private Relay.
     pub canary_domains: bool,
-    /// The time zone of all schedules; null: UTC.
+    /// Schedules follow this time zone, such as `Europe/Oslo`. The default is UTC.
     pub time_zone: Option<String>,
-    /// Whether block lists and policy zones also hold for signed answers when the client asks for
-    /// signatures (DO). With false, any client can reach blocked names in signed zones.
+    /// Apply block lists and policy zones even if a client asks for signatures (DO). Otherwise any
+    /// client can reach blocked names in signed zones.
     pub rewrite_signed: bool,
 }
 
@@ -474,22 +473,21 @@ pub struct Logging {
     pub level: String,
     /// Human-readable lines, or one JSON object per line.
     pub format: String,
-    /// Keep the cluster's query log: each node stores the queries that it answers in its data
-    /// directory. false: each node deletes those that it has.
+    /// Each node stores the queries that it answers in its data directory. Turning this off deletes
+    /// them.
     pub keep_queries: bool,
-    /// How long the cluster's query log keeps a query.
+    /// Older queries are deleted from the cluster's query log.
     pub query_log_days: u32,
-    /// The file for a log of all queries, one JSON object per line; null: no log. It never delays
-    /// answers: queries that can't be written in time are left out and counted.
+    /// A file to log all queries to, one JSON object per line. It never delays answers: queries
+    /// that can't be written in time are left out and counted.
     pub query_log: Option<String>,
-    /// Disk space on each node for the cluster's query log. The file `query_log` and its
-    /// predecessors, FILE.1 to FILE.4, may take as much; it rotates when it reaches a fifth of
-    /// this. 0: no limit and no rotation, for use with logrotate.
+    /// Disk space on each node for the cluster's query log. The file `query_log` with FILE.1 to
+    /// FILE.4 may take as much, and rotates at a fifth of it. 0 means no limit and no rotation, as
+    /// logrotate needs.
     pub query_log_mib: u32,
-    /// Keep the most frequent clients and names for 30 days. false: the statistics keep no clients
-    /// or names, and each node deletes those that it has.
+    /// Keep the most frequent clients and names for 30 days. Turning this off deletes them.
     pub top_lists: bool,
-    /// The UNIX socket of a dnstap collector (Frame Streams); null: none.
+    /// The UNIX socket of a dnstap collector (Frame Streams).
     pub dnstap: Option<String>,
 }
 
@@ -512,13 +510,13 @@ impl Default for Logging {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct EncryptedDns {
-    /// The certificate, followed by those of its issuers. It is read again when it changes. null:
-    /// the one in `http.certificate`, else the one from `acme`, else the node's own.
+    /// The certificate, followed by those of its issuers. It is read again when it changes. The
+    /// default is `http.certificate`, else the one from `acme`, else the node's own.
     pub certificate: Option<String>,
-    /// The private key of the certificate; null: it is in the same file.
+    /// The certificate's private key, if it is not in the same file.
     pub key: Option<String>,
-    /// The name of the resolver, as in its certificate. Clients that may use the resolver find its
-    /// encrypted addresses by it (RFC 9462). null: they are not told.
+    /// The resolver's name in its certificate. If it is set, the resolver's clients can discover
+    /// its encrypted addresses (RFC 9462).
     pub name: Option<String>,
 }
 
@@ -536,9 +534,9 @@ impl Default for EncryptedDns {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct Identity {
-    /// The answer to `version.bind` CHAOS TXT; null: REFUSED.
+    /// The answer to a CHAOS TXT query for `version.bind`.
     pub version: Option<String>,
-    /// The answer to `id.server` CHAOS TXT and NSID (RFC 5001); null: REFUSED and no NSID.
+    /// The answer to a CHAOS TXT query for `id.server`, and the NSID (RFC 5001).
     pub server_id: Option<String>,
 }
 
