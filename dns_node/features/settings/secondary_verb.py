@@ -30,6 +30,6 @@ def add_secondary(
     own_catalog: bool = False,
 ) -> Invocation:
     options = {"key": key, "catalog": catalog, "own_catalog": own_catalog}
-    item = {"zone": zone, "primaries": list(primary)}
+    item: dict[str, object] = {"zone": zone, "primaries": list(primary)}
     item |= {name: value for name, value in options.items() if value}
     return add_items(SECONDARIES, json.dumps(item))

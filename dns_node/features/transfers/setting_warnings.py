@@ -13,7 +13,6 @@ from dns_node.service.reports.consequences import ITEMS_NAMED, Consequence
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name
-from dns_node.wire.rrset import WireName
 
 
 @warning(Occasion.SETTINGS_CHANGED)
@@ -42,7 +41,7 @@ def warn_of_existing_zones(change: AcceptedChange) -> Iterator[Message]:
         if diff.key != SECONDARIES:
             continue
         added = _transferred_zones(diff.after) - _transferred_zones(diff.before)
-        headers = ((apex, change.snapshot.zone(apex)) for apex in added)
+        headers = ((apex, change.snapshot.zone(apex)) for apex in map(parse_name, added))
         existing = (apex for apex, header in headers if header and not is_secondary(header))
         for apex in sorted(existing)[:ITEMS_NAMED]:
             yield Message.warning(
@@ -60,9 +59,8 @@ def preview_warnings(change: AcceptedChange) -> Iterator[Consequence]:
     yield from warn_of_existing_zones(change)
 
 
-def _transferred_zones(stored: str | None) -> set[WireName]:
-    entries = read_shared(SECONDARIES, stored)
-    return {parse_name(each.zone) for each in entries if not each.own_catalog}
+def _transferred_zones(stored: str | None) -> set[str]:
+    return {each.zone for each in read_shared(SECONDARIES, stored) if not each.own_catalog}
 
 
 def _keys_in(setting: str, stored: str | None) -> set[str]:
