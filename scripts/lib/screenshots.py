@@ -6,6 +6,7 @@ the window and errors of the page are reported, and make the command fail.
 """
 
 import argparse
+import socket
 import sys
 from base64 import b64decode
 from pathlib import Path
@@ -24,13 +25,22 @@ SCREENS = {
     "activity": "activity", "queries": "activity/queries", "query": "activity/queries",
     "resolver": "resolver", "cluster": "cluster", "access": "access", "new-account": "access",
     "blocking": "blocking", "device": "blocking?device=Tablet",
+    "add-site": "blocking", "add-list": "blocking", "list-file": "blocking", "record-menu": ZONE,
+    "add-route": "resolver", "add-local-name": "resolver", "add-secondary": "cluster",
+    "new-view": "views",
     "new-node": "cluster", "import": "zones", "pending": ZONE, "settings": "settings", "login": "",
 }  # fmt: skip
-DEVICE_RULES = (
+ENTRIES = (
     "DEVICE add Tablet 192.0.2.20",
     "BLOCKING schedule add 21:00-07:00 sun-thu all device=Tablet",
     "BLOCK add games.example",
     "ALLOW add school.example device=Tablet",
+    "ALLOW add shop.example",
+    "LOCAL add nas.lan 192.0.2.9",
+    "LOCAL add printer.lan 192.0.2.10",
+    "ROUTE add corp.example {server}",
+    "ROUTE add lab.example {server}",
+    "SETTINGS transfers.notify add {server}",
 )
 LOOKS: dict[str, dict[str, Any]] = {
     "1280": {"viewport": {"width": 1280, "height": 800}},
@@ -58,7 +68,7 @@ HEIGHT_MAX_PX = 2400
 def prepare(page: Any, screen: str) -> None:
     """Open what *screen* shows in front of its address.  Nothing is published."""
     match screen:
-        case "new-zone" | "new-account" | "new-node":
+        case "new-zone" | "new-account" | "new-node" | "new-view":
             page.locator(".screen > header > .main").click()
         case "search":
             page.keyboard.press("/")
@@ -83,7 +93,14 @@ def prepare(page: Any, screen: str) -> None:
             page.locator(".record-row", has_text="192.0.2.45").click()
             page.get_by_label("IPv4 address").fill("192.0.2.46")
         case "soa":
-            page.get_by_role("button", name="Edit @ SOA").click()
+            page.locator(".record-row .type", has_text="SOA").click()
+        case "record-menu":
+            page.get_by_role("button", name="Actions for @ MX").click()
+        case "add-site" | "add-list" | "add-route" | "add-local-name" | "add-secondary":
+            page.get_by_role("button", name=screen.replace("-", " ")).click()
+        case "list-file":
+            prepare(page, "add-list")
+            page.get_by_role("radio", name="File").check()
         case "adding":
             page.get_by_placeholder("New name").focus()
             page.keyboard.type("typo\n192.0.2.300\nbücher\n192.0.2.47\n")
@@ -153,14 +170,18 @@ def take_with(data: str, folder: Path, looks: list[str], screens: list[str]) -> 
     needing_data = {"query", "replace", "device", *in_zones}
     there = [each for each in screens if zones or each not in needing_data]
     cluster = PageCluster(zones, records, has_past=data == "much")
+    silent = socket.socket(type=socket.SOCK_DGRAM)
     try:
+        silent.bind(("127.0.0.1", 0))
+        server = f"127.0.0.1:{silent.getsockname()[1]}"
         if zones:
             cluster.sign(SIGNED)
-            cluster.run(*DEVICE_RULES)
+            cluster.run(*(line.format(server=server) for line in ENTRIES))
         if data == "much":
             cluster.add_views_and_pool()
         return [f"{data}/{flaw}" for flaw in take(cluster.link(), folder / data, looks, there)]
     finally:
+        silent.close()
         cluster.stop()
 
 

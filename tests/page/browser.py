@@ -87,6 +87,22 @@ class Person:
             what = buttons.or_(self.page.get_by_role("link", name=what, exact=True)).first
         what.click()
 
+    def choose(self, action: str, row: Any) -> None:
+        """Choose an action from the menu of a row, which is a locator or the row's label."""
+        if isinstance(row, str):
+            self.click(f"Actions for {row}")
+        else:
+            self.click(row.get_by_role("button", name="Actions for"))
+        self.click(self.page.get_by_role("menuitem", name=action, exact=True))
+
+    def upload_list(self, name: str, text: bytes) -> None:
+        """Add a block list from a file."""
+        self.click("Add list")
+        self.click(self.page.get_by_role("radio", name="File"))
+        file = {"name": name, "mimeType": "text/plain", "buffer": text}
+        self.page.get_by_label("Choose a file").set_input_files(file)
+        self.click("Save")
+
     def answer(self, *, is_meant: bool = True) -> str:
         """Answer the question that the page asks; return its text."""
         answers = self.page.locator("dialog:has(.answers)")
@@ -102,7 +118,7 @@ class Person:
 
     def edit(self, name: str, rrtype: str = "A") -> Any:
         """Open the editor of a row, and return it."""
-        self.click(self.row(name, rrtype).get_by_role("button", name="Edit"))
+        self.click(self.row(name, rrtype).locator(".name"))
         editor = self.page.locator(".editor")
         editor.locator(":focus").wait_for()
         return editor

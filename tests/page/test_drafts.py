@@ -283,7 +283,7 @@ def test_an_unsaved_setting_survives_another_screen_and_a_reload(tab: Tab) -> No
 def test_the_device_dialog_keeps_a_colleagues_change(tab: Tab) -> None:
     tab.api("PUT", "/v1/devices/tv", {"addresses": ["192.0.2.1"]})
     tab.person.open("views")
-    tab.person.click("Edit tv")
+    tab.person.choose("Edit", "tv")
     tab.api("PUT", "/v1/devices/tv", {"addresses": ["192.0.2.2"]})
     tab.page.locator("[name=addresses]").fill("192.0.2.3")
     tab.person.click("Save")

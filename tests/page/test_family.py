@@ -86,12 +86,14 @@ def submit(person: Person, button: str, fields: dict[str, str]) -> None:
 
 
 def row(person: Person, text: str) -> Any:
-    title = person.page.locator("> :first-child", has_text=text)
-    return person.page.locator(".entry-list > li", has=title)
+    title = person.page.locator(".rule-title, td > b", has_text=text)
+    return person.page.locator(".entry-table tr, .entry-list > li", has=title)
 
 
-def enter(person: Person, site: str, button: str) -> None:
+def enter(person: Person, site: str, button: str, seconds: str = "0") -> None:
+    person.click("Add site")
     person.page.get_by_placeholder("shop.example").fill(f"{site}.example.net")
+    person.page.get_by_label("How long").select_option(seconds)
     person.click(button)
     row(person, f"{site}.example.net").first.wait_for()
 
@@ -106,7 +108,7 @@ def open_rules(person: Person, device: str = "") -> None:
 
 
 def undo_latest(person: Person, entry: Any) -> None:
-    person.click(entry.get_by_role("link", name="History"))
+    person.choose("History", entry)
     person.click("Undo")
 
 
@@ -128,14 +130,13 @@ def test_a_familys_week(parent: Person, api: Ask) -> None:
     expect(parent, news=[PHONE, LAPTOP])
 
     # Monday: an earlier bedtime for the older child.
-    parent.click(row(parent, "bedtime").get_by_role("button", name="Edit"))
+    parent.choose("Edit", row(parent, "bedtime"))
     earlier = clock(-2)
     submit(parent, "Save", {"From": earlier})
     expect(parent, news=[LAPTOP])
 
     # Tuesday: homework after bedtime.
-    page.get_by_label("How long").select_option("3600")
-    enter(parent, "school", "Allow")
+    enter(parent, "school", "Allow", seconds="3600")
     expect(parent, school=[PHONE, LAPTOP], news=[LAPTOP])
     row(parent, "bedtime").get_by_text("school.example.net").wait_for()
 
@@ -162,7 +163,7 @@ def test_a_familys_week(parent: Person, api: Ask) -> None:
 
     # Friday: Monday's change is undone, and the later ones stay.
     open_rules(parent, "Teen's phone")
-    parent.click(row(parent, "bedtime").get_by_role("link", name="History"))
+    parent.choose("History", row(parent, "bedtime"))
     parent.click(page.locator(".revision", has_text=f"{earlier}-").get_by_text("Undo"))
     expect(parent, news=[PHONE, LAPTOP], clips=[PHONE, LAPTOP], ads=[])
     check_layout(parent)
@@ -185,7 +186,7 @@ def test_own_rules_are_lifted_only_by_choice(parent: Person) -> None:
     parent.click("Resume")
     enter(parent, "chat", "Allow")
     expect(parent, ads=[], chat=[PHONE, LAPTOP])
-    parent.click("Edit chat.example.net")
+    parent.choose("Edit", "chat.example.net")
     page.locator("dialog").get_by_label("Also lift").check()
     submit(parent, "Save", {})
     expect(parent, chat=CLIENTS)
@@ -209,12 +210,12 @@ def test_devices_share_a_view_and_one_is_exempted(parent: Person) -> None:
     assert not row(parent, "games").get_by_role("button").count()
     enter(parent, "quiz", "Block")
     page.locator("[data-label=Rules]").get_by_text("1", exact=True).wait_for()
-    parent.click("Allow here: Clips")
+    parent.choose("Allow here", "Clips")
     parent.click(page.get_by_role("switch"))
     expect(parent, clips=[PHONE], ads=[PHONE], quiz=[TABLET, LAPTOP], games=[LAPTOP])
     page.get_by_role("switch", checked=False).wait_for()
     check_layout(parent)
-    parent.click("Block again: Clips")
+    parent.choose("Block again", "Clips")
     parent.click(page.get_by_role("switch"))
     expect(parent, clips=[], ads=[])
 
@@ -225,7 +226,7 @@ def test_the_list_shows_the_bedtime_of_a_devices_network(parent: Person) -> None
     run(parent, f"BLOCKING schedule add {clock(-1)}-{end} all view=young")
     run(parent, "BLOCK add chat.example.net device=Tablet")
     parent.open("blocking")
-    parent.page.locator(".family li", has_text="Tablet").get_by_text(end).wait_for()
+    parent.page.locator(".family tr", has_text="Tablet").get_by_text(end).wait_for()
 
 
 def test_a_view_for_one_device_is_edited_on_its_page(parent: Person, api: Ask) -> None:
@@ -244,11 +245,11 @@ def test_a_view_for_one_device_is_edited_on_its_page(parent: Person, api: Ask) -
     open_rules(parent, "Tablet")
     parent.click("End extra time for Tablet")
     expect(parent, news=[PHONE, LAPTOP])
-    parent.click(row(parent, "bedtime").get_by_role("button", name="Edit"))
+    parent.choose("Edit", row(parent, "bedtime"))
     submit(parent, "Save", {"From": clock(1)})
-    parent.click("Edit games.example.net")
+    parent.choose("Edit", "games.example.net")
     submit(parent, "Save", {"Name": "quiz.example.net"})
-    parent.click("Unblock Chat")
+    parent.choose("Unblock", "Chat")
     expect(parent, news=CLIENTS, games=CLIENTS, chat=CLIENTS, quiz=[PHONE, LAPTOP])
     assert not api("GET", "/v1/blocking")["devices"]
 
@@ -259,7 +260,7 @@ def test_a_name_in_a_long_list_is_found_edited_and_restored(parent: Person, api:
     open_rules(parent)
     assert not row(parent, "site0.").count()
     parent.click("Next")
-    parent.click("Edit site0.example.net")
+    parent.choose("Edit", "site0.example.net")
     page.locator("dialog [name=name]").fill("videos")
     parent.click("Save")
     page.locator("dialog").get_by_role("alert").wait_for()
@@ -278,7 +279,7 @@ def test_an_edit_keeps_the_end_of_a_temporary_entry(parent: Person, api: Ask) ->
     run(parent, "BLOCK add games.example.net for 2h")
     (before,) = api("GET", "/v1/blocking")["everybody"]["blocked_names"]
     open_rules(parent)
-    parent.click("Edit games.example.net")
+    parent.choose("Edit", "games.example.net")
     submit(parent, "Save", {"Name": "quiz.example.net"})
     (after,) = api("GET", "/v1/blocking")["everybody"]["blocked_names"]
     old_end, new_end = (datetime.datetime.fromisoformat(each["until"]) for each in (before, after))
@@ -293,14 +294,15 @@ def test_a_local_name_is_found_edited_and_restored(parent: Person, api: Ask) -> 
     parent.click(page.locator(".bar .search"))
     page.locator("dialog .big").fill("pc3.lan")
     page.keyboard.press("Enter")
-    parent.click(row(parent, "pc3.lan").get_by_role("button", name="Edit"))
+    parent.choose("Edit", row(parent, "pc3.lan"))
     submit(parent, "Save", {"Value": "10.0.1.3"})
     wait_answer(parent, "pc3.lan", "10.0.1.3")
     assert api("GET", "/v1/local-names?name=pc3.lan")["names"][0]["ttl_s"] == 77
+    parent.click("Add local name")
     page.get_by_placeholder("nas.lan").fill("pc4.lan")
     page.get_by_placeholder("192.168.1.9").fill("10.0.1.4")
     with page.expect_response(lambda reply: reply.request.method == "POST") as sent:
-        parent.click("Add local name")
+        submit(parent, "Save", {})
     [note] = sent.value.json()["messages"]
     assert note["severity"] == "note" and note["text"].removeprefix("note: ") in parent.wait_live()
     check_layout(parent)
@@ -339,6 +341,7 @@ def test_with_an_older_member_the_page_asks_for_nothing_new(parent: Person, api:
     ):
         parent.open(screen)
         page.wait_for_selector(marker)
+        parent.click("Add site")
         page.get_by_placeholder("shop.example").fill("news.example.net")
         with page.expect_response("**/v1/blocking/allow*") as sent:
             parent.click("Allow")

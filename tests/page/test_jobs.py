@@ -168,6 +168,15 @@ def test_nsec_records_are_shown_only_on_request(person, api):
     person.row("www", "NSEC").wait_for()
 
 
+def test_the_signers_keys_can_only_be_looked_at(person, api):
+    person.cluster.done(0, "ADD", "www.keyed.test", "300", "A", "192.0.2.1")
+    api("POST", "/v1/zones/keyed.test/dnssec?wait=all", {"order": "on"})
+    person.open("zones", "keyed.test.")
+    person.click("Actions for @ DNSKEY")
+    person.wait_focus("[role=menuitem]")
+    assert person.page.get_by_role("menuitem").all_inner_texts() == ["Show", "History"]
+
+
 def test_signing_afresh_is_confirmed(person, api):
     person.cluster.done(0, "ADD", "www.afresh.test", "300", "A", "192.0.2.1")
     api("POST", "/v1/zones/afresh.test/dnssec?wait=all", {"order": "on"})
@@ -314,7 +323,7 @@ def test_allow_and_forget_the_name_of_a_query(person, finish):
     person.page.get_by_text("Removed from the caches").wait_for()
     person.open("blocking")
     assert (
-        "Z" not in person.page.locator(".entry-list li", has_text="bad.example until").inner_text()
+        "Z" not in person.page.locator(".entry-table tr", has_text="bad.example until").inner_text()
     )
 
 

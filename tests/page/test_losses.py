@@ -206,8 +206,7 @@ def test_a_list_with_the_name_of_another_replaces_it_only_if_that_is_meant(
 ) -> None:
     def upload(*names: str) -> None:
         text = "".join(f"0.0.0.0 {name}\n" for name in names).encode()
-        file = {"name": "hosts.txt", "mimeType": "text/plain", "buffer": text}
-        person.page.get_by_label("Upload a list").set_input_files(file)
+        person.upload_list("hosts.txt", text)
 
     def blocked() -> bool:
         return bool(api("GET", "/v1/rrsets/one.example.hosts.rpz/CNAME"))

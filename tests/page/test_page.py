@@ -162,8 +162,7 @@ def test_a_deleted_zone_and_its_earlier_records_come_back(person: Person) -> Non
 
 def test_an_uploaded_list_reaches_the_resolver_of_every_node(person: Person) -> None:
     person.open("blocking")
-    file = {"name": "Ad hosts.txt", "mimeType": "text/plain", "buffer": b"0.0.0.0 ads.example\n"}
-    person.page.get_by_label("Upload a list").set_input_files(file)
+    person.upload_list("Ad hosts.txt", b"0.0.0.0 ads.example\n")
     person.page.get_by_role("cell", name="ad-hosts.rpz", exact=True).wait_for()
     for n in range(3):
         policy = functools.partial(person.cluster.say, n, "POLICY")

@@ -95,6 +95,8 @@ def test_a_record_with_a_typo_stays_until_it_is_corrected(zone: Zone) -> None:
     page.reload()
     value = page.locator(".refused [name=value]")
     assert value.input_value() == "192.0.2.300"
+    assert page.locator("[aria-invalid=true]").count() == 1
+    assert value.get_attribute("aria-invalid") == "true"
     assert not person.find_barriers()
     value.fill("192.0.2.2")
     value.press("Enter")
@@ -183,7 +185,7 @@ def test_a_record_below_a_hosted_child_zone_gets_a_warning(zone: Zone) -> None:
 
 def test_records_are_renamed_disabled_enabled_and_deleted(zone: Zone) -> None:
     page, person = zone.show(), zone.person
-    person.click("Rename www A")
+    person.choose("Rename", "www A")
     person.wait_focus("dialog input")
     page.keyboard.type("bücher\n")
     person.row("bücher", "A").wait_for()
@@ -191,10 +193,32 @@ def test_records_are_renamed_disabled_enabled_and_deleted(zone: Zone) -> None:
     assert zone.ask("www")[1] == [] and zone.ask("xn--bcher-kva") == (3600, ["192.0.2.1"])
     for action, answer in (("Disable", []), ("Enable", ["192.0.2.1"]), ("Delete", [])):
         page.reload()
-        person.click(f"{action} bücher A")
+        person.choose(action, "bücher A")
         person.publish()
         assert zone.ask("xn--bcher-kva")[1] == answer
     person.row("bücher", "A").wait_for(state="detached")
+
+
+def test_the_menu_of_a_row_works_by_keyboard(zone: Zone) -> None:
+    page, person = zone.show(), zone.person
+
+    def press(key: str, focused: str) -> None:
+        page.keyboard.press(key)
+        page.get_by_role("menuitem", name=focused).and_(page.locator(":focus")).wait_for()
+
+    button = page.get_by_role("button", name="Actions for www A")
+    button.focus()
+    for key, focused in (("Enter", "Edit"), ("ArrowDown", "Rename"), ("End", "Delete")):
+        press(key, focused)
+    press("ArrowDown", "Edit")
+    assert not person.find_barriers()
+    page.keyboard.press("Escape")
+    button.and_(page.locator(":focus[aria-expanded=false]")).wait_for()
+    press("Space", "Edit")
+    press("ArrowUp", "Delete")
+    page.keyboard.press("Enter")
+    person.publish()
+    assert zone.ask("www")[1] == []
 
 
 def test_the_soa_form_changes_one_field_although_the_serial_has_moved(zone: Zone) -> None:
@@ -239,6 +263,8 @@ def test_the_keyboard_reaches_every_row_of_a_long_table(zone: Zone) -> None:
     page.get_by_text("192.0.2.98").wait_for()
     for key in ("ArrowRight", "Enter"):
         page.keyboard.press(key)
+    person.wait_focus("[role=menuitem]")
+    page.keyboard.press("Enter")
     person.wait_focus(".editor input")
     page.keyboard.type("192.0.2.99")
     page.keyboard.press("Control+Enter")
@@ -269,7 +295,7 @@ def test_the_paste_preview_says_that_existing_records_get_another_ttl(zone: Zone
 def test_a_rename_clears_the_filter_and_a_reload_does_not_bring_it_back(zone: Zone) -> None:
     person, page = zone.person, zone.person.page
     person.open("zones", f"{zone.name}.", "records", f"www.{zone.name}.")
-    person.click(person.row("www", "A").get_by_role("button", name="Rename"))
+    person.choose("Rename", "www A")
     page.get_by_label("New name", exact=True).fill("web")
     page.keyboard.press("Enter")
     person.row("web", "A").wait_for()

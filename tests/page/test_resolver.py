@@ -90,15 +90,22 @@ def test_servers_are_tried_before_they_are_saved(person: Person, upstreams: list
     page.get_by_label("Upstreams, one address or URL per line").fill(
         f"{upstreams[0]}\n{upstreams[2]}"
     )
-    person.click("+ Add a route")
-    page.get_by_label("Domain", exact=True).first.fill("corp.example.net")
-    page.locator("[name=servers]").fill(upstreams[1])
+    person.click("Add route")
+    dialog = page.get_by_role("dialog")
+    dialog.get_by_label("Domain").fill("corp.example.net")
+    dialog.locator("[name=servers]").fill(upstreams[1])
+    person.click("Try the servers")
+    assert dialog.locator(".trial .badge").inner_text() == "works"
+    wait_answer(person, "before.corp.example.net", "127.0.0.1")
+    person.click(dialog.get_by_role("button", name="Save"))
+    wait_answer(person, "before.corp.example.net", "127.0.0.2")
+    page.get_by_role("cell", name=upstreams[1]).wait_for()
     person.click("Try them")
     page.wait_for_selector(".trial")
     assert page.locator(".trial .badge").all_inner_texts() == ["works", "fails", "works"]
-    wait_answer(person, "before.corp.example.net", "127.0.0.1")
-    person.click("Save")
-    wait_answer(person, "before.corp.example.net", "127.0.0.2")
+    assert upstreams[2] not in person.cluster.done(0, "SETTINGS", "recursion.upstreams").out
+    with page.expect_response("**/v1/changes"):
+        person.click("Save")
     assert upstreams[2] in person.cluster.done(0, "SETTINGS", "recursion.upstreams").out
 
 
@@ -113,20 +120,74 @@ def test_saving_keeps_the_kinds_and_options_of_routes(person, upstreams):
     expected = person.cluster.document(0, "ROUTE list")
     expected["routes"][1]["servers"] = [upstreams[1]]
     person.open("resolver")
-    person.page.locator("[name=servers]").nth(1).fill(upstreams[1])
-    person.click("Save")
+    person.choose("Edit", "@far")
+    person.page.locator("[name=servers]").fill(upstreams[1])
+    person.click(person.page.get_by_role("dialog").get_by_role("button", name="Save"))
     wait_answer(person, "www.far.example", "127.0.0.2")
     assert person.cluster.document(0, "ROUTE list") == expected
+
+
+def correct(person: Person, fields: dict[str, str], label: str, text: str) -> None:
+    """Save *fields* in the dialog, see that only *label* is refused, and save *text* there."""
+    dialog = person.page.get_by_role("dialog")
+    for name, typed in fields.items():
+        dialog.get_by_label(name, exact=True).fill(typed)
+    person.click(dialog.get_by_role("button", name="Save"))
+    field = dialog.get_by_label(label, exact=True)
+    field.and_(dialog.locator(":focus[aria-invalid=true]")).wait_for()
+    assert dialog.locator("[aria-invalid=true]").count() == 1
+    assert not person.find_barriers()
+    field.fill(text)
+    person.click(dialog.get_by_role("button", name="Save"))
+    dialog.wait_for(state="detached")
+
+
+def test_a_route_is_corrected_at_its_field_and_removed_alone(
+    person: Person, upstreams: list[str]
+) -> None:
+    other = [{"suffix": "kept.example.net", "servers": [upstreams[1]]}]
+    person.cluster.done(0, "SETTINGS", "recursion.routes", json.dumps(other))
+    person.page.set_viewport_size({"width": 390, "height": 844})
+    person.open("resolver")
+    person.click("Add route")
+    correct(person, {"Domain": "lab.example.net", "Servers": "router"}, "Servers", upstreams[1])
+    wait_answer(person, "a.lab.example.net", "127.0.0.2")
+    person.choose("Remove", "lab.example.net")
+    wait_answer(person, "a.lab.example.net", "127.0.0.1")
+    wait_answer(person, "a.kept.example.net", "127.0.0.2")
+
+
+def test_a_secondary_server_is_added_edited_and_removed(
+    person: Person, api: Ask, upstreams: list[str]
+) -> None:
+    def stored() -> list[str]:
+        settings = api("GET", "/v1/settings")["settings"]
+        return next(each["value"] for each in settings if each["name"] == "transfers.notify")
+
+    page, server = person.page, upstreams[2]
+    person.open("cluster")
+    person.click("Add secondary")
+    correct(person, {"IP address": "ns2.example", "Zones": "a.test"}, "IP address", server)
+    assert stored() == [f"{server} on a.test"]
+    rows = page.get_by_role("region", name="Secondary servers").locator("tbody tr")
+    rows.get_by_text("notified by node 0").wait_for()
+    assert rows.count() == 1
+    person.choose("Edit", rows)
+    page.get_by_label("Zones", exact=True).fill("")
+    person.click("Save")
+    person.choose("Remove", server)
+    assert stored() == [server]
+    person.answer()
+    eventually(lambda: not stored(), 20, "the removal")
 
 
 def test_a_local_name_is_added_and_removed(person: Person) -> None:
     person.open("resolver")
     part = person.page.get_by_role("region", name="Local names")
-    part.get_by_label("Local name").fill("*.apps.example.net")
-    part.get_by_label("Value").fill("10.0.0.9")
     person.click("Add local name")
+    correct(person, {"Name": "*.apps.example.net", "Value": "10.0.0.900"}, "Value", "10.0.0.9")
     wait_answer(person, "tv.apps.example.net", "10.0.0.9")
-    person.click(part.get_by_role("button", name="Remove"))
+    person.choose("Remove", part)
     wait_answer(person, "tv.apps.example.net", "127.0.0.1")
 
 
@@ -141,7 +202,7 @@ def test_a_past_query_is_found_blocked_and_allowed_again(person: Person, api: As
     person.click("Block for everybody")
     wait_answer(person, "shop.example.net")
     person.open("blocking")
-    person.page.get_by_role("button", name="Remove shop.example.net").wait_for()
+    person.page.get_by_role("button", name="Actions for shop.example.net").wait_for()
     open_newest("since=2020-01-01T00:00Z&result=blocked")
     newest = api("GET", "/v1/queries?stored=true&result=blocked")["queries"][0]
     assert newest["blocked_by"] == "blocked-names."
@@ -158,9 +219,10 @@ def test_a_household_is_set_up_on_the_blocking_screen(person: Person, api: Ask) 
     known = api("GET", "/v1/blocking/catalog")["lists"][0] | {"url": "ads.rpz", "title": "Few ads"}
     page.route("**/v1/blocking/catalog", lambda route: route.fulfill(json={"lists": [known]}))
     person.open("blocking")
-    person.click("Choose from well-known lists")
+    person.click("Add list")
     page.get_by_role("checkbox", name="Few ads").check()
-    person.click("Done")
+    assert not person.find_barriers()
+    person.click("Save")
     wait_answer(person, "ads.example.net")
     page.locator("tr", has_text="Few ads").get_by_text("active").wait_for()
 
@@ -170,9 +232,10 @@ def test_a_household_is_set_up_on_the_blocking_screen(person: Person, api: Ask) 
     wait_answer(person, "ads.example.net")
 
     def enter(name: str, button: str) -> None:
+        person.click("Add site")
         page.get_by_label("Name", exact=True).fill(name)
         person.click(button)
-        page.get_by_role("button", name=f"Remove {name}").wait_for()
+        page.get_by_role("button", name=f"Actions for {name}").wait_for()
 
     enter("games.example.net", "Block")
     enter("ads.example.net", "Allow")
@@ -276,7 +339,7 @@ def test_a_parent_starts_at_the_device(
     wait_answer(person, "news.example.net", client=phone)
     person.click("Block at certain hours")
     page.get_by_role("checkbox", name="Chat").check()
-    page.get_by_label("Sites").fill("quiz.example.net")
+    page.get_by_label("Sites", exact=True).fill("quiz.example.net")
     assert not person.find_barriers()
     schedule_for_now()
     assert "view" not in page.locator("main").inner_text().lower()
@@ -323,7 +386,7 @@ def test_a_list_is_updated_and_switched_and_answers_in_the_chosen_mode(
     person.open("blocking")
     source.write_text("one.example.net\ntwo.example.net\n")
     with page.expect_response("**/lists/update") as update:
-        person.click(f"Update {source.name}")
+        person.choose("Update now", source.name)
     assert update.value.ok
     wait_answer(person, "two.example.net")
     switch = page.get_by_role("switch", name="hosts.txt")

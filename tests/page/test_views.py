@@ -70,13 +70,18 @@ def test_views_are_made_and_ordered_with_errors_at_their_fields(person: Person, 
     page.locator("[name=networks][aria-invalid=true]").wait_for()
     page.get_by_label("Position").select_option("wide")
     page.get_by_label("Its own routes").check()
-    page.get_by_label("Domain").fill("corp.test")
-    page.get_by_label("Servers").fill("127.0.0.1:9")
+    for domain in ("gone.test", "corp.test"):
+        person.click("Add route")
+        page.get_by_label("Domain").fill(domain)
+        page.get_by_label("Servers", exact=True).fill("127.0.0.1:9")
+        person.click(page.get_by_role("dialog", name="Add route").get_by_text("Save"))
+    person.choose("Remove", "gone.test")
     assert not person.find_barriers()
     person.click("Save")
     page.locator(".card", has_text="corp.test").wait_for()
+    assert "gone.test" not in person.cluster.done(0, "SETTINGS", "views").out
     assert page.locator(".card h2").all_inner_texts() == ["office", "wide"]
-    person.click("Move up wide")
+    person.choose("Move up", "wide")
     page.locator(".problems", has_text="127.0.1.0/24").wait_for()
     page.get_by_label("Which view has this address?").fill(OFFICE)
     person.click("Look up")
@@ -89,7 +94,7 @@ def test_an_edit_does_not_overwrite_what_another_has_changed_in_the_view(
 ) -> None:
     set_views(api, {"name": "office", "networks": ["127.0.1.0/24"]})
     person.open("views")
-    person.click("Edit office")
+    person.choose("Edit", "office")
     set_views(api, {"name": "office", "networks": ["127.0.7.0/24"]})
     person.click("Save")
     person.page.wait_for_selector("dialog .problems")
@@ -105,7 +110,7 @@ def test_a_private_zone_is_marked_and_becomes_public_only_on_purpose(
     for is_meant in (False, True):
         wait_answer(person, PARENT, "www.a.test")
         person.open("views")
-        person.click("Remove office")
+        person.choose("Remove", "office")
         person.click(person.page.locator(".answers .danger"))
         person.page.locator("dialog", has_text="a.test").wait_for()
         person.answer(is_meant=is_meant)
@@ -228,7 +233,7 @@ def test_a_view_keeps_its_records_when_its_name_and_networks_change(
 ) -> None:
     person.cluster.done(0, "ADD:", "nas.a.test", "A", "10.0.0.7", "view=office")
     person.open("views")
-    person.click("Edit office")
+    person.choose("Edit", "office")
     person.page.get_by_label("Name", exact=True).fill("staff")
     person.page.get_by_label("Networks").fill("127.0.2.0/24")
     person.click("Save")

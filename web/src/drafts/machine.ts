@@ -46,6 +46,8 @@ export type Input = {
   /** The values of the form's fields, as JSON. */
   form?: unknown;
   problem?: string | undefined;
+  /** The names of the fields that `problem` is about. */
+  invalid?: string[] | undefined;
   /** Tells the user how to finish an input that is not about records. */
   hint?: string;
   /** The form may hold a password, so it is not written to the browser's storage. */
@@ -87,7 +89,7 @@ export type Event =
   | { is: "all discarded" }
   | { is: "typed"; input: Input }
   | { is: "input accepted"; input: Input; edits: Edit[] }
-  | { is: "input refused"; input: Input; problem: string }
+  | { is: "input refused"; input: Input; problem: string; invalid?: string[] | undefined }
   | { is: "input discarded"; id: string }
   | { is: "noted"; note: string }
   | { is: "sent"; key: string; isForced: boolean }
@@ -209,7 +211,11 @@ function apply(state: State, event: Event): void {
       break;
     case "input refused":
       if (!isCurrent(state, event.input)) break;
-      state.inputs[event.input.id] = { ...event.input, problem: event.problem };
+      state.inputs[event.input.id] = {
+        ...event.input,
+        problem: event.problem,
+        invalid: event.invalid,
+      };
       break;
     case "input discarded":
       delete state.inputs[event.id];

@@ -147,6 +147,6 @@ export function acceptInput(input: Input, edits: Edit[]): boolean {
 }
 
 /** Store the node's objection to `input`, unless the input is outdated. */
-export function refuseInput(input: Input, problem: string): void {
-  dispatch({ is: "input refused", input, problem });
+export function refuseInput(input: Input, problem: string, invalid?: string[]): void {
+  dispatch({ is: "input refused", input, problem, invalid });
 }

@@ -10,7 +10,6 @@ import { keyOf } from "./content";
 import { Conflict, Difference, titleOf } from "./difference";
 import type { Input } from "./machine";
 import { isPublishing, publish, type Refusal, refusals } from "./publishing";
-import { isBadNews } from "./request";
 import { result } from "./results";
 import { discard, discardInput, dispatch, drafts, inputs, isSaved, state } from "./store";
 
@@ -188,14 +187,9 @@ function ResultBar() {
     done.hasDisabled && texts.notAnswered,
     leftOver && texts.leftOver(leftOver),
   ];
-  const isWarning = isBadNews(done);
+  const tone = missing.length ? "warning" : warnings.length ? "caution" : "";
   return (
-    <section
-      class={`tray result ${isWarning ? "warning" : ""}`}
-      role="status"
-      ref={bar}
-      tabIndex={-1}
-    >
+    <section class={`tray result ${tone}`} role="status" ref={bar} tabIndex={-1}>
       <div>
         <p>{sentences.filter(Boolean).join(" ")}</p>
         {[

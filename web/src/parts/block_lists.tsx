@@ -1,17 +1,7 @@
-// The block lists and allow lists of a group of clients, and the ways to add one.
+// The block lists and allow lists of a group of clients.
 import { useEffect, useState } from "preact/hooks";
-import {
-  ApiError,
-  askLong,
-  type Changed,
-  get,
-  type Job,
-  may,
-  ONLY_NEW,
-  type PolicyZone,
-} from "../api";
-import { changeBlocking, type KnownList, titleOf, useTicks } from "../blocking";
-import { describe, preview } from "../preview";
+import { get, may, type PolicyZone } from "../api";
+import { changeBlocking, type KnownList, titleOf } from "../blocking";
 import {
   type Group,
   isForAll,
@@ -26,9 +16,9 @@ import {
 } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
-import { Progress } from "./backups";
-import { Dialog } from "./dialog";
-import { Problems, useAction, useLoad } from "./loading";
+import { AddList } from "./add_list";
+import { EntryList } from "./entries";
+import { useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { nameOfSource, RuleSource, RuleState } from "./rule";
 
@@ -112,28 +102,6 @@ function rowsOf(
   return [...rows.values()];
 }
 
-/** Store a file as a list; if there is one of its name, the user is asked before it is replaced. */
-async function store(file: File, isWide: boolean, note: (job: Job) => void): Promise<void> {
-  const label = file.name
-    .toLowerCase()
-    .replace(/\.[a-z]+$/, "")
-    .replace(/[^a-z0-9-]+/g, "-")
-    .replace(/^-+|-+$/g, "");
-  const name = `${label || "uploaded"}.rpz`;
-  const path = `/v1/block-lists/${name}?wide_rules=${isWide}`;
-  try {
-    await askLong("PUT", path, file, note, ONLY_NEW);
-  } catch (error) {
-    if (!(error instanceof ApiError) || error.status !== 412) throw error;
-    const found = await preview((force) =>
-      askLong<Changed>("PUT", `${path}&dry_run=true&force=${force}`, file, note),
-    );
-    const lines = describe(found.change);
-    if (await isConfirmed({ title: words.replaceSure(name), lines, yes: words.replace }))
-      await askLong("PUT", `${path}&force=${found.isGuarded}`, file, note);
-  }
-}
-
 export function BlockLists(props: Props) {
   const { of: group, all, catalog, onChanged } = props;
   const zones = useLoad(loadZones, [all]);
@@ -151,230 +119,133 @@ export function BlockLists(props: Props) {
     const timer = (isLoading ? setInterval : setTimeout)(zones.reload, LOADING_MS);
     return () => clearInterval(timer);
   }, [isLoading, all]);
-  const { problems, isBusy, run } = useAction();
-  const [job, setJob] = useState<Job>();
-  const [isWide, setWide] = useState(false);
-  const [isPicking, setPicking] = useState(false);
-  const add = (event: SubmitEvent) => {
-    event.preventDefault();
-    const form = event.target as HTMLFormElement;
-    const given = new FormData(form);
-    const body = {
-      add: [String(given.get("list")).trim()],
-      is_allow_list: given.get("kind") === "allow",
-    };
-    void run(async () => {
-      await changeBlocking("lists", body, group);
-      form.reset();
-      onChanged();
-    });
+  const { problems, run } = useAction();
+  const nameOf = ({ list }: Row) => titleOf(list, catalog);
+  const remove = async (row: Row) => {
+    const title = words.removeSure(nameOf(row));
+    const lines = [words.removeMeans(row.zone?.entries ?? 0)];
+    if (!(await isConfirmed({ title, lines, yes: t.remove }))) return;
+    const body = { remove: [row.list], is_allow_list: row.isAllowList };
+    await changeBlocking("lists", body, row.owner).then(onChanged);
   };
-  const upload = (input: HTMLInputElement) => {
-    const file = input.files?.[0];
-    if (!file) return;
-    void run(async () => {
-      await store(file, isWide, setJob).finally(() => setJob(undefined));
-      onChanged();
-    });
-    input.value = "";
+  const turn = ({ list, isOn }: Row) => {
+    const body = { [isOn ? "disable" : "enable"]: [list] };
+    return changeBlocking("lists", body, disablingLayer(group, list) ?? group).then(onChanged);
   };
-  const remove = ({ list, zone, owner, isAllowList }: Row) =>
-    run(async () => {
-      const title = words.removeSure(titleOf(list, catalog));
-      const lines = [words.removeMeans(zone?.entries ?? 0)];
-      if (!(await isConfirmed({ title, lines, yes: t.remove }))) return;
-      await changeBlocking("lists", { remove: [list], is_allow_list: isAllowList }, owner);
-      onChanged();
-    });
-  const turn = ({ list, isOn }: Row) =>
-    run(() =>
-      changeBlocking(
-        "lists",
-        { [isOn ? "disable" : "enable"]: [list] },
-        disablingLayer(group, list) ?? group,
-      ).then(onChanged),
-    );
-  const update = ({ list }: Row) =>
-    run(async () => {
-      await changeBlocking("lists/update", { lists: [list] });
-      setUpdated((before) => [...before, list]);
-    });
-  const hasUsers = isForAll(group) && all.views.length + all.devices.length > 0;
+  const update = async ({ list }: Row) => {
+    await changeBlocking("lists/update", { lists: [list] });
+    setUpdated((before) => [...before, list]);
+  };
+  const state = (row: Row) => (
+    <>
+      <Switch {...props} row={row} title={nameOf(row)} onTurn={() => run(() => turn(row))} />
+      <Status row={row} group={group} hasState={may("resolver") && Boolean(zones.value)} />
+      <small aria-live="polite">{updated.includes(row.list) && words.updating}</small>
+    </>
+  );
+  const used = rows.filter(({ isAllowList, owner }) => !isAllowList && (owner || !isForAll(group)));
+  const help = [
+    !isForAll(group) && (followsLists(group) ? words.inView : words.onlyOwn),
+    rows.length > 0 && may("resolver") && words.ofNode,
+  ];
+  return (
+    <EntryList
+      class="block-lists"
+      title={words.title}
+      help={help.filter(Boolean).join(" ")}
+      of={rows}
+      problems={[...zones.problems, ...problems]}
+      empty={words.none}
+      columns={[
+        { head: words.list, cell: (row) => <Title row={row} title={nameOf(row)} group={group} /> },
+        { head: words.state, cell: state },
+        isForAll(group) &&
+          all.views.length + all.devices.length > 0 && {
+            head: words.clients,
+            cell: ({ list }) => usersOf(list, all),
+            kind: "labelled",
+          },
+        { head: words.rules, cell: ({ zone }) => countRules(zone), kind: "number" },
+        { head: words.hits, cell: ({ zone }) => countHits(zone), kind: "number" },
+      ]}
+      labelOf={nameOf}
+      keyOf={({ list, isAllowList }) => `${isAllowList} ${list}`}
+      actionsOf={(row) => [
+        row.isOn &&
+          row.zone?.url?.includes("://") && { label: words.update, run: () => update(row) },
+        row.owner &&
+          may("settings") && { label: t.remove, isDangerous: true, run: () => remove(row) },
+      ]}
+      add={words.add}
+      dialog={(_, onClose) => (
+        <AddList {...props} used={used.map(({ list }) => list)} onClose={onClose} />
+      )}
+    />
+  );
+}
+
+const countRules = (zone?: PolicyZone) =>
+  zone && zone.serial !== null ? zone.entries.toLocaleString("en") : "–";
+
+function countHits(zone?: PolicyZone): string {
+  const hits = Object.values(zone?.hits ?? {}).reduce((sum, number) => sum + number, 0);
+  return zone ? hits.toLocaleString("en") : "–";
+}
+
+/** Return the rule by which *group* has a list, if any. */
+function ruleOf({ list }: Row, group: Group): Rule | undefined {
+  const rules = group.rules.filter(
+    ({ kind, value }) => LIST_KINDS.includes(kind) && hasList([value], list),
+  );
+  return rules.find(({ state }) => state === "active") ?? rules[0];
+}
+
+function Title({ row, title, group }: { row: Row; title: string; group: Group }) {
+  const { list, zone } = row;
+  const rule = ruleOf(row, group);
   return (
     <>
-      <h2>{words.title}</h2>
-      <p class="dim">
-        {!isForAll(group) && (followsLists(group) ? words.inView : words.onlyOwn)}{" "}
-        {rows.length ? may("resolver") && words.ofNode : words.none}
-      </p>
-      <Problems of={[...zones.problems, ...problems]} />
-      {rows.length > 0 && (
-        <table class="block-lists">
-          <thead>
-            <tr>
-              <th>{words.list}</th>
-              <th>{words.state}</th>
-              {hasUsers && <th>{words.clients}</th>}
-              <th class="number">{words.rules}</th>
-              <th class="number">{words.hits}</th>
-              <th>
-                <span class="only-read">{t.actions}</span>
-              </th>
-            </tr>
-          </thead>
-          <tbody>
-            {rows.map((row) => (
-              <ListRow
-                key={`${row.isAllowList} ${row.list}`}
-                of={row}
-                title={titleOf(row.list, catalog)}
-                group={group}
-                all={all}
-                hasState={may("resolver") && Boolean(zones.value)}
-                isUpdated={updated.includes(row.list)}
-                onTurn={() => turn(row)}
-                onUpdate={() => update(row)}
-                hasUsers={hasUsers}
-                onRemove={() => remove(row)}
-              />
-            ))}
-          </tbody>
-        </table>
-      )}
-      {may("settings") && (
-        <div class="add-list">
-          <button type="button" onClick={() => setPicking(true)}>
-            {words.pick}
-          </button>
-          <form class="row-form" onSubmit={add}>
-            <label>
-              {words.url}
-              <input
-                name="list"
-                required
-                placeholder="https://lists.example/hosts.txt"
-                autocapitalize="none"
-              />
-            </label>
-            <select name="kind" aria-label={words.kind}>
-              <option value="block">{words.kinds.block}</option>
-              <option value="allow">{words.kinds.allow}</option>
-            </select>
-            <button type="submit">{words.add}</button>
-          </form>
-          {isForAll(group) && (
-            <label>
-              <input type="checkbox" checked={isWide} onChange={() => setWide(!isWide)} />
-              {words.wideRules}
-            </label>
-          )}
-          {isForAll(group) && (
-            <label>
-              {words.upload}
-              <input
-                type="file"
-                disabled={isBusy}
-                onChange={(event) => upload(event.currentTarget)}
-              />
-            </label>
-          )}
-          {job && <Progress of={job} />}
-        </div>
-      )}
-      {isPicking && <Catalog {...props} onClose={() => setPicking(false)} />}
+      <b>{title}</b> {row.isAllowList && <span class="badge">{words.allowList}</span>}
+      {title !== list && <small>{list}</small>}
+      {rule && <RuleSource of={rule} group={group} />}
+      {zone?.left_out ? <small>{words.leftOut(zone.left_out, zone.example ?? "")}</small> : null}
     </>
   );
 }
 
-function ListRow(props: {
-  of: Row;
-  title: string;
-  group: Group;
-  all: Overview;
-  isUpdated: boolean;
-  hasState: boolean;
-  onTurn: () => void;
-  onUpdate: () => void;
-  hasUsers: boolean;
-  onRemove: () => void;
-}) {
-  const { list, zone, owner, isAllowList, isOn } = props.of;
-  const { group, all } = props;
-  const hasSwitch = hasList([all.everybody, ...all.views, ...all.devices].flatMap(listsOf), list);
-  const disabling = disablingLayer(group, list);
-  const isOffElsewhere = disabling && !isOwnLayer(group, disabling);
-  const rules = group.rules.filter(
-    ({ kind, value }) => LIST_KINDS.includes(kind) && hasList([value], list),
-  );
-  const rule = rules.find(({ state }) => state === "active") ?? rules[0];
-  const hits = Object.values(zone?.hits ?? {}).reduce((sum, number) => sum + number, 0);
+/** Return the layer that switches off a list, unless it is the group's own. */
+function foreignDisabler({ list }: Row, group: Group): Layer | undefined {
+  const layer = disablingLayer(group, list);
+  return layer && !isOwnLayer(group, layer) ? layer : undefined;
+}
+
+function Switch(props: Props & { row: Row; title: string; onTurn: () => void }) {
+  const { row, all } = props;
+  if (!hasList([all.everybody, ...all.views, ...all.devices].flatMap(listsOf), row.list))
+    return null;
   return (
-    <tr>
-      <td>
-        {props.title} {isAllowList && <span class="badge">{words.allowList}</span>}
-        {props.title !== list && (
-          <div>
-            <small>{list}</small>
-          </div>
-        )}
-        {rule && <RuleSource of={rule} group={group} />}
-        {zone?.left_out ? (
-          <div class="dim">{words.leftOut(zone.left_out, zone.example ?? "")}</div>
-        ) : null}
-      </td>
-      <td>
-        {hasSwitch && (
-          <input
-            type="checkbox"
-            role="switch"
-            aria-label={words.use(props.title)}
-            checked={isOn}
-            aria-checked={isOn}
-            disabled={isOffElsewhere || !may("settings")}
-            onChange={props.onTurn}
-          />
-        )}
-        {!isOn && !rule && (
-          <span class="badge">
-            {isOffElsewhere ? words.offFor(nameOfSource(sourceOf(disabling))) : words.off}
-          </span>
-        )}
-        {isOn && props.hasState && <State of={zone} isUsed={isInUse(props.of, group, rule)} />}
-        {rule && <RuleState of={rule} />}
-        <div class="dim" aria-live="polite">
-          {props.isUpdated && words.updating}
-        </div>
-      </td>
-      {props.hasUsers && <td data-label={words.clients}>{usersOf(list, all)}</td>}
-      <td class="number" data-label={words.rules}>
-        {zone && zone.serial !== null ? zone.entries.toLocaleString("en") : "–"}
-      </td>
-      <td class="number" data-label={words.hits}>
-        {zone ? hits.toLocaleString("en") : "–"}
-      </td>
-      <td class="number">
-        {isOn && zone?.url?.includes("://") && (
-          <button
-            type="button"
-            class="quiet"
-            aria-label={`${words.update} ${props.title}`}
-            onClick={props.onUpdate}
-          >
-            {words.update}
-          </button>
-        )}
-        {owner && may("settings") && (
-          <button
-            type="button"
-            class="quiet"
-            aria-label={`${t.remove} ${props.title}`}
-            onClick={props.onRemove}
-          >
-            {t.remove}
-          </button>
-        )}
-      </td>
-    </tr>
+    <input
+      type="checkbox"
+      role="switch"
+      aria-label={words.use(props.title)}
+      checked={row.isOn}
+      aria-checked={row.isOn}
+      disabled={Boolean(foreignDisabler(row, props.of)) || !may("settings")}
+      onChange={props.onTurn}
+    />
+  );
+}
+
+function Status({ row, group, hasState }: { row: Row; group: Group; hasState: boolean }) {
+  const rule = ruleOf(row, group);
+  const disabler = foreignDisabler(row, group);
+  const off = disabler ? words.offFor(nameOfSource(sourceOf(disabler))) : words.off;
+  return (
+    <>
+      {!row.isOn && !rule && <span class="badge">{off}</span>}
+      {row.isOn && hasState && <State of={row.zone} isUsed={isInUse(row, group, rule)} />}
+      {rule && <RuleState of={rule} />}
+    </>
   );
 }
 
@@ -424,50 +295,5 @@ function State({ of: zone, isUsed }: { of: PolicyZone | undefined; isUsed: boole
       )}
       {zone.problem && <div class="warning">{zone.problem_summary}</div>}
     </>
-  );
-}
-
-/** Each tick adds or removes a well-known list at once. */
-function Catalog({ of: group, catalog, onChanged, onClose }: Props & { onClose: () => void }) {
-  const { isTicked, toggle, problems } = useTicks(group.block_lists, (body) =>
-    changeBlocking("lists", body, group).then(onChanged),
-  );
-  const item = ({ url, title, description }: KnownList) => {
-    const isOwn = isTicked(url);
-    const isInherited =
-      !isOwn &&
-      group.below.some(
-        (each) => (each.view || followsLists(group)) && each.block_lists.includes(url),
-      );
-    return (
-      <label key={url} title={url}>
-        <input
-          type="checkbox"
-          checked={isOwn || isInherited}
-          disabled={isInherited}
-          onChange={(event) => toggle(url, event.currentTarget.checked)}
-        />
-        <span>
-          {title} <small>{isInherited ? words.inherited : description}</small>
-        </span>
-      </label>
-    );
-  };
-  return (
-    <Dialog title={words.known} onClose={onClose} isWide>
-      <p class="dim">{words.knownMeans}</p>
-      <div class="catalog">
-        {[...new Set(catalog.map(({ purpose }) => purpose))].map((purpose) => (
-          <fieldset key={purpose}>
-            <legend>{purpose}</legend>
-            {catalog.filter((each) => each.purpose === purpose).map(item)}
-          </fieldset>
-        ))}
-      </div>
-      <Problems of={problems} />
-      <button type="button" class="main" onClick={onClose}>
-        {words.done}
-      </button>
-    </Dialog>
   );
 }

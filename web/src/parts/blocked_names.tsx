@@ -1,6 +1,5 @@
 // The names that are blocked or allowed one by one for a group of clients.
 import { useState } from "preact/hooks";
-import { may } from "../api";
 import { changeBlocking, loadOverview, ownRules, setName } from "../blocking";
 import {
   type Group,
@@ -10,15 +9,14 @@ import {
   layersOf,
   type Overview,
   type Rule,
-  rulesOf,
 } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
-import { Dialog } from "./dialog";
-import { EntryActions, EntryList } from "./entries";
-import { Problems, useAction } from "./loading";
+import { EntryList, usualActions } from "./entries";
+import { Field, FormDialog, textOf } from "./form_dialog";
 import { time } from "./revision";
-import { keyOfRule, LiftOwnRules, RuleRow } from "./rule";
+import { wordsOf } from "./routes";
+import { keyOfRule, LiftOwnRules, RuleTitle } from "./rule";
 
 const words = texts.names;
 
@@ -39,170 +37,105 @@ function reachOf(rule: Rule, { of: group, all }: Props): string | undefined {
   return keepsOwnRules(group, rule) ? words.keepsOwnRules(hasViews) : words.liftsOwnRules;
 }
 
+const kindOf = ({ kind }: Rule) => (kind === "allowed_name" ? "allowed" : "blocked");
+
 export function BlockedNames(props: Props) {
-  const { of: group, all, onChanged } = props;
-  const { problems, isBusy, run } = useAction();
-  const [edited, setEdited] = useState<Rule>();
-  const [liftsOwnRules, setLifting] = useState(false);
-  const submit = (event: SubmitEvent) => {
-    event.preventDefault();
-    const form = event.target as HTMLFormElement;
-    const given = new FormData(form, event.submitter);
-    const names = String(given.get("names")).split(/[\s,]+/);
-    const kind = given.get("kind") === "allow" ? "allow" : "block";
-    void run(async () => {
-      await setName(
-        kind,
-        names.filter(Boolean),
-        Number(given.get("seconds")),
-        group,
-        liftsOwnRules,
-      );
-      form.reset();
-      setLifting(false);
-      onChanged();
-    });
+  const { of: group, onChanged } = props;
+  const kinds = ["allowed_name", "blocked_name"];
+  const newest = group.rules.filter(({ kind }) => kinds.includes(kind)).reverse();
+  const entries = layersOf(group).flatMap((layer) =>
+    newest.filter(({ source }) => layerAt(group, source) === layer),
+  );
+  const remove = (rule: Rule) => {
+    const body = { [kindOf(rule)]: [rule.value], until: rule.until ?? "never" };
+    return changeBlocking("remove", body, layerAt(group, rule.source)).then(onChanged);
   };
-  const column = (kind: "blocked" | "allowed") => {
-    const remove = ({ value, until, source }: Rule) =>
-      run(async () => {
-        await changeBlocking(
-          "remove",
-          { [kind]: [value], until: until ?? "never" },
-          layerAt(group, source),
-        );
-        onChanged();
-      });
-    const newest = rulesOf(group, `${kind}_name`).reverse();
-    const entries = layersOf(group).flatMap((layer) =>
-      newest.filter(({ source }) => layerAt(group, source) === layer),
-    );
-    return (
-      <section class="card" aria-label={words[kind]}>
-        <h3>{words[kind]}</h3>
-        {!entries.length && <p class="dim">{words.none}</p>}
-        <EntryList of={entries} kind={`${kind}_name`} textOf={({ value }) => value}>
-          {(rule) => (
-            <RuleRow
-              key={keyOfRule(rule)}
-              of={rule}
-              group={group}
-              title={rule.value}
-              remark={reachOf(rule, props)}
-            >
-              {isOwnRule(group, rule) && (
-                <EntryActions
-                  label={rule.value}
-                  historyName={rule.value}
-                  onEdit={() => setEdited(rule)}
-                  onRemove={() => remove(rule)}
-                />
-              )}
-            </RuleRow>
-          )}
-        </EntryList>
-      </section>
-    );
-  };
+  const site = (rule: Rule) => (
+    <RuleTitle of={rule} group={group} title={rule.value} remark={reachOf(rule, props)} />
+  );
+  const badge = (rule: Rule) => (
+    <span class={`badge ${kindOf(rule) === "allowed" ? "come" : "gone"}`}>
+      {words[kindOf(rule)]}
+    </span>
+  );
   return (
-    <>
-      <h2>{words.title}</h2>
-      <p class="dim">{isForAll(group) ? words.means : words.meansInView}</p>
-      {may("settings") && (
-        <form class="row-form" onSubmit={submit}>
-          <label>
-            {words.name}
-            <input name="names" required placeholder="shop.example" autocapitalize="none" />
-          </label>
-          <select name="seconds" aria-label={words.howLong}>
-            <Durations />
-          </select>
-          <LiftOwnRules of={group} all={all} isChecked={liftsOwnRules} onChange={setLifting} />
-          {(["block", "allow"] as const).map((kind) => (
-            <button key={kind} type="submit" name="kind" value={kind} disabled={isBusy}>
-              {words[kind]}
-            </button>
-          ))}
-        </form>
-      )}
-      <Problems of={problems} />
-      {edited && <NameEditor {...props} rule={edited} onClose={() => setEdited(undefined)} />}
-      <div class="name-columns">
-        {column("blocked")}
-        {column("allowed")}
-      </div>
-    </>
+    <EntryList
+      title={words.title}
+      help={isForAll(group) ? words.means : words.meansInView}
+      of={entries}
+      empty={words.none}
+      columns={[
+        { head: words.site, cell: site },
+        { head: words.rule, cell: badge },
+      ]}
+      labelOf={({ value }) => value}
+      keyOf={(rule) => rule.kind + keyOfRule(rule)}
+      textOf={(rule) => `${rule.value} ${words[kindOf(rule)]}`}
+      linkedBy={kinds}
+      actionsOf={(rule, edit) =>
+        isOwnRule(group, rule) ? usualActions(edit, () => remove(rule), rule.value) : []
+      }
+      add={words.add}
+      dialog={(rule, onClose) => <Editor {...props} rule={rule} onClose={onClose} />}
+    />
   );
 }
 
-function Durations() {
-  return (
-    <>
-      {Object.entries(words.durations).map(([seconds, label]) => (
-        <option key={seconds} value={seconds}>
-          {label}
-        </option>
-      ))}
-    </>
-  );
+async function secondsUntil(end: string): Promise<number> {
+  // The node's clock decides, which may differ from that of this computer.
+  const { now } = await loadOverview();
+  return Math.max(Math.floor((Date.parse(end) - Date.parse(now)) / 1000) - 1, 1);
 }
 
-/** Replaces an entry in one change. */
-function NameEditor({
-  of: group,
-  all,
-  rule,
-  onChanged,
-  onClose,
-}: Props & { rule: Rule; onClose: () => void }) {
-  const { value, until } = rule;
-  const { problems, isBusy, run } = useAction();
-  const layer = layerAt(group, rule.source);
-  const isAllowed = rule.kind === "allowed_name";
+/** Allows or blocks names, or replaces the *rule* in one change. */
+function Editor(props: Props & { rule: Rule | undefined; onClose: () => void }) {
+  const { of: group, rule } = props;
+  const layer = rule ? layerAt(group, rule.source) : group;
+  const isAllowed = rule?.kind === "allowed_name";
   const [liftsOwnRules, setLifting] = useState(isAllowed && !keepsOwnRules(group, rule));
-  const secondsLeft = async (end: string) => {
-    // The node's clock decides, which may differ from that of this computer.
-    const { now } = await loadOverview();
-    return Math.max(Math.floor((Date.parse(end) - Date.parse(now)) / 1000) - 1, 1);
-  };
-  const save = (event: SubmitEvent) => {
-    event.preventDefault();
-    const given = new FormData(event.target as HTMLFormElement);
-    const chosen = given.get("seconds");
-    void run(async () => {
-      const seconds = until && !chosen ? await secondsLeft(until) : Number(chosen);
+  const durations = Object.entries(words.durations);
+  if (rule?.until) durations.unshift(["", t.until(time(Date.parse(rule.until)))]);
+  const save = async (fields: FormData) => {
+    const [name, chosen] = [textOf(fields, "name"), textOf(fields, "seconds")];
+    const seconds = rule?.until && !chosen ? await secondsUntil(rule.until) : Number(chosen);
+    if (rule) {
       const body = {
-        names: [String(given.get("name"))],
+        names: [name],
         duration_s: seconds || null,
-        replaces: value,
-        replaces_until: until ?? "never",
+        replaces: rule.value,
+        replaces_until: rule.until ?? "never",
         ...ownRules(layer, liftsOwnRules),
       };
       await changeBlocking(isAllowed ? "allow" : "block", body, layer);
-      onChanged();
-      onClose();
-    });
+    } else {
+      const kind = fields.has("allow") ? "allow" : "block";
+      await setName(kind, wordsOf(name), seconds, group, liftsOwnRules);
+    }
+    props.onChanged();
   };
+  const allow = (
+    <button type="submit" class="main" name="allow">
+      {words.allow}
+    </button>
+  );
   return (
-    <Dialog title={`${t.edit} ${value}`} onClose={onClose}>
-      <form onSubmit={save}>
-        <label>
-          {words.name}
-          <input name="name" required defaultValue={value} autocapitalize="none" />
-        </label>
-        <label>
-          {words.howLong}
-          <select name="seconds">
-            {until && <option value="">{t.until(time(Date.parse(until)))}</option>}
-            <Durations />
-          </select>
-        </label>
-        <LiftOwnRules of={layer} all={all} isChecked={liftsOwnRules} onChange={setLifting} />
-        <Problems of={problems} />
-        <button type="submit" class="main" disabled={isBusy}>
-          {t.save}
-        </button>
-      </form>
-    </Dialog>
+    <FormDialog
+      title={rule ? `${t.edit} ${rule.value}` : words.addTitle}
+      submit={rule ? t.save : words.block}
+      buttons={!rule && allow}
+      onSubmit={save}
+      fieldOf={() => "name"}
+      onClose={props.onClose}
+    >
+      <Field
+        name="name"
+        label={words.name}
+        value={rule?.value}
+        placeholder="shop.example"
+        required
+      />
+      <Field name="seconds" label={words.howLong} options={durations} />
+      <LiftOwnRules of={layer} all={props.all} isChecked={liftsOwnRules} onChange={setLifting} />
+    </FormDialog>
   );
 }

@@ -11,16 +11,15 @@ import {
   rulesLink,
   seenAt,
   senderOf,
-  withoutPath,
 } from "../devices";
 import { link, queriesLink } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/devices";
 import { knownViews } from "../views";
 import { NameDevice } from "./device_picker";
-import { Dialog } from "./dialog";
-import { EntryActions, EntryList } from "./entries";
-import { Contents, Problems, useAction, useLoad } from "./loading";
+import { EntryList, usualActions } from "./entries";
+import { Checkbox, Field, FormDialog } from "./form_dialog";
+import { Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { wordsOf } from "./routes";
 import { ShareRules } from "./shared_rules";
@@ -34,57 +33,26 @@ async function removeDevice(name: string, onRemoved: () => void): Promise<void> 
 /** All devices that have a name. They are loaded again when *views* changes. */
 export function Devices({ views, onChanged }: { views: unknown; onChanged: () => void }) {
   const found = useLoad(listDevices, [views]);
-  const [edited, setEdited] = useState<Device>();
-  const { problems, run } = useAction();
-  const remove = (name: string) => run(() => removeDevice(name, onChanged));
   return (
-    <section class="devices" aria-label={texts.title}>
-      <header>
-        <h2>{texts.title}</h2>
-        {may("settings") && (
-          <button type="button" onClick={() => setEdited(NEW)}>
-            {texts.new}
-          </button>
-        )}
-      </header>
-      <p class="dim">{texts.help}</p>
-      <Problems of={problems} />
-      <Contents of={found}>
-        {(devices) => (
-          <EntryList
-            of={devices}
-            kind="devices"
-            textOf={(each) => [each.name, ...identifiersOf(each)].join(" ")}
-          >
-            {(device) => (
-              <li key={device.name}>
-                <div>
-                  <a href={rulesLink(device.name)}>
-                    <strong>{device.name}</strong>
-                  </a>{" "}
-                  {device.view && <span class="badge">{texts.inView(device.view)}</span>}
-                  <div class="dim">{identifiersOf(device).join(", ")}</div>
-                </div>
-                <EntryActions
-                  label={device.name}
-                  historyName={device.name}
-                  onEdit={() => setEdited(device)}
-                  onRemove={() => remove(device.name)}
-                />
-              </li>
-            )}
-          </EntryList>
-        )}
-      </Contents>
-      {edited && (
-        <DeviceEditor
-          device={edited}
-          isNew={edited === NEW}
-          onChanged={onChanged}
-          onClose={() => setEdited(undefined)}
-        />
+    <EntryList
+      title={texts.title}
+      help={texts.help}
+      of={found.value}
+      problems={found.problems}
+      empty={texts.empty}
+      columns={[
+        { head: texts.column, cell: ({ name }) => <a href={rulesLink(name)}>{name}</a> },
+        { head: texts.identifiers, cell: (device) => identifiersOf(device).join(", ") },
+        { head: texts.view, cell: ({ view }) => view, kind: "labelled" },
+      ]}
+      labelOf={({ name }) => name}
+      textOf={(device) => [device.name, ...identifiersOf(device)].join(" ")}
+      actionsOf={({ name }, edit) => usualActions(edit, () => removeDevice(name, onChanged), name)}
+      add={texts.new}
+      dialog={(device, onClose) => (
+        <DeviceEditor device={device ?? NEW} isNew={!device} {...{ onChanged, onClose }} />
       )}
-    </section>
+    />
   );
 }
 
@@ -208,12 +176,8 @@ type EditorProps = Candidate & {
 };
 
 function DeviceEditor({ device, isNew, address, onChanged, onClose }: EditorProps) {
-  const { problems, isBusy, run } = useAction();
-  const [view, setView] = useState(device.view ?? "");
-  const views = (knownViews.value ?? []).filter(({ configured }) => configured);
-  const save = (event: SubmitEvent) => {
-    event.preventDefault();
-    const form = new FormData(event.target as HTMLFormElement);
+  const views = knownViews.value.filter(({ configured }) => configured).map(({ name }) => name);
+  const save = async (form: FormData) => {
     const name = String(form.get("name")).trim();
     const identifiers = Object.fromEntries(
       IDENTIFIERS.map((key) => [key, wordsOf(String(form.get(key)))]),
@@ -226,57 +190,35 @@ function DeviceEditor({ device, isNew, address, onChanged, onClose }: EditorProp
       name,
       ...identifiers,
       roaming: form.has("roaming"),
-      view: view || null,
+      view: String(form.get("view") ?? device.view ?? "") || null,
       // With other identifiers, this is no longer the client that was seen.
       ...seenAt(isSameClient ? address : undefined),
     };
-    void run(async () => {
-      await (isNew ? ask("PUT", pathOf(name), typed, ONLY_NEW) : saveChanges(device, typed));
-      onClose();
-      onChanged(name);
-    });
+    await (isNew ? ask("PUT", pathOf(name), typed, ONLY_NEW) : saveChanges(device, typed));
+    onChanged(name);
   };
-  const field = (key: keyof typeof texts.fields, value: string) => (
-    <label key={key}>
-      {texts.fields[key][0]}
-      <input
-        name={key}
-        placeholder={texts.fields[key][1]}
-        defaultValue={value}
-        required={key === "name"}
-        autocapitalize="none"
-      />
-    </label>
-  );
+  const field = (name: keyof typeof texts.fields, value: string) => {
+    const [label = "", placeholder = ""] = texts.fields[name];
+    return <Field key={name} {...{ name, label, placeholder, value }} required={name === "name"} />;
+  };
   return (
-    <Dialog title={isNew ? texts.new : texts.edit(device.name)} onClose={onClose} isWide>
-      <form class="pairs" onSubmit={save}>
-        {field("name", device.name)}
-        {views.length > 0 && (
-          <label>
-            {texts.view}
-            <select value={view} onChange={(event) => setView(event.currentTarget.value)}>
-              <option value="">{texts.byNetwork}</option>
-              {views.map(({ name }) => (
-                <option key={name}>{name}</option>
-              ))}
-            </select>
-          </label>
-        )}
-        {IDENTIFIERS.map((key) => field(key, device[key].join(" ")))}
-        <div class="whole">
-          <label>
-            <input type="checkbox" name="roaming" defaultChecked={device.roaming} />
-            {texts.roaming}
-          </label>
-        </div>
-        <div class="whole">
-          <Problems of={problems.map(withoutPath)} />
-          <button type="submit" class="main" disabled={isBusy}>
-            {t.save}
-          </button>
-        </div>
-      </form>
-    </Dialog>
+    <FormDialog
+      title={isNew ? texts.new : texts.edit(device.name)}
+      onSubmit={save}
+      fieldOf={({ path }) => path?.split(".")[2]}
+      onClose={onClose}
+    >
+      {field("name", device.name)}
+      {views.length > 0 && (
+        <Field
+          name="view"
+          label={texts.view}
+          value={device.view}
+          options={[["", texts.byNetwork], ...views]}
+        />
+      )}
+      {IDENTIFIERS.map((key) => field(key, device[key].join(" ")))}
+      <Checkbox name="roaming" label={texts.roaming} isChecked={device.roaming} />
+    </FormDialog>
   );
 }

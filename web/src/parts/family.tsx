@@ -20,29 +20,32 @@ function summaryOf(group: Group): string {
 export function Family({ all, onChanged }: { all: Overview; onChanged: () => void }) {
   const groups = familyOf(all);
   if (!groups.length && !may("settings")) return null;
+  const device = (group: Group) => (
+    <>
+      <a href={linkOf({ view: group.view, device: deviceOf(group) })}>{labelOf(group)}</a>
+      <p class="dim" aria-live="polite">
+        {timedStateOf(group) ?? summaryOf(group)}
+      </p>
+    </>
+  );
   return (
-    <section class="card family" aria-label={words.title}>
-      <div>
-        <div>
-          <h2>{words.title}</h2>
-          {!groups.length && <p class="dim">{words.means}</p>}
-        </div>
-        <PickDeviceButton />
-      </div>
-      <EntryList of={groups} kind="devices" textOf={labelOf}>
-        {(group) => (
-          <li key={linkOf(group)}>
-            <div>
-              <a href={linkOf({ view: group.view, device: deviceOf(group) })}>{labelOf(group)}</a>
-              <p class="dim" aria-live="polite">
-                {timedStateOf(group) ?? summaryOf(group)}
-              </p>
-            </div>
-            <MoreTime of={group} onChanged={onChanged} />
-          </li>
-        )}
-      </EntryList>
-    </section>
+    <EntryList<Group>
+      class="family"
+      title={words.title}
+      help={!groups.length && words.means}
+      of={groups}
+      columns={[
+        { head: words.device, cell: device },
+        may("settings") &&
+          groups.some(hasBedtime) && {
+            head: words.extraTime,
+            cell: (group) => <MoreTime of={group} onChanged={onChanged} />,
+          },
+      ]}
+      labelOf={labelOf}
+      keyOf={linkOf}
+      tools={<PickDeviceButton />}
+    />
   );
 }
 

@@ -1,20 +1,17 @@
-// The names that the resolver answers itself: their list, and the form that adds or edits one.
+// The names that the resolver answers itself: their list, and the dialog that adds or edits one.
 import { useState } from "preact/hooks";
-import { ask, get, may } from "../api";
+import { ask, get, type Problem } from "../api";
 import type { components } from "../openapi";
 import { t } from "../texts";
 import { texts } from "../texts/local_names";
 import { knownViews } from "../views";
-import { Dialog } from "./dialog";
-import { EntryActions, EntryList } from "./entries";
-import { Problems, useAction, useLoad } from "./loading";
+import { EntryList, usualActions } from "./entries";
+import { Field, FormDialog } from "./form_dialog";
+import { useLoad } from "./loading";
 
 type LocalName = components["schemas"]["LocalName"];
 
 const PATH = "/v1/local-names";
-
-const textOf = ({ name, type, value, view }: LocalName) =>
-  [name, type, value, view].filter(Boolean).join(" ");
 
 function pathOf({ name, type, value, view }: LocalName): string {
   const query = new URLSearchParams();
@@ -25,129 +22,86 @@ function pathOf({ name, type, value, view }: LocalName): string {
 /** The local names, newest first. */
 export function LocalNames() {
   const found = useLoad(() => get<{ names: LocalName[] }>(PATH), []);
-  const { problems, run } = useAction();
-  const [edited, setEdited] = useState<LocalName>();
-  const onEdited = () => {
-    setEdited(undefined);
-    found.reload();
-  };
+  const names = found.value?.names.toReversed();
+  const nameOf = ({ name, problem }: LocalName) => (
+    <>
+      <b>{name}</b>
+      {problem && <small>{texts.problem(problem)}</small>}
+    </>
+  );
   return (
-    <section aria-label={texts.title}>
-      <h2>{texts.title}</h2>
-      <p class="dim">{texts.help}</p>
-      {may("settings") && <LocalNameForm onSaved={found.reload} />}
-      <Problems of={[...found.problems, ...problems]} />
-      {found.value && (
-        <EntryList of={found.value.names.toReversed()} kind="local_name" textOf={textOf}>
-          {(entry) => (
-            <li key={textOf(entry)}>
-              <span>
-                <strong>{entry.name}</strong> <span class="dim">{entry.type}</span> {entry.value}{" "}
-                {entry.view && <span class="badge">{entry.view}</span>}{" "}
-                {entry.problem && <small>{texts.problem(entry.problem)}</small>}
-              </span>
-              <EntryActions
-                label={textOf(entry)}
-                historyName={entry.name}
-                onEdit={() => setEdited(entry)}
-                onRemove={() => run(() => ask("DELETE", pathOf(entry)).then(found.reload))}
-              />
-            </li>
-          )}
-        </EntryList>
-      )}
-      {edited && (
-        <Dialog title={`${t.edit} ${edited.name}`} onClose={() => setEdited(undefined)}>
-          <LocalNameForm edited={edited} onSaved={onEdited} />
-        </Dialog>
-      )}
-    </section>
+    <EntryList
+      title={texts.title}
+      help={texts.help}
+      of={names}
+      problems={found.problems}
+      empty={texts.empty}
+      columns={[
+        { head: texts.name, cell: nameOf },
+        { head: texts.type, cell: ({ type }) => <span class="type">{type}</span> },
+        { head: texts.value, cell: ({ value }) => value },
+        Boolean(names?.some(({ view }) => view)) && {
+          head: texts.clients,
+          cell: ({ view }) => view ?? texts.everybody,
+          kind: "labelled",
+        },
+      ]}
+      labelOf={({ name, type, value, view }) => [name, type, value, view].join(" ").trim()}
+      linkedBy={["local_name"]}
+      actionsOf={(entry, edit) =>
+        usualActions(edit, () => ask("DELETE", pathOf(entry)).then(found.reload), entry.name)
+      }
+      add={texts.add}
+      dialog={(edited, onClose) => <Editor {...{ edited, onClose }} onSaved={found.reload} />}
+    />
   );
 }
 
+/** The node begins a problem of the value with the local name and a colon. */
+const fieldOf = ({ where, detail }: Problem) => where ?? (/^\S+: /.test(detail) ? "value" : "name");
+
+type Props = { edited: LocalName | undefined; onSaved: () => void; onClose: () => void };
+
 /** Adds a local name, or replaces the *edited* one in one change. */
-function LocalNameForm({ edited, onSaved }: { edited?: LocalName; onSaved: () => void }) {
-  const { problems, isBusy, run } = useAction();
+function Editor({ edited, onSaved, onClose }: Props) {
   // The node tells these types apart by their values.
   const stored = (edited?.type ?? "").replace(/^(A|AAAA|CNAME)$/, "");
-  const types: Record<string, string> =
-    stored in texts.types ? texts.types : { ...texts.types, [stored]: stored };
+  const types = Object.entries(texts.types);
+  if (!(stored in texts.types)) types.push([stored, stored]);
   const [type, setType] = useState(stored);
   const views = new Set(knownViews.value.map(({ name }) => name));
   if (edited?.view) views.add(edited.view);
-  const [view, setView] = useState(edited?.view ?? "");
-  const submit = (event: SubmitEvent) => {
-    event.preventDefault();
-    const form = event.target as HTMLFormElement;
-    const fields = [...new FormData(form)].map(([key, text]) => [key, String(text).trim() || null]);
-    void run(async () => {
-      const entry = {
-        ttl_s: edited?.ttl_s,
-        reverse: edited?.reverse,
-        ...Object.fromEntries(fields),
-      };
-      await (edited ? ask("PUT", pathOf(edited), entry) : ask("POST", PATH, { names: [entry] }));
-      form.reset();
-      setType("");
-      setView("");
-      onSaved();
-    });
+  const save = (fields: FormData) => {
+    const typed = [...fields].map(([key, text]) => [key, String(text).trim() || null]);
+    const entry = { ttl_s: edited?.ttl_s, reverse: edited?.reverse, ...Object.fromEntries(typed) };
+    const sent = edited ? ask("PUT", pathOf(edited), entry) : ask("POST", PATH, { names: [entry] });
+    return sent.then(onSaved);
   };
   return (
-    <>
-      <form class={edited ? "" : "row-form"} onSubmit={submit}>
-        <label>
-          {texts.name}
-          <input
-            name="name"
-            defaultValue={edited?.name}
-            required
-            placeholder="nas.lan"
-            autocapitalize="none"
-          />
-        </label>
-        <label>
-          {texts.type}
-          <select name="type" value={type} onChange={(event) => setType(event.currentTarget.value)}>
-            {Object.entries(types).map(([value, label]) => (
-              <option key={value} value={value}>
-                {label}
-              </option>
-            ))}
-          </select>
-        </label>
-        {!["PASS", "NXDOMAIN"].includes(type) && (
-          <label>
-            {texts.value}
-            <input
-              name="value"
-              defaultValue={edited?.value ?? ""}
-              required
-              placeholder={type ? "" : "192.168.1.9"}
-              autocapitalize="none"
-            />
-          </label>
-        )}
-        {views.size > 0 && (
-          <label>
-            {texts.clients}
-            <select
-              name="view"
-              value={view}
-              onChange={(event) => setView(event.currentTarget.value)}
-            >
-              <option value="">{texts.everybody}</option>
-              {[...views].map((name) => (
-                <option key={name}>{name}</option>
-              ))}
-            </select>
-          </label>
-        )}
-        <button type="submit" class={edited && "main"} disabled={isBusy}>
-          {edited ? t.save : texts.add}
-        </button>
-      </form>
-      <Problems of={problems} />
-    </>
+    <FormDialog
+      title={edited ? `${t.edit} ${edited.name}` : texts.add}
+      onSubmit={save}
+      {...{ fieldOf, onClose }}
+    >
+      <Field name="name" label={texts.name} value={edited?.name} placeholder="nas.lan" required />
+      <Field name="type" label={texts.type} value={type} options={types} onChange={setType} />
+      {!["PASS", "NXDOMAIN"].includes(type) && (
+        <Field
+          name="value"
+          label={texts.value}
+          value={edited?.value}
+          placeholder={type ? "" : "192.168.1.9"}
+          required
+        />
+      )}
+      {views.size > 0 && (
+        <Field
+          name="view"
+          label={texts.clients}
+          value={edited?.view}
+          options={[["", texts.everybody], ...views]}
+        />
+      )}
+    </FormDialog>
   );
 }

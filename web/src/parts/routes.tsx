@@ -1,59 +1,84 @@
-// Routes in fields: those of the cluster, or of a view.
+// The routes of the cluster or of a view: their list, and the dialog that adds or edits one.
+import { createPortal } from "preact";
 import { useState } from "preact/hooks";
+import { ask, type Problem, type TriedServers } from "../api";
 import { t } from "../texts";
+import { texts } from "../texts/routes";
 import type { Route } from "../views";
+import { EntryList, usualActions } from "./entries";
+import { Checkbox, Field, FormDialog, textOf } from "./form_dialog";
 
 export const wordsOf = (text: string) => text.split(/[\s,]+/).filter(Boolean);
 
-/** Return the routes in the `Routes` of a form. */
-export function readRoutes(form: FormData): Route[] {
-  const [suffixes = [], servers = [], ways = [], checks = []] = ["suffix", "servers", "way", "route validation"].map((key) => form.getAll(key).map(String));
-  return suffixes.flatMap((suffix, n): Route[] => {
-    const [kind = "", tls] = ways[n]!.split(" ");
-    return suffix || servers[n] ? [{ suffix: suffix.trim(), servers: wordsOf(servers[n]!), kind, tls: Boolean(tls), ...(checks[n] === "off" && { validation: false }) }] : [];
-  });
+const wayOf = (route?: Route) => `${route?.kind ?? "forward"}${route?.tls ? " tls" : ""}`;
+
+/** Return *routes* with *after* in place of *before*. Without *before* it adds, and without *after* it removes. */
+export function replaced(routes: Route[], before?: Route, after?: Route): Route[] {
+  const at = routes.findIndex(({ suffix }) => suffix === before?.suffix);
+  return routes.toSpliced(at < 0 ? routes.length : at, 1, ...(after ? [after] : []));
 }
 
-export function Routes({ of: given }: { of: (Route | undefined)[] }) {
-  const [routes, setRoutes] = useState(given);
+type Change = (before: Route | undefined, after?: Route) => Promise<unknown>;
+
+export function Routes({ of: routes, onChange }: { of: Route[]; onChange: Change }) {
   return (
-    <>
-      {routes.map((route, n) => (
-        <RouteFields key={n} route={route} />
-      ))}
-      <button type="button" class="quiet" onClick={() => setRoutes([...routes, undefined])}>+ {routes.length ? t.views.route.another : t.upstreams.addRoute}</button>
-      {routes.length > 0 && <small>{t.views.route.help}</small>}
-    </>
+    <EntryList
+      title={texts.title}
+      help={texts.help}
+      of={routes}
+      empty={texts.empty}
+      columns={[
+        { head: texts.suffix, cell: ({ suffix }) => <b>{suffix}</b> },
+        { head: texts.servers, cell: ({ servers }) => servers?.map((server) => <div key={server}>{server}</div>) },
+        { head: texts.way, cell: (route) => texts.ways[wayOf(route)] },
+        { head: texts.validation, cell: ({ validation }) => (validation === false ? texts.unvalidated : texts.validated), kind: "labelled" },
+      ]}
+      labelOf={({ suffix }) => suffix}
+      actionsOf={(route, edit) => usualActions(edit, () => onChange(route))}
+      add={texts.add}
+      // The routes of a view are in a form, and forms can't be nested.
+      dialog={(edited, onClose) => createPortal(<Editor {...{ edited, onChange, onClose }} />, document.body)}
+    />
   );
 }
 
-function RouteFields({ route }: { route: Route | undefined }) {
-  const way = `${route?.kind ?? "forward"}${route?.tls ? " tls" : ""}`;
+const fieldOf = ({ path }: Problem) => /routes\.\d+\.(\w+)/.exec(path ?? "")?.[1];
+
+function Editor({ edited, onChange, onClose }: { edited: Route | undefined; onChange: Change; onClose: () => void }) {
+  const [way, setWay] = useState(wayOf(edited));
+  const [tried, setTried] = useState<TriedServers>();
+  const [kind = "", tls] = way.split(" ");
+  const submit = async (fields: FormData) => {
+    const route = { suffix: textOf(fields, "suffix"), servers: wordsOf(textOf(fields, "servers")), kind, tls: Boolean(tls), ...(!fields.has("validation") && { validation: false }) };
+    setTried(undefined);
+    if (!fields.has("try")) return onChange(edited, route);
+    setTried(await ask<TriedServers>("POST", "/v1/resolver/trials", { upstreams: [], routes: [route] }));
+    return false;
+  };
+  const hasServers = kind !== "recursive";
   return (
-    <div class="fields">
-      <label>
-        {t.views.route.suffix}
-        <input name="suffix" placeholder="corp.example" autocapitalize="none" defaultValue={route?.suffix ?? ""} />
-      </label>
-      <label>
-        {t.views.route.servers}
-        <textarea name="servers" rows={route?.servers?.length || 1} placeholder={t.upstreams.perLine} spellcheck={false} autocapitalize="none" defaultValue={route?.servers?.join("\n") ?? ""} />
-      </label>
-      <label>
-        {t.views.route.way}
-        <select name="way">
-          {Object.entries(t.views.route.ways).map(([value, label]) => (
-            <option key={value} value={value} selected={value === way}>{label}</option>
-          ))}
-        </select>
-      </label>
-      <label>
-        {t.views.route.validation}
-        <select name="route validation">
-          <option value="on">{t.views.route.validated}</option>
-          <option value="off" selected={route?.validation === false}>{t.views.route.unvalidated}</option>
-        </select>
-      </label>
+    <FormDialog title={edited ? `${t.edit} ${edited.suffix}` : texts.add} onSubmit={submit} buttons={hasServers && <button name="try">{texts.try}</button>} {...{ fieldOf, onClose }}>
+      <Field name="suffix" label={texts.suffix} value={edited?.suffix} placeholder="corp.example" hint={texts.suffixHint} required />
+      <Field name="kind" label={texts.way} value={way} options={Object.entries(texts.ways)} onChange={setWay} />
+      {hasServers && <Field name="servers" label={texts.servers} value={edited?.servers?.join("\n")} placeholder={t.upstreams.perLine} rows={3} required />}
+      <Checkbox name="validation" label={texts.validate} isChecked={edited?.validation !== false} />
+      {tried && <Trials of={tried} />}
+    </FormDialog>
+  );
+}
+
+/** Whether each of the servers that were tried works. */
+export function Trials({ of: tried }: { of: TriedServers }) {
+  return (
+    <div role="status">
+      <p class="dim">{tried.servers.length ? t.upstreams.tried(tried.node) : t.upstreams.nothing}</p>
+      {tried.servers.map(({ server, suffix, works, text, time_ms }, n) => (
+        <p class="trial" key={n}>
+          <span class={`badge ${works ? "come" : "warning"}`}>{works ? t.upstreams.works : t.upstreams.fails}</span>
+          <code>{server} {suffix && `(${suffix})`}</code>
+          <span>{text} {time_ms > 0 && <span class="dim">{t.duration(time_ms * 1000)}</span>}</span>
+        </p>
+      ))}
     </div>
   );
 }

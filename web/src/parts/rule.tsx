@@ -25,25 +25,27 @@ export const keyOfRule = ({ source, value, until, period }: Rule): string =>
 
 type Props = { of: Rule; group: Group };
 
-/** A row of a list of rules. The *children* are its buttons. */
-export function RuleRow(
-  props: Props & {
-    title: ComponentChildren;
-    remark?: string | undefined;
-    children: ComponentChildren;
-  },
-) {
-  const { state, until } = props.of;
+type TitleProps = Props & { title: ComponentChildren; remark?: string | undefined };
+
+/** A rule's title, with its end, its source and what lifts it. */
+export function RuleTitle({ of: rule, group, title, remark }: TitleProps) {
   return (
-    <li data-state={state}>
-      <div>
-        <span class="rule-title">{props.title}</span>{" "}
-        {until && <small>{t.until(time(Date.parse(until)))}</small>}
-        <RuleSource of={props.of} group={props.group} />
-      </div>
-      {props.children}
-      {props.remark && <small class="rule-remark">{props.remark}</small>}
-      <RuleState of={props.of} />
+    <div data-state={rule.state}>
+      <span class="rule-title">{title}</span>{" "}
+      {rule.until && <small>{t.until(time(Date.parse(rule.until)))}</small>}
+      <RuleSource of={rule} group={group} />
+      {remark && <small>{remark}</small>}
+      <RuleState of={rule} />
+    </div>
+  );
+}
+
+/** An item of a short list of rules. The *children* are its buttons. */
+export function RuleRow({ children, ...props }: TitleProps & { children: ComponentChildren }) {
+  return (
+    <li>
+      <RuleTitle {...props} />
+      {children}
     </li>
   );
 }

@@ -13,11 +13,11 @@ import { type Group, isOwnRule, layerAt, type Overview, type Rule, rulesOf } fro
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
 import { withScheduleZone } from "../wording";
-import { Dialog } from "./dialog";
-import { EntryActions, EntryList } from "./entries";
-import { type Loaded, Problems, useAction } from "./loading";
+import { EntryList, usualActions } from "./entries";
+import { Field, FormDialog } from "./form_dialog";
+import type { Loaded } from "./loading";
 import { wordsOf } from "./routes";
-import { keyOfRule, RuleRow } from "./rule";
+import { keyOfRule, RuleTitle } from "./rule";
 import { ServiceChoices } from "./services";
 
 const words = texts.schedule;
@@ -46,16 +46,12 @@ export function whenOf({ from, to, days = [] }: Period): string {
 
 export function Schedule(props: Props) {
   const { of: group, all, catalog, onChanged } = props;
-  const { problems, run } = useAction();
-  const [adding, setAdding] = useState<Kind>();
-  const [edited, setEdited] = useState<Scheduled>();
+  const [isAddingPeriod, setAddingPeriod] = useState(false);
   const rules = rulesOf(group, "schedule").filter((rule): rule is Scheduled =>
     Boolean(rule.period),
   );
   const remove = ({ period, source }: Scheduled) =>
-    run(() =>
-      changeBlocking("schedule", { remove: [period] }, layerAt(group, source)).then(onChanged),
-    );
+    changeBlocking("schedule", { remove: [period] }, layerAt(group, source)).then(onChanged);
   const whatOf = ({
     block_all,
     block_lists = [],
@@ -70,72 +66,64 @@ export function Schedule(props: Props) {
           ...block_lists.map((list) => titleOf(list, catalog)),
         ].join(", ");
   const textOf = ({ period }: Scheduled) => `${whenOf(period)}: ${whatOf(period)}`;
-  const row = (rule: Scheduled) => {
+  const cell = (rule: Scheduled) => {
     const title = (
       <>
         <b>{whenOf(rule.period)}:</b> {whatOf(rule.period)}{" "}
         {rule.state === "active" && <span class="badge own">{words.active}</span>}
       </>
     );
-    return (
-      <RuleRow key={keyOfRule(rule)} of={rule} group={group} title={title}>
-        {isOwnRule(group, rule) && (
-          <EntryActions
-            label={textOf(rule)}
-            historyName={rule.source.name ?? ""}
-            onEdit={() => setEdited(rule)}
-            onRemove={() => remove(rule)}
-          />
-        )}
-      </RuleRow>
-    );
+    return <RuleTitle of={rule} group={group} title={title} />;
   };
+  const addPeriod = (
+    <button type="button" onClick={() => setAddingPeriod(true)}>
+      {words.open.period}
+    </button>
+  );
   return (
     <>
-      <h2>{words.title}</h2>
-      <p class="dim">
-        {rules.length ? words.inZone(all.time_zone ?? "UTC") : words.none} {words.means}
-      </p>
-      <Problems of={problems} />
-      <EntryList of={rules} kind="schedule" textOf={(rule) => textOf(rule).replace("–", "-")}>
-        {row}
-      </EntryList>
-      {may("settings") && (
-        <div class="tools">
-          {(["bedtime", "period"] as const).map((kind) => (
-            <button key={kind} type="button" onClick={() => setAdding(kind)}>
-              {words.open[kind]}
-            </button>
-          ))}
-        </div>
+      <EntryList
+        title={words.title}
+        help={`${rules.length ? words.inZone(all.time_zone ?? "UTC") : ""} ${words.means}`}
+        of={rules}
+        empty={words.none}
+        columns={[{ head: words.period, cell }]}
+        labelOf={textOf}
+        keyOf={keyOfRule}
+        textOf={(rule) => textOf(rule).replace("–", "-")}
+        linkedBy={["schedule"]}
+        actionsOf={(rule, edit) =>
+          isOwnRule(group, rule)
+            ? usualActions(edit, () => remove(rule), rule.source.name ?? "")
+            : []
+        }
+        add={words.open.bedtime}
+        tools={may("settings") && addPeriod}
+        dialog={(edited, onClose) => {
+          const kind = !edited || edited.period.block_all ? "bedtime" : "period";
+          return <PeriodEditor {...props} {...{ kind, edited, onClose }} />;
+        }}
+      />
+      {isAddingPeriod && (
+        <PeriodEditor {...props} kind="period" onClose={() => setAddingPeriod(false)} />
       )}
-      {edited && (
-        <PeriodEditor
-          {...props}
-          kind={edited.period.block_all ? "bedtime" : "period"}
-          edited={edited}
-          onClose={() => setEdited(undefined)}
-        />
-      )}
-      {adding && <PeriodEditor {...props} kind={adding} onClose={() => setAdding(undefined)} />}
     </>
   );
 }
 
 /** Adds a period, or replaces the *edited* one in one change. */
-function PeriodEditor(props: Props & { kind: Kind; edited?: Scheduled; onClose: () => void }) {
+function PeriodEditor(
+  props: Props & { kind: Kind; edited?: Scheduled | undefined; onClose: () => void },
+) {
   const { of: group, all, kind, edited } = props;
   const before = edited?.period ?? NEW_PERIODS[kind];
-  const { problems, isBusy, run } = useAction();
   // A time field cannot show 24:00. As an end, 00:00 means the same.
   const end = before.to === "24:00" ? "00:00" : before.to;
   const isBedtime = kind === "bedtime";
   // Another time zone would move the periods that exist, which are in UTC.
   const hasPeriods = [...all.views, ...all.devices].some(({ schedule }) => schedule.length > 0);
   const local = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const submit = (event: SubmitEvent) => {
-    event.preventDefault();
-    const given = new FormData(event.target as HTMLFormElement);
+  const submit = (given: FormData) => {
     const text = (name: string) => String(given.get(name) ?? "").trim();
     const period = {
       from: text("from"),
@@ -149,64 +137,47 @@ function PeriodEditor(props: Props & { kind: Kind; edited?: Scheduled; onClose: 
       blocked_services: wordsOf(text("services")),
     };
     const time_zone = text("zone") === all.time_zone ? null : text("zone");
-    void run(async () => {
-      const remove = edited ? [edited.period] : [];
-      const layer = edited ? layerAt(group, edited.source) : group;
-      await changeBlocking("schedule", { remove, add: [period], time_zone }, layer);
-      props.onChanged();
-      props.onClose();
-    });
+    const remove = edited ? [edited.period] : [];
+    const layer = edited ? layerAt(group, edited.source) : group;
+    const body = { remove, add: [period], time_zone };
+    return changeBlocking("schedule", body, layer).then(props.onChanged);
   };
   return (
-    <Dialog title={edited ? words.edit[kind] : words.open[kind]} onClose={props.onClose}>
-      <form onSubmit={submit}>
-        <div class="fields">
-          <label>
-            {words.from}
-            <input name="from" type="time" required defaultValue={before.from} />
+    <FormDialog
+      title={edited ? words.edit[kind] : words.open[kind]}
+      submit={edited ? t.save : words.add}
+      onSubmit={submit}
+      onClose={props.onClose}
+    >
+      <div class="fields">
+        <Field name="from" label={words.from} type="time" value={before.from} required />
+        <Field name="to" label={words.to} type="time" value={end} required />
+      </div>
+      <fieldset class="days">
+        <legend>
+          {words.beginsOn} <small>{words.noDays}</small>
+        </legend>
+        {DAYS.map(([day, label]) => (
+          <label key={day}>
+            <input
+              type="checkbox"
+              name="day"
+              value={day}
+              defaultChecked={before.days?.includes(day) ?? true}
+            />
+            {label}
           </label>
-          <label>
-            {words.to}
-            <input name="to" type="time" required defaultValue={end} />
-          </label>
-        </div>
-        <fieldset class="days">
-          <legend>
-            {words.beginsOn} <small>{words.noDays}</small>
-          </legend>
-          {DAYS.map(([day, label]) => (
-            <label key={day}>
-              <input
-                type="checkbox"
-                name="day"
-                value={day}
-                defaultChecked={before.days?.includes(day) ?? true}
-              />
-              {label}
-            </label>
-          ))}
-        </fieldset>
-        {!isBedtime && <BlockedInPeriod {...props} before={before} />}
-        <label>
-          {words.timeZone}
-          <input
-            name="zone"
-            required
-            list="time-zones"
-            defaultValue={all.time_zone ?? (hasPeriods ? "UTC" : local)}
-          />
-          <datalist id="time-zones">
-            {Intl.supportedValuesOf("timeZone").map((zone) => (
-              <option key={zone} value={zone} />
-            ))}
-          </datalist>
-        </label>
-        <Problems of={problems} />
-        <button type="submit" class="main" disabled={isBusy}>
-          {edited ? t.save : words.add}
-        </button>
-      </form>
-    </Dialog>
+        ))}
+      </fieldset>
+      {!isBedtime && <BlockedInPeriod {...props} before={before} />}
+      <Field
+        name="zone"
+        label={words.timeZone}
+        value={all.time_zone ?? (hasPeriods ? "UTC" : local)}
+        suggestions={Intl.supportedValuesOf("timeZone")}
+        required
+      />
+    </FormDialog>
   );
 }
 
@@ -214,6 +185,7 @@ function PeriodEditor(props: Props & { kind: Kind; edited?: Scheduled; onClose: 
 function BlockedInPeriod({ catalog, services, before }: Props & { before: Partial<Period> }) {
   const [list, setList] = useState("");
   const [ids, setIds] = useState(before.blocked_services ?? []);
+  const known = catalog.map(({ url, title }): [string, string] => [url, title]);
   const toggle = (id: string, isWanted: boolean) =>
     setIds(isWanted ? [...ids, id] : ids.filter((each) => each !== id));
   return (
@@ -226,39 +198,25 @@ function BlockedInPeriod({ catalog, services, before }: Props & { before: Partia
         <ServiceChoices of={services} isTicked={(id) => ids.includes(id)} onToggle={toggle} />
         <input type="hidden" name="services" value={ids.join(" ")} />
       </fieldset>
-      <label>
-        {words.sites}
-        <input
-          name="names"
-          defaultValue={before.blocked_names?.join(" ")}
-          placeholder="games.example chat.example"
-          autocapitalize="none"
-        />
-      </label>
+      <Field
+        name="names"
+        label={words.sites}
+        value={before.blocked_names?.join(" ")}
+        placeholder="games.example chat.example"
+      />
       {before.block_lists?.map((each) => (
         <label key={each} class="kept-list">
           <input type="checkbox" name="kept" value={each} defaultChecked />
           {titleOf(each, catalog)}
         </label>
       ))}
-      <label>
-        {texts.lists.list}
-        <select name="list" value={list} onChange={(event) => setList(event.currentTarget.value)}>
-          <option value="">{words.noList}</option>
-          {catalog.map(({ url, title }) => (
-            <option key={url} value={url}>
-              {title}
-            </option>
-          ))}
-          <option value={OTHER}>{words.other}</option>
-        </select>
-      </label>
-      {list === OTHER && (
-        <label>
-          {texts.lists.url}
-          <input name="url" required autocapitalize="none" />
-        </label>
-      )}
+      <Field
+        name="list"
+        label={texts.lists.list}
+        options={[["", words.noList], ...known, [OTHER, words.other]]}
+        onChange={setList}
+      />
+      {list === OTHER && <Field name="url" label={texts.lists.url} required />}
     </>
   );
 }

@@ -7,6 +7,7 @@ import { link } from "../route";
 import { changeList } from "../settings";
 import { t } from "../texts";
 import { texts } from "../texts/home";
+import { Field } from "./form_dialog";
 import { Problems, problemsOf, useAction, useLoad } from "./loading";
 
 type Report = components["schemas"]["CopyReport"];
@@ -100,18 +101,14 @@ export function SecondaryZoneForm({ children, readName }: Props) {
     <form onSubmit={submit}>
       {children}
       {nameWarnings.length > 0 && <small>{nameWarnings.join(" ")}</small>}
-      <label>
-        {words.primaries}
-        <textarea
-          name="primaries"
-          rows={2}
-          placeholder={"192.0.2.53\n[2001:db8::53]:5353"}
-          autocapitalize="none"
-          spellcheck={false}
-          required
-        />
-        <small>{words.primariesHint}</small>
-      </label>
+      <Field
+        name="primaries"
+        label={words.primaries}
+        rows={2}
+        placeholder={"192.0.2.53\n[2001:db8::53]:5353"}
+        hint={words.primariesHint}
+        required
+      />
       <KeyFields value={key} onChange={setKey} />
       <Problems of={problems} />
       {made && !isBusy && <FirstTransfer zone={made.zone} onDone={setSerial} />}
@@ -131,57 +128,20 @@ export function SecondaryZoneForm({ children, readName }: Props) {
 
 function KeyFields({ value, onChange }: { value: string; onChange: (value: string) => void }) {
   const keys = useLoad(listKeys, []).value ?? [];
-  if (!may("accounts")) {
-    return (
-      <label>
-        {words.key}
-        <input
-          value={value}
-          placeholder={words.noKey}
-          autocapitalize="none"
-          onInput={(event) => onChange(event.currentTarget.value)}
-        />
-      </label>
-    );
-  }
+  const shared = { name: "key", label: words.key, value, onChange };
+  if (!may("accounts")) return <Field {...shared} placeholder={words.noKey} />;
   return (
     <>
-      <label>
-        {words.key}
-        <select value={value} onChange={(event) => onChange(event.currentTarget.value)}>
-          <option value="">{words.noKey}</option>
-          {keys.map((name) => (
-            <option key={name}>{name}</option>
-          ))}
-          <option value={NEW_KEY}>{words.newKey}</option>
-        </select>
-      </label>
+      <Field {...shared} options={[["", words.noKey], ...keys, [NEW_KEY, words.newKey]]} />
       {value === NEW_KEY && (
         <div class="fields">
-          <label>
-            {words.keyName}
-            <input name="keyName" autocapitalize="none" required />
-          </label>
-          <label>
-            {words.algorithm}
-            <select name="algorithm">
-              {ALGORITHMS.map((name) => (
-                <option key={name}>{name}</option>
-              ))}
-              <option value="hmac-md5">{words.md5}</option>
-            </select>
-          </label>
-          <label class="wide">
-            {words.secret}
-            <input
-              name="secret"
-              placeholder="Base64"
-              autocomplete="off"
-              autocapitalize="none"
-              spellcheck={false}
-              required
-            />
-          </label>
+          <Field name="keyName" label={words.keyName} required />
+          <Field
+            name="algorithm"
+            label={words.algorithm}
+            options={[...ALGORITHMS, ["hmac-md5", words.md5]]}
+          />
+          <Field name="secret" label={words.secret} placeholder="Base64" required />
         </div>
       )}
     </>

@@ -16,7 +16,7 @@ import { texts } from "../texts/blocking";
 import { Dialog } from "./dialog";
 import { EntryList } from "./entries";
 import { Contents, type Loaded, Problems, useAction } from "./loading";
-import { keyOfRule, RuleRow } from "./rule";
+import { keyOfRule, RuleTitle } from "./rule";
 
 const LOADING_MS = 1500;
 
@@ -26,56 +26,32 @@ type Props = { of: Group; all: Overview; services: Loaded<KnownServices>; onChan
 
 export function Services(props: Props) {
   const { of: group, services, onChanged } = props;
-  const { problems, run } = useAction();
-  const [isPicking, setPicking] = useState(false);
-  const nameOf = (id: string) => serviceName(id, services.value);
-  const row = (rule: Rule) => {
-    const { value: id, state, source } = rule;
-    const isOff = state === "off";
+  const nameOf = ({ value }: Rule) => serviceName(value, services.value);
+  const turning = (rule: Rule) => {
+    const isOff = rule.state === "off";
     // Removing an inherited service exempts the group from it, and adding it ends the exemption.
     const isRemovable = isOwnRule(group, rule) && !isOff;
-    const layer = isRemovable ? layerAt(group, source) : group;
-    const turn = () =>
-      run(() =>
-        changeBlocking("services", { [isOff ? "add" : "remove"]: [id] }, layer).then(onChanged),
-      );
-    const text = isOff ? words.endExemption : words.exempt;
-    return (
-      <RuleRow key={keyOfRule(rule)} of={rule} group={group} title={nameOf(id)}>
-        {may("settings") && (
-          <div class="entry-actions">
-            <button
-              type="button"
-              class="quiet"
-              aria-label={isRemovable ? words.unblock(nameOf(id)) : `${text}: ${nameOf(id)}`}
-              onClick={turn}
-            >
-              {isRemovable ? "✕" : text}
-            </button>
-          </div>
-        )}
-      </RuleRow>
-    );
+    const layer = isRemovable ? layerAt(group, rule.source) : group;
+    const body = { [isOff ? "add" : "remove"]: [rule.value] };
+    const label = isOff ? words.endExemption : isRemovable ? words.unblock : words.exempt;
+    return { label, run: () => changeBlocking("services", body, layer).then(onChanged) };
   };
+  const title = (rule: Rule) => <RuleTitle of={rule} group={group} title={nameOf(rule)} />;
   return (
-    <>
-      <h2>{words.title}</h2>
-      <p class="dim">{isForAll(group) ? words.means : words.meansInView}</p>
-      <Problems of={problems} />
-      <EntryList
-        of={rulesOf(group, "service")}
-        kind="blocked_service"
-        textOf={({ value }) => `${value} ${nameOf(value)}`}
-      >
-        {row}
-      </EntryList>
-      {may("settings") && (
-        <button type="button" onClick={() => setPicking(true)}>
-          {words.open}
-        </button>
-      )}
-      {isPicking && <Picker {...props} onClose={() => setPicking(false)} />}
-    </>
+    <EntryList
+      title={words.title}
+      help={isForAll(group) ? words.means : words.meansInView}
+      of={rulesOf(group, "service")}
+      empty={words.none}
+      columns={[{ head: words.service, cell: title }]}
+      labelOf={nameOf}
+      keyOf={keyOfRule}
+      textOf={(rule) => `${rule.value} ${nameOf(rule)}`}
+      linkedBy={["blocked_service"]}
+      actionsOf={(rule) => [may("settings") && turning(rule)]}
+      add={words.open}
+      dialog={(_, onClose) => <Picker {...props} onClose={onClose} />}
+    />
   );
 }
 

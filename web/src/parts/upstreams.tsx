@@ -1,21 +1,22 @@
 // Where the resolver asks: the mode, upstreams and routes, which can be tried before they are saved.
 import { useState } from "preact/hooks";
 import { ApiError, ask, get, may, type Setting, type TriedServers } from "../api";
-import { changeAll } from "../settings";
+import { changeAll, changeList } from "../settings";
 import { t } from "../texts";
+import { texts as routeTexts } from "../texts/routes";
 import type { Route } from "../views";
 import { Contents, Problems, useAction, useLoad } from "./loading";
-import { readRoutes, Routes, wordsOf } from "./routes";
+import { replaced, Routes, Trials, wordsOf } from "./routes";
 
-type Values = { mode: string; upstreams: string[]; reserve_upstreams: string[]; upstream_tls: boolean; fallback: boolean; routes: Route[] };
+type Values = { mode: string; upstreams: string[]; reserve_upstreams: string[]; upstream_tls: boolean; fallback: boolean };
 type Key = keyof Values;
-const KEYS: Key[] = ["mode", "upstreams", "reserve_upstreams", "upstream_tls", "fallback", "routes"];
+const KEYS: Key[] = ["mode", "upstreams", "reserve_upstreams", "upstream_tls", "fallback"];
 
 async function load() {
   const { settings } = await get<{ settings: Setting[] }>("/v1/settings");
-  const find = (key: Key) => settings.find(({ name }) => name === `recursion.${key}`);
+  const find = (key: string) => settings.find(({ name }) => name === `recursion.${key}`);
   const values = Object.fromEntries(KEYS.map((key) => [key, find(key)?.value])) as Values;
-  return { values, fixed: KEYS.filter((key) => find(key)?.overridden) };
+  return { values, routes: (find("routes")?.value ?? []) as Route[], fixed: [...KEYS, "routes"].filter((key) => find(key)?.overridden) };
 }
 
 export function Upstreams() {
@@ -25,15 +26,24 @@ export function Upstreams() {
     setSaved(isNow);
     if (isNow) found.reload();
   };
+  const changeRoute = (before: Route | undefined, after?: Route) =>
+    changeList<Route>("recursion.routes", (now) => {
+      const isAsSeen = !before || !after || now.some((route) => JSON.stringify(route) === JSON.stringify(before));
+      if (!isAsSeen) throw new ApiError(0, [{ detail: routeTexts.overtaken }]);
+      return replaced(now, before, after);
+    }).finally(found.reload);
   return (
-    <section>
-      <h2>{t.upstreams.title}</h2>
-      <Contents of={found}>{(value) => <Fields key={JSON.stringify(value)} {...value} isSaved={isSaved} note={note} />}</Contents>
-    </section>
+    <>
+      <section>
+        <h2>{t.upstreams.title}</h2>
+        <Contents of={found}>{(value) => <Fields key={JSON.stringify(value.values)} {...value} isSaved={isSaved} note={note} />}</Contents>
+      </section>
+      {found.value && <Routes of={found.value.routes} onChange={changeRoute} />}
+    </>
   );
 }
 
-function Fields({ values, fixed, isSaved, note }: { values: Values; fixed: Key[]; isSaved: boolean; note: (isSaved: boolean) => void }) {
+function Fields({ values, routes, fixed, isSaved, note }: { values: Values; routes: Route[]; fixed: string[]; isSaved: boolean; note: (isSaved: boolean) => void }) {
   const [mode, setMode] = useState(values.mode);
   const [tried, setTried] = useState<TriedServers>();
   const { problems, isBusy, run } = useAction();
@@ -41,10 +51,10 @@ function Fields({ values, fixed, isSaved, note }: { values: Values; fixed: Key[]
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const form = new FormData(event.target as HTMLFormElement);
-    const edited = { ...values, mode, routes: readRoutes(form) };
+    const edited = { ...values, mode };
     if (hasUpstreams) Object.assign(edited, { upstreams: wordsOf(String(form.get("upstreams"))), reserve_upstreams: wordsOf(String(form.get("reserve"))), upstream_tls: form.has("tls"), fallback: form.has("fallback") });
     else if (mode !== values.mode && !fixed.includes("upstreams")) Object.assign(edited, { upstreams: [], reserve_upstreams: [] }); // The node warns of unused ones.
-    const { upstreams, reserve_upstreams, upstream_tls, routes } = edited;
+    const { upstreams, reserve_upstreams, upstream_tls } = edited;
     const tryThem = async () => {
       setTried(undefined);
       setTried(await ask<TriedServers>("POST", "/v1/resolver/trials", { upstreams: hasUpstreams ? [...upstreams, ...reserve_upstreams] : [], upstream_tls, routes }));
@@ -89,24 +99,9 @@ function Fields({ values, fixed, isSaved, note }: { values: Values; fixed: Key[]
           <label><input type="checkbox" name="tls" defaultChecked={values.upstream_tls} /> {t.upstreams.tls}</label>
           <label><input type="checkbox" name="fallback" defaultChecked={values.fallback} /> {t.upstreams.fallback}</label>
         </div>
-        <div class="whole">
-          <h3>{t.upstreams.routes}</h3>
-          <Routes of={values.routes} />
-        </div>
       </fieldset>
       <Problems of={problems} />
-      {tried && (
-        <div role="status">
-          <p class="dim">{tried.servers.length ? t.upstreams.tried(tried.node) : t.upstreams.nothing}</p>
-          {tried.servers.map(({ server, suffix, works, text, time_ms }, n) => (
-            <p class="trial" key={n}>
-              <span class={`badge ${works ? "come" : "warning"}`}>{works ? t.upstreams.works : t.upstreams.fails}</span>
-              <code>{server} {suffix && `(${suffix})`}</code>
-              <span>{text} {time_ms > 0 && <span class="dim">{t.duration(time_ms * 1000)}</span>}</span>
-            </p>
-          ))}
-        </div>
-      )}
+      {tried && <Trials of={tried} />}
       {may("settings") && (
         <div class="tools">
           <button id="try" disabled={isBusy}>{t.upstreams.try}</button>

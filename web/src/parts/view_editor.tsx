@@ -1,12 +1,11 @@
 // Makes or edits one view, in fields.
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { ApiError } from "../api";
 import { t } from "../texts";
 import { changeViews, locate, placed, viewNameFor, type View } from "../views";
-import { Dialog } from "./dialog";
-import { Problems, useAction } from "./loading";
-import { readRoutes, Routes, wordsOf } from "./routes";
+import { Field, FormDialog } from "./form_dialog";
+import { replaced, Routes, wordsOf } from "./routes";
 
 const LISTS = ["networks", "countries", "continents", "keys", "devices", "zones", "allowed_names", "block_lists", "upstreams"] as const;
 type ListKey = (typeof LISTS)[number];
@@ -23,27 +22,21 @@ function readView(form: FormData, before: View | undefined): View {
     const entries = isCodes ? wordsOf(text.toUpperCase()) : text.split("\n").map((line) => line.trim()).filter(Boolean);
     if (entries.length || form.has(`own ${key}`) || (key === "devices" && before?.devices)) view[key] = entries;
   }
-  if (form.get("recursion")) view.recursion = form.get("recursion") === "yes";
-  if (form.has("own routes")) view.routes = readRoutes(form);
+  if (form.get("recursion") !== "usual") view.recursion = form.get("recursion") === "yes";
   return view;
 }
 
 /** Without *view*, it makes one.  *lists* are the block lists of the cluster. */
 export function ViewEditor({ view, views, lists, onClose }: { view: View | undefined; views: View[]; lists: string[]; onClose: () => void }) {
-  const { problems: found, isBusy, run } = useAction();
   const sentAt = useRef(-1);
   const [stored] = useState(view);
-  const problems = found.map((problem) => locate(problem, sentAt.current));
-  // The button is far below most fields.
-  useEffect(() => document.querySelector<HTMLElement>(".pairs [aria-invalid=true]")?.focus(), [found]);
+  const [routes, setRoutes] = useState(view?.routes ?? []);
   const [own, setOwn] = useState<string[]>(OPTIONAL.filter((key) => view?.[key]));
   const others = views.filter(({ name }) => name !== view?.name);
   const next = view && views[views.findIndex(({ name }) => name === view.name) + 1]?.name;
 
-  const save = (event: SubmitEvent) => {
-    event.preventDefault();
-    const form = new FormData(event.target as HTMLFormElement);
-    const edited = readView(form, stored);
+  const save = (form: FormData) => {
+    const edited = { ...readView(form, stored), ...(form.has("own routes") && { routes }) };
     const findStored = (now: View[]) => {
       const there = now.find(({ name }) => name === stored?.name);
       if (JSON.stringify(there) !== JSON.stringify(stored)) throw new ApiError(409, [{ detail: t.views.overtaken }]);
@@ -55,28 +48,16 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
       sentAt.current = after.indexOf(edited);
       return after;
     };
-    void run(async () => {
-      const name = stored?.name ?? edited.name;
-      await changeViews(edit, name === edited.name ? {} : { [name]: edited.name });
-      onClose();
-    });
+    const name = stored?.name ?? edited.name;
+    return changeViews(edit, name === edited.name ? {} : { [name]: edited.name });
   };
 
-  const at = (key: string) => problems.filter(({ pointer }) => pointer === key);
-  const field = (key: keyof typeof t.views.fields, input: (shared: object) => ComponentChildren) => {
-    const [label, placeholder] = t.views.fields[key];
-    return (
-      <div>
-        <label>
-          {label}
-          {input({ name: key, placeholder, "aria-invalid": at(key).length > 0, autocapitalize: "none" })}
-        </label>
-        <Problems of={at(key)} />
-      </div>
-    );
+  const field = (name: keyof typeof t.views.fields) => {
+    const [label = "", placeholder = ""] = t.views.fields[name];
+    return { name, label, ...(placeholder && { placeholder }) };
   };
-  const lines = (key: ListKey, usual: string[] = []) => field(key, (shared) => <textarea {...shared} rows={3} spellcheck={false} defaultValue={(view?.[key] ?? usual).join("\n")} />);
-  const codes = (key: ListKey) => field(key, (shared) => <input {...shared} defaultValue={view?.[key]?.join(" ") ?? ""} />);
+  const lines = (key: ListKey, usual: string[] = []) => <Field {...field(key)} rows={3} value={(view?.[key] ?? usual).join("\n")} />;
+  const codes = (key: ListKey) => <Field {...field(key)} value={view?.[key]?.join(" ")} />;
   const optional = (key: (typeof OPTIONAL)[number], contents: ComponentChildren) => (
     <div class="whole">
       <label>
@@ -87,17 +68,10 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
     </div>
   );
   return (
-    <Dialog title={view ? t.views.edit(view.name) : t.views.new} onClose={onClose} isWide>
-      <form class="pairs" onSubmit={save}>
-        {field("name", (shared) => <input {...shared} required autofocus={!view} defaultValue={view?.name ?? ""} />)}
-        {field("next", (shared) => (
-          <select {...shared}>
-            {others.map(({ name }) => (
-              <option key={name} value={name} selected={name === next}>{t.views.before(name)}</option>
-            ))}
-            <option value="" selected={!next}>{t.views.last}</option>
-          </select>
-        ))}
+    <FormDialog title={view ? t.views.edit(view.name) : t.views.new} onSubmit={save} fieldOf={(problem) => locate(problem, sentAt.current).pointer} onClose={onClose} isWide>
+      <div class="pairs">
+        <Field {...field("name")} value={view?.name} required />
+        <Field {...field("next")} value={next ?? ""} options={[...others.map(({ name }): [string, string] => [name, t.views.before(name)]), ["", t.views.last]]} />
         {lines("networks")}
         {lines("devices")}
         {codes("countries")}
@@ -105,26 +79,11 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
         {lines("keys")}
         {lines("zones")}
         {lines("allowed_names")}
-        {field("recursion", (shared) => (
-          <select {...shared}>
-            <option value="">{t.views.resolves.usual}</option>
-            <option value="yes" selected={view?.recursion === true}>{t.views.resolves.yes}</option>
-            <option value="no" selected={view?.recursion === false}>{t.views.resolves.no}</option>
-          </select>
-        ))}
+        <Field {...field("recursion")} value={typeof view?.recursion === "boolean" ? (view.recursion ? "yes" : "no") : "usual"} options={Object.entries(t.views.resolves)} />
         {optional("block_lists", lines("block_lists", lists))}
         {optional("upstreams", lines("upstreams"))}
-        {optional("routes", (
-          <>
-            <Routes of={view?.routes?.length ? view.routes : [undefined]} />
-            <Problems of={at("routes")} />
-          </>
-        ))}
-        <div class="whole">
-          <Problems of={at("")} />
-          <button class="main" disabled={isBusy}>{t.save}</button>
-        </div>
-      </form>
-    </Dialog>
+        {optional("routes", <Routes of={routes} onChange={async (before, after) => setRoutes(replaced(routes, before, after))} />)}
+      </div>
+    </FormDialog>
   );
 }

@@ -20,8 +20,8 @@ import { BlockLists } from "../parts/block_lists";
 import { BlockedNames } from "../parts/blocked_names";
 import { BlockingMode } from "../parts/blocking_mode";
 import { DeviceDetails } from "../parts/device";
-import { HistoryLink } from "../parts/entries";
 import { Family, MoreTime } from "../parts/family";
+import { historyLink } from "../parts/history_filter";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { time } from "../parts/revision";
 import { LiftOwnRules, nameOfSource } from "../parts/rule";
@@ -44,6 +44,7 @@ import {
 } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
+import { texts as entryTexts } from "../texts/entries";
 
 type Props = { of: Group; all: Overview; onChanged: () => void };
 
@@ -72,7 +73,11 @@ function Rules({ device, view }: { device: string | undefined; view: string | nu
     <section class="screen scroll blocking">
       <header>
         <h1>{device || t.screens.blocking}</h1>
-        {name && <HistoryLink name={name} />}
+        {name && (
+          <a href={historyLink(undefined, name)} aria-label={entryTexts.historyOf(name)}>
+            {entryTexts.history}
+          </a>
+        )}
         <Tabs groups={layers.filter((each) => !deviceOf(each))} shown={group} />
       </header>
       <Contents of={found}>
@@ -85,10 +90,11 @@ function Rules({ device, view }: { device: string | undefined; view: string | nu
               <State {...props} />
               {report?.may_be[0] && <p class="warning">{texts.rules.mayBe(report.may_be)}</p>}
               {report?.is_view_certain === false && <p class="dim">{texts.rules.uncertain}</p>}
-              {isForAll(group) ? <Family {...props} /> : <Schedule {...props} />}
+              {!isForAll(group) && <Schedule {...props} />}
+              <BlockedNames {...props} />
+              {isForAll(group) && <Family {...props} />}
               {isForAll(group) && lists}
               <Services {...props} />
-              <BlockedNames {...props} />
               <Switches {...props} />
               {isForAll(group) ? <BlockingMode {...props} /> : lists}
               {all.has_layers && <AaaaFilter {...props} />}

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { ask, get, may, type Changed, type Explained, type KnownView, type Setting } from "../api";
 import { Devices } from "../parts/device";
 import { Contents, Empty, Problems, useAction, useLoad } from "../parts/loading";
+import { RowMenu } from "../parts/menu";
 import { isConfirmed } from "../parts/question";
 import { time } from "../parts/revision";
 import { ViewEditor } from "../parts/view_editor";
@@ -23,7 +24,7 @@ export function Views() {
   const found = useLoad(load, [knownViews.value]);
   // Null stands for a new view.
   const [edited, setEdited] = useState<View | null>();
-  const { problems, isBusy, run } = useAction();
+  const { problems, run } = useAction();
   const mayEdit = may("settings") && found.value && !found.value.isFixed;
   const change = async (edit: (views: View[]) => View[]) => {
     await changeViews(edit);
@@ -66,11 +67,14 @@ export function Views() {
                 <header>
                   <h2>{view.name}</h2>
                   {mayEdit && (
-                    <>
-                      {n > 0 && <button class="quiet" disabled={isBusy} aria-label={`${t.views.up} ${view.name}`} onClick={() => raise(view.name)}>{t.views.up}</button>}
-                      <button class="quiet" aria-label={`${t.edit} ${view.name}`} onClick={() => setEdited(view)}>{t.edit}</button>
-                      <button class="quiet" aria-label={`${t.remove} ${view.name}`} onClick={() => remove(view.name)}>{t.remove}</button>
-                    </>
+                    <RowMenu
+                      label={view.name}
+                      of={[
+                        { label: t.edit, run: () => setEdited(view) },
+                        ...(n > 0 ? [{ label: t.views.up, run: () => raise(view.name) }] : []),
+                        { label: t.remove, isDangerous: true, run: () => remove(view.name) },
+                      ]}
+                    />
                   )}
                 </header>
                 <Summary of={view} known={known} />

@@ -1,4 +1,4 @@
-// What can be done with the records of a row. The row and its editor offer the same actions.
+// What can be done with the records of a row.
 import { may } from "../api";
 import {
   asPublished,
@@ -16,6 +16,7 @@ import {
   track,
   WHOLE_NAME,
 } from "../drafts";
+import type { Action as MenuAction } from "../parts/menu";
 import { shownName } from "../reading";
 import { OF_SIGNER, relative } from "../records";
 import { link } from "../route";
@@ -24,15 +25,16 @@ import { texts } from "../texts/records";
 import { inputIdOf } from "./editor_form";
 import type { Row } from "./rows";
 
-export type Action = { label: string; isDangerous?: boolean; closesEditor?: boolean } & (
-  | { run: () => void }
-  | { href: string }
-);
+export type Action = MenuAction & { closesEditor?: boolean };
+
+/** The types that the signer also maintains at the apex of a signed zone. */
+const OF_SIGNED_APEX = ["DNSKEY", "CDS", "CDNSKEY", "ZONEMD"];
 
 /** What the table offers to its rows. */
 export type Table = {
   zone: string;
   isSecondary: boolean;
+  isSigned: boolean;
   /** Opens or closes the editor. `field` is the `data-field` of the input to start in. */
   toggle: (row: Row, field?: string) => void;
   rename: (row: Row) => void;
@@ -47,12 +49,14 @@ export const shortName = (name: string, zone: string) => relative(shownName(name
 export const titleOf = ({ name, type }: Place, zone: string) => `${shortName(name, zone)} ${type}`;
 
 /** Returns why the records at `place` can't be changed; undefined if they can. */
-export function whyReadOnly({ name, type }: Place, { zone, isSecondary }: Table) {
+export function whyReadOnly({ name, type }: Place, { zone, isSecondary, isSigned }: Table) {
   const reasons = texts.editor.readOnly;
   if (isSecondary) return reasons.secondary;
   if (OF_SIGNER.includes(type)) return reasons.signer;
-  const isApex = name.toLowerCase() === zone && (type === "SOA" || type === "NS");
-  return may(isApex ? "apex" : "update", zone) ? undefined : reasons.rights;
+  const isApex = name.toLowerCase() === zone;
+  if (isSigned && isApex && OF_SIGNED_APEX.includes(type)) return reasons.signer;
+  const right = isApex && (type === "SOA" || type === "NS") ? "apex" : "update";
+  return may(right, zone) ? undefined : reasons.rights;
 }
 
 /** A pool would overwrite any edit of its addresses, so its rows lead to the pool. */
@@ -84,14 +88,14 @@ export function actionsOf(row: Row, table: Table): Action[] {
     label: labels.history,
     href: `${link("zones", table.zone, "history")}?name=${encodeURIComponent(place.name)}`,
   };
-  if (whyReadOnly(place, table) || isPoolRow(row)) return [history];
+  if (isPoolRow(row)) return [history];
 
   const isUnfinished = Boolean(inputAt(inputIdOf(place)));
   const isChanged = draftAt(place) || isUnfinished;
   const undoing = isChanged
     ? [{ label: labels.undo, closesEditor: true, run: () => discard(place) }]
     : [];
-  const isFixed = place.type === "SOA" || place.type === WHOLE_NAME;
+  const isFixed = whyReadOnly(place, table) || place.type === "SOA" || place.type === WHOLE_NAME;
   if (isFixed || isEmpty(content) || content.state === "hidden") return [history, ...undoing];
   if (content.state === "base") {
     const hide = () => {
@@ -124,14 +128,13 @@ export function actionsOf(row: Row, table: Table): Action[] {
   ];
 }
 
-/** Draws actions. With a `title`, screen readers say which records each one is for. */
-export function Actions(props: { of: Action[]; title?: string; tabIndex?: number }) {
+/** Draws the actions of the editor. With a `title`, screen readers say which records each one is for. */
+export function Actions(props: { of: Action[]; title?: string }) {
   return (
     <>
       {props.of.map((action, index) => {
         const shared = {
           "aria-label": props.title && `${action.label} ${props.title}`,
-          tabIndex: props.tabIndex,
           children: action.label,
         };
         // The index is the key so that a button keeps the focus when Disable becomes Enable.

@@ -102,7 +102,10 @@ async function read(input: EntryInput): Promise<Outcome | undefined> {
   const reading = await readRecords(scope.zone, { name, type, ttl, values, view: scope.view });
   const data = reading.values[0]?.data;
   if (reading.problems.length || !reading.name || data === undefined) {
-    refuseInput(input, sentences(reading.problems) || texts.add.noValue);
+    const invalid = reading.problems.map(({ field = "value", part }) =>
+      part !== undefined && part < leadingFields(type).length ? `part ${part}` : field,
+    );
+    refuseInput(input, sentences(reading.problems) || texts.add.noValue, invalid);
     return undefined;
   }
   const place = { ...scope, name: reading.name, type };
@@ -151,6 +154,7 @@ type FormProps = {
   entry: Entry;
   label: string;
   problem?: string | undefined;
+  invalid?: string[] | undefined;
   onChange: (change: Partial<Entry>) => void;
   /** Returns whether the entry was submitted, which needs a value. */
   onSubmit: () => boolean;
@@ -159,12 +163,13 @@ type FormProps = {
   onPasteValues: (values: string[]) => void;
 };
 
-function EntryForm({ entry, label, problem, onChange, ...handlers }: FormProps) {
+function EntryForm({ entry, label, problem, invalid = [], onChange, ...handlers }: FormProps) {
   const labels = texts.add;
   const field = (name: "name" | "type" | "value" | "ttl") => ({
     name,
     value: entry[name],
     "aria-label": labels[name],
+    "aria-invalid": invalid.includes(name),
     onInput: (event: Event) => onChange({ [name]: (event.target as HTMLInputElement).value }),
   });
   const onSubmit = (event: SubmitEvent) => {
@@ -227,6 +232,7 @@ function EntryForm({ entry, label, problem, onChange, ...handlers }: FormProps) 
             {...VERBATIM}
             value={leading[part]}
             aria-label={labels.part(label)}
+            aria-invalid={invalid.includes(`part ${part}`)}
             placeholder={label}
             inputMode={kind === "number" ? "numeric" : "text"}
             onInput={onData((text) => ({ leading: leading.with(part, text) }))}
@@ -243,7 +249,7 @@ function EntryForm({ entry, label, problem, onChange, ...handlers }: FormProps) 
       </div>
       <input {...VERBATIM} {...field("ttl")} placeholder={labels.ttlHint} />
       <div class="buttons">
-        <button type="submit" class={handlers.onDiscard ? "" : "main"}>
+        <button type="submit" class={handlers.onDiscard ? "" : "add-entry"}>
           {handlers.onDiscard ? labels.retry : labels.submit}
         </button>
         {handlers.onDiscard && (
@@ -365,6 +371,7 @@ export function AddRow({ scope, version, onAdded, onPasteLines }: Props) {
           entry={input.form.entry}
           label={texts.add.refused(index + 1)}
           problem={input.problem}
+          invalid={input.invalid}
           onChange={(update) =>
             keepInput(inputOf(input.id, scope, { ...entryAt(input.id), ...update }, true))
           }

@@ -1,4 +1,4 @@
-// The panel below an open row: a form for its values, TTL and comment, and the row's actions.
+// The panel below an open row: a form for its values, TTL and comment.
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import {
@@ -25,7 +25,6 @@ import { texts } from "../texts/records";
 import {
   type Action,
   Actions,
-  actionsOf,
   changeRow,
   fromBase,
   type Table,
@@ -119,14 +118,6 @@ function Panel(props: PanelProps) {
     if (isFinishing) void finish();
     else cancel();
   };
-  const rowActions = actionsOf(row, table).map((action): Action => {
-    if ("href" in action || !action.closesEditor) return action;
-    const run = () => {
-      action.run();
-      onClose();
-    };
-    return { ...action, run };
-  });
   return (
     <fieldset
       class="editor"
@@ -136,7 +127,7 @@ function Panel(props: PanelProps) {
     >
       {props.children}
       <footer>
-        <Actions of={[...rowActions, ...props.actions]} />
+        <Actions of={props.actions} />
         <div class="closing">
           {keep && (
             <button type="button" class="main" title="Enter" onClick={finish}>
@@ -301,7 +292,7 @@ type ValueProps = {
   type: string;
   value: FormValue;
   index: number;
-  /** A single value needs no buttons of its own: the row's actions do the same. */
+  /** A single value needs no buttons of its own: the row's menu does the same. */
   hasButtons: boolean;
   problems: Note[];
   /** `update` returns the values that take the place of this one. */

@@ -2,19 +2,12 @@
 // biome-ignore-all lint/a11y/useSemanticElements: rows of a <table> can't be positioned freely.
 // biome-ignore-all lint/a11y/useFocusableInteractive: the focus goes to rows, not to cells.
 import { type Content, draftAt, inputAt, isEmpty } from "../drafts";
+import { RowMenu } from "../parts/menu";
 import { nameOf, shownValue, type Value, valuesOf } from "../reading";
 import { link } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/records";
-import {
-  type Action,
-  Actions,
-  actionsOf,
-  isPoolRow,
-  shortName,
-  type Table,
-  whyReadOnly,
-} from "./actions";
+import { type Action, actionsOf, isPoolRow, shortName, type Table, whyReadOnly } from "./actions";
 import { inputIdOf } from "./editor_form";
 import type { Row } from "./rows";
 
@@ -115,17 +108,23 @@ export function RecordRow({ row, table, position, isCurrent, isOpen }: Props) {
   const open = (field?: string) =>
     "href" in opening ? location.assign(opening.href) : table.toggle(row, field);
   const tabIndex = isCurrent ? 0 : -1;
+  const actions = actionsOf(row, table).map((action): Action => {
+    if ("href" in action || !action.closesEditor || !isOpen) return action;
+    const run = () => {
+      action.run();
+      table.toggle(row);
+    };
+    return { ...action, run };
+  });
 
   const onClick = (event: MouseEvent) => {
-    const button = (event.target as HTMLElement).closest("button, a");
-    // A deleted row loses its buttons, and the focus would go with them.
-    if (button?.matches(".danger")) table.select(row, true);
+    if ((event.target as HTMLElement).closest(".row-menu")) return;
     // Dragging over a value selects it for copying.
     const selection = getSelection();
     const isSelecting =
       selection?.type === "Range" && selection.containsNode(event.target as Node, true);
     const part = (event.target as HTMLElement).closest<HTMLElement>("[data-field]");
-    if (!button && !isSelecting) open(part?.dataset.field);
+    if (!isSelecting) open(part?.dataset.field);
   };
   const onKeyDown = (event: KeyboardEvent) => {
     const isOpening = (event.key === "Enter" || event.key === " ") && !event.ctrlKey;
@@ -154,9 +153,9 @@ export function RecordRow({ row, table, position, isCurrent, isOpen }: Props) {
         {content.records.length + content.disabled.length > 0 && (content.ttl ?? texts.defaultTtl)}
       </span>
       <div role="gridcell" class="actions">
-        <Actions
-          of={[opening, ...actionsOf(row, table)]}
-          title={`${name} ${place.type}`}
+        <RowMenu
+          of={isOpen ? actions : [opening, ...actions]}
+          label={`${name} ${place.type}`}
           tabIndex={tabIndex}
         />
       </div>

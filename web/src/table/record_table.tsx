@@ -70,6 +70,7 @@ export function RecordTable({ zone, view, version, filter, isSigned, isSecondary
   const table: Table = {
     zone,
     isSecondary,
+    isSigned,
     toggle: (row, field) => {
       const isClosing = row.key === opened?.key;
       setClickedField(field);

@@ -1,5 +1,5 @@
 // Moves the records of a row to another name.
-import { useLayoutEffect, useRef } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import { ApiError } from "../api";
 import {
   asPublished,
@@ -13,12 +13,9 @@ import {
   shown,
   track,
 } from "../drafts";
-import { Dialog } from "../parts/dialog";
-import { Problems, useAction } from "../parts/loading";
+import { Field, FormDialog } from "../parts/form_dialog";
 import { isConfirmed } from "../parts/question";
-import { VERBATIM } from "../parts/verbatim";
 import { readRecords, shownName } from "../reading";
-import { t } from "../texts";
 import { texts } from "../texts/records";
 import { shortName, titleOf } from "./actions";
 import { inputIdOf } from "./editor_form";
@@ -32,9 +29,13 @@ export function RenameDialog({ row, zone, onClose }: Props) {
   const id = `rename ${inputIdOf(place)}`;
   const title = texts.rename.title(titleOf(place, zone));
   const typedName = () => inputAt(id)?.text ?? shortName(place.name, zone);
-  const { problems, isBusy, run } = useAction();
-  const field = useRef<HTMLInputElement>(null);
-  useLayoutEffect(() => field.current?.select(), []);
+  const isOpen = useRef(true);
+  useEffect(
+    () => () => {
+      isOpen.current = false;
+    },
+    [],
+  );
   const close = (key: string) => {
     discardInput(id);
     onClose(key);
@@ -45,7 +46,7 @@ export function RenameDialog({ row, zone, onClose }: Props) {
     const name = typedName();
     const reading = await track(readRecords(zone, { name, type, view, values: [] }));
     // The user may have cancelled or typed on meanwhile.
-    if (!field.current || name !== typedName()) return;
+    if (!isOpen.current || name !== typedName()) return;
     if (reading.problems.length || !reading.name) throw new ApiError(422, reading.problems);
     const target = { ...place, name: reading.name };
     if (keyOf(target) === row.key) throw new ApiError(422, [{ detail: texts.rename.unchanged }]);
@@ -59,38 +60,22 @@ export function RenameDialog({ row, zone, onClose }: Props) {
     close(keyOf(target));
   };
   return (
-    <Dialog title={title} onClose={() => close(row.key)}>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void run(submit);
-        }}
-      >
-        <label>
-          {texts.rename.name}
-          <input
-            {...VERBATIM}
-            ref={field}
-            autofocus
-            required
-            value={typedName()}
-            aria-invalid={problems.length > 0}
-            onInput={({ currentTarget: { value } }) =>
-              keepInput({ id, label: title, text: value, href: location.hash })
-            }
-          />
-        </label>
-        <p class="dim">{texts.rename.help(shownName(zone))}</p>
-        <Problems of={problems} />
-        <div class="tools">
-          <button type="submit" class="main" disabled={isBusy}>
-            {texts.actions.rename}
-          </button>
-          <button type="button" onClick={() => close(row.key)}>
-            {t.cancel}
-          </button>
-        </div>
-      </form>
-    </Dialog>
+    <FormDialog
+      title={title}
+      submit={texts.actions.rename}
+      // A rename closes the dialog itself, with the new key.
+      onSubmit={() => submit().then(() => false)}
+      fieldOf={() => "name"}
+      onClose={() => close(row.key)}
+    >
+      <Field
+        name="name"
+        label={texts.rename.name}
+        value={typedName()}
+        hint={texts.rename.help(shownName(zone))}
+        onChange={(text) => keepInput({ id, label: title, text, href: location.hash })}
+        required
+      />
+    </FormDialog>
   );
 }

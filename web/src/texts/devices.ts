@@ -3,7 +3,10 @@
 export const texts = {
   title: "Devices",
   help: "A device with a name appears under that name in the query log, and can be put into a view.",
-  new: "New device",
+  empty: "No device has a name yet.",
+  new: "Add device",
+  column: "Device",
+  identifiers: "Recognized by",
   edit: (name: string) => `Edit the device ${name}`,
   editThis: "Edit this device",
   name: "Name this device",
@@ -41,7 +44,6 @@ export const texts = {
   },
   view: "View",
   byNetwork: "the view of its network",
-  inView: (view: string) => `view ${view}`,
   roaming: "Its ids let it use the resolver from anywhere",
   gone: (name: string) =>
     `Somebody else has renamed or removed the device ${name}. Nothing was saved.`,

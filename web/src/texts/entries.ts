@@ -1,14 +1,9 @@
 // The texts of lists of entries, and of entries in the search.
 
 export const texts = {
-  filters: {
-    blocked_name: "Filter the blocked names",
-    allowed_name: "Filter the allowed names",
-    local_name: "Search local names",
-    schedule: "Filter the schedule",
-    blocked_service: "Filter the services",
-    devices: "Filter the devices",
-  },
+  filter: "Filter",
+  filterOf: (list: string) => `Filter: ${list}`,
+  menuOf: (entry: string) => `Actions for ${entry}`,
   previous: "Previous",
   next: "Next",
   range: (first: number, last: number, total: number) =>

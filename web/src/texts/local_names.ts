@@ -5,7 +5,8 @@ export const texts = {
   help:
     "Names for the machines in your network. Only clients of the resolver get them, and they are " +
     "never blocked. *.example.com matches all names below example.com.",
-  name: "Local name",
+  empty: "No local names yet.",
+  name: "Name",
   type: "Type",
   types: {
     "": "Address or alias",
