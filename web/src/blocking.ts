@@ -1,10 +1,10 @@
 // Reads and changes what is blocked: for everybody, a view or a device. The node decides each change.
-import { useEffect, useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { ask, type Changed, get } from "./api";
 import { result } from "./drafts/results";
 import { changes } from "./live";
 import type { components } from "./openapi";
-import { useAction, useLoad } from "./parts/loading";
+import { useLoad } from "./parts/loading";
 import { time } from "./parts/revision";
 import { nameOfSource } from "./parts/rule";
 import {
@@ -158,26 +158,6 @@ export function timedStateOf(group: Group): string | undefined {
   if (bedtime?.period) return words.bedtime(localEnd(bedtime.period.to));
   if (pause) return words.paused(endOf(pause));
   return moreTime && words.lifted(endOf(moreTime));
-}
-
-/** Checkboxes that add to and remove from the *stored* items. A tick shows before it is saved. */
-export function useTicks(
-  stored: string[],
-  save: (change: { add?: string[]; remove?: string[] }) => Promise<void>,
-) {
-  const { problems, run } = useAction();
-  const [ticks, setTicks] = useState<Record<string, boolean>>({});
-  const toggle = (item: string, isWanted: boolean) =>
-    run(async () => {
-      setTicks((before) => ({ ...before, [item]: isWanted }));
-      try {
-        await save(isWanted ? { add: [item] } : { remove: [item] });
-      } catch (error) {
-        setTicks((before) => ({ ...before, [item]: !isWanted }));
-        throw error;
-      }
-    });
-  return { isTicked: (item: string) => ticks[item] ?? stored.includes(item), toggle, problems };
 }
 
 /** Undo a change of the rules, and close the notice about it. */

@@ -1,6 +1,6 @@
 // The names that are blocked or allowed one by one for a group of clients.
 import { useState } from "preact/hooks";
-import { changeBlocking, loadOverview, ownRules, setName } from "../blocking";
+import { changeBlocking, loadOverview, ownRules } from "../blocking";
 import {
   type Group,
   isForAll,
@@ -98,19 +98,13 @@ function Editor(props: Props & { rule: Rule | undefined; onClose: () => void }) 
   const save = async (fields: FormData) => {
     const [name, chosen] = [textOf(fields, "name"), textOf(fields, "seconds")];
     const seconds = rule?.until && !chosen ? await secondsUntil(rule.until) : Number(chosen);
-    if (rule) {
-      const body = {
-        names: [name],
-        duration_s: seconds || null,
-        replaces: rule.value,
-        replaces_until: rule.until ?? "never",
-        ...ownRules(layer, liftsOwnRules),
-      };
-      await changeBlocking(isAllowed ? "allow" : "block", body, layer);
-    } else {
-      const kind = fields.has("allow") ? "allow" : "block";
-      await setName(kind, wordsOf(name), seconds, group, liftsOwnRules);
-    }
+    const body = {
+      names: rule ? [name] : wordsOf(name),
+      duration_s: seconds || null,
+      ...(rule && { replaces: rule.value, replaces_until: rule.until ?? "never" }),
+      ...ownRules(layer, liftsOwnRules),
+    };
+    await changeBlocking(isAllowed || fields.has("allow") ? "allow" : "block", body, layer);
     props.onChanged();
   };
   const allow = (

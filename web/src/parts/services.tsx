@@ -1,7 +1,7 @@
 // The services, such as YouTube, that are blocked for a group of clients.
 import { useEffect, useState } from "preact/hooks";
 import { may } from "../api";
-import { changeBlocking, type KnownServices, serviceName, useTicks } from "../blocking";
+import { changeBlocking, type KnownServices, serviceName } from "../blocking";
 import {
   type Group,
   isForAll,
@@ -59,10 +59,21 @@ export function Services(props: Props) {
 function Picker(props: Props & { onClose: () => void }) {
   const { of: group, onChanged, onClose } = props;
   const blocked = rulesOf(group, "service").filter(({ state }) => state !== "off");
-  const { isTicked, toggle, problems } = useTicks(
-    blocked.map(({ value }) => value),
-    (body) => changeBlocking("services", body, group).then(onChanged),
-  );
+  const { problems, run } = useAction();
+  // A tick shows before it is saved.
+  const [ticks, setTicks] = useState<Record<string, boolean>>({});
+  const isTicked = (id: string) => ticks[id] ?? blocked.some(({ value }) => value === id);
+  const toggle = (id: string, isWanted: boolean) =>
+    run(async () => {
+      setTicks((before) => ({ ...before, [id]: isWanted }));
+      try {
+        await changeBlocking("services", { [isWanted ? "add" : "remove"]: [id] }, group);
+        onChanged();
+      } catch (error) {
+        setTicks((before) => ({ ...before, [id]: !isWanted }));
+        throw error;
+      }
+    });
   return (
     <Dialog title={words.open} onClose={onClose} isWide>
       <ServiceChoices of={props.services} isTicked={isTicked} onToggle={toggle} />

@@ -5,6 +5,7 @@ import { changeAll, changeList } from "../settings";
 import { t } from "../texts";
 import { texts as routeTexts } from "../texts/routes";
 import type { Route } from "../views";
+import { Checkbox, Field } from "./form_dialog";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { replaced, Routes, Trials, wordsOf } from "./routes";
 
@@ -79,25 +80,12 @@ function Fields({ values, routes, fixed, isSaved, note }: { values: Values; rout
     <form class="card upstreams" onSubmit={submit} onInput={forget}>
       {fixed.length > 0 && <p class="warning">{t.upstreams.fixed(fixed.map((key) => `recursion.${key}`).join(", "))}</p>}
       <fieldset disabled={!may("settings")}>
-        <label>
-          {t.upstreams.mode}
-          <select onInput={(event) => setMode(event.currentTarget.value)} value={mode}>
-            {Object.entries(t.upstreams.modes).map(([value, label]) => (
-              <option key={value} value={value}>{label}</option>
-            ))}
-          </select>
-        </label>
+        <Field name="mode" label={t.upstreams.mode} value={mode} options={Object.entries(t.upstreams.modes)} onChange={setMode} />
         <div class="whole" hidden={!hasUpstreams}>
-          <label>
-            {t.upstreams.list}
-            <textarea name="upstreams" rows={3} spellcheck={false} autocapitalize="none" placeholder={t.upstreams.hint} defaultValue={values.upstreams.join("\n")} />
-          </label>
-          <label>
-            {t.upstreams.reserve}
-            <textarea name="reserve" rows={2} spellcheck={false} autocapitalize="none" placeholder={t.upstreams.perLine} defaultValue={values.reserve_upstreams.join("\n")} />
-          </label>
-          <label><input type="checkbox" name="tls" defaultChecked={values.upstream_tls} /> {t.upstreams.tls}</label>
-          <label><input type="checkbox" name="fallback" defaultChecked={values.fallback} /> {t.upstreams.fallback}</label>
+          <Field name="upstreams" label={t.upstreams.list} rows={3} placeholder={t.upstreams.hint} value={values.upstreams.join("\n")} />
+          <Field name="reserve" label={t.upstreams.reserve} rows={2} placeholder={t.upstreams.perLine} value={values.reserve_upstreams.join("\n")} />
+          <Checkbox name="tls" label={t.upstreams.tls} isChecked={values.upstream_tls} />
+          <Checkbox name="fallback" label={t.upstreams.fallback} isChecked={values.fallback} />
         </div>
       </fieldset>
       <Problems of={problems} />

@@ -1,10 +1,13 @@
 import { get, readsAll, type Upstream } from "../api";
 import { Cache } from "../parts/cache";
-import { Contents, useLoad } from "../parts/loading";
+import { EntryList } from "../parts/entries";
+import { useLoad } from "../parts/loading";
 import { LocalNames } from "../parts/local_names";
 import { TrustAnchors } from "../parts/trust_anchors";
 import { Upstreams } from "../parts/upstreams";
 import { t } from "../texts";
+
+const addressOf = ({ address, port, url }: Upstream) => url ?? (port === 53 ? address : `${address}:${port}`);
 
 export function Resolver() {
   const servers = useLoad(() => get<{ servers: Upstream[] }>("/v1/resolver/upstreams"), []);
@@ -16,38 +19,20 @@ export function Resolver() {
       {readsAll() && <Upstreams />}
       {readsAll() && <LocalNames />}
       <Cache />
-      <h2>{t.resolver.servers}</h2>
-      <Contents of={servers}>
-        {({ servers: found }) =>
-          found.length ? (
-            <table>
-              <thead>
-                <tr>
-                  <th>{t.resolver.address}</th>
-                  <th class="number">{t.resolver.latency}</th>
-                  <th class="number">{t.resolver.asked}</th>
-                  <th class="number">{t.resolver.timeouts}</th>
-                </tr>
-              </thead>
-              <tbody>
-                {found.map(({ address, port, url, rtt_ms, asked: number, timeouts, paused }) => (
-                  <tr key={`${address} ${port} ${url}`}>
-                    <td>
-                      {url ?? address}
-                      {!url && port !== 53 && `:${port}`} {paused && <span class="badge warning">{t.resolver.paused}</span>}
-                    </td>
-                    <td class="number">{rtt_ms === null || rtt_ms === undefined ? "–" : `${Math.round(rtt_ms)} ms`}</td>
-                    <td class="number">{number}</td>
-                    <td class="number">{timeouts}</td>
-                  </tr>
-                ))}
-              </tbody>
-            </table>
-          ) : (
-            <p class="dim">{t.resolver.noServers}</p>
-          )
-        }
-      </Contents>
+      <EntryList
+        title={t.resolver.servers}
+        of={servers.value?.servers}
+        problems={servers.problems}
+        empty={t.resolver.noServers}
+        columns={[
+          { head: t.resolver.address, cell: (server) => <>{addressOf(server)} {server.paused && <span class="badge warning">{t.resolver.paused}</span>}</> },
+          { head: t.resolver.latency, cell: ({ rtt_ms }) => (typeof rtt_ms === "number" ? `${Math.round(rtt_ms)} ms` : "–"), kind: "number" },
+          { head: t.resolver.asked, cell: ({ asked }) => asked, kind: "number" },
+          { head: t.resolver.timeouts, cell: ({ timeouts }) => timeouts, kind: "number" },
+        ]}
+        labelOf={addressOf}
+        keyOf={({ address, port, url }) => `${address} ${port} ${url}`}
+      />
       <TrustAnchors />
     </section>
   );
