@@ -1,7 +1,7 @@
 // The services, such as YouTube, that are blocked for a group of clients.
 import { useEffect, useState } from "preact/hooks";
 import { may } from "../api";
-import { changeBlocking, type KnownServices, serviceName, useTicks } from "../blocking";
+import { changeBlocking, type KnownServices, serviceName } from "../blocking";
 import {
   type Group,
   isForAll,
@@ -16,7 +16,7 @@ import { texts } from "../texts/blocking";
 import { Dialog } from "./dialog";
 import { EntryList } from "./entries";
 import { Contents, type Loaded, Problems, useAction } from "./loading";
-import { keyOfRule, RuleRow } from "./rule";
+import { keyOfRule, RuleTitle } from "./rule";
 
 const LOADING_MS = 1500;
 
@@ -26,56 +26,32 @@ type Props = { of: Group; all: Overview; services: Loaded<KnownServices>; onChan
 
 export function Services(props: Props) {
   const { of: group, services, onChanged } = props;
-  const { problems, run } = useAction();
-  const [isPicking, setPicking] = useState(false);
-  const nameOf = (id: string) => serviceName(id, services.value);
-  const row = (rule: Rule) => {
-    const { value: id, state, source } = rule;
-    const isOff = state === "off";
+  const nameOf = ({ value }: Rule) => serviceName(value, services.value);
+  const turning = (rule: Rule) => {
+    const isOff = rule.state === "off";
     // Removing an inherited service exempts the group from it, and adding it ends the exemption.
     const isRemovable = isOwnRule(group, rule) && !isOff;
-    const layer = isRemovable ? layerAt(group, source) : group;
-    const turn = () =>
-      run(() =>
-        changeBlocking("services", { [isOff ? "add" : "remove"]: [id] }, layer).then(onChanged),
-      );
-    const text = isOff ? words.endExemption : words.exempt;
-    return (
-      <RuleRow key={keyOfRule(rule)} of={rule} group={group} title={nameOf(id)}>
-        {may("settings") && (
-          <div class="entry-actions">
-            <button
-              type="button"
-              class="quiet"
-              aria-label={isRemovable ? words.unblock(nameOf(id)) : `${text}: ${nameOf(id)}`}
-              onClick={turn}
-            >
-              {isRemovable ? "✕" : text}
-            </button>
-          </div>
-        )}
-      </RuleRow>
-    );
+    const layer = isRemovable ? layerAt(group, rule.source) : group;
+    const body = { [isOff ? "add" : "remove"]: [rule.value] };
+    const label = isOff ? words.endExemption : isRemovable ? words.unblock : words.exempt;
+    return { label, run: () => changeBlocking("services", body, layer).then(onChanged) };
   };
+  const title = (rule: Rule) => <RuleTitle of={rule} group={group} title={nameOf(rule)} />;
   return (
-    <>
-      <h2>{words.title}</h2>
-      <p class="dim">{isForAll(group) ? words.means : words.meansInView}</p>
-      <Problems of={problems} />
-      <EntryList
-        of={rulesOf(group, "service")}
-        kind="blocked_service"
-        textOf={({ value }) => `${value} ${nameOf(value)}`}
-      >
-        {row}
-      </EntryList>
-      {may("settings") && (
-        <button type="button" onClick={() => setPicking(true)}>
-          {words.open}
-        </button>
-      )}
-      {isPicking && <Picker {...props} onClose={() => setPicking(false)} />}
-    </>
+    <EntryList
+      title={words.title}
+      help={isForAll(group) ? words.means : words.meansInView}
+      of={rulesOf(group, "service")}
+      empty={words.none}
+      columns={[{ head: words.service, cell: title }]}
+      labelOf={nameOf}
+      keyOf={keyOfRule}
+      textOf={(rule) => `${rule.value} ${nameOf(rule)}`}
+      linkedBy={["blocked_service"]}
+      actionsOf={(rule) => [may("settings") && turning(rule)]}
+      add={words.open}
+      dialog={(_, onClose) => <Picker {...props} onClose={onClose} />}
+    />
   );
 }
 
@@ -83,10 +59,21 @@ export function Services(props: Props) {
 function Picker(props: Props & { onClose: () => void }) {
   const { of: group, onChanged, onClose } = props;
   const blocked = rulesOf(group, "service").filter(({ state }) => state !== "off");
-  const { isTicked, toggle, problems } = useTicks(
-    blocked.map(({ value }) => value),
-    (body) => changeBlocking("services", body, group).then(onChanged),
-  );
+  const { problems, run } = useAction();
+  // A tick shows before it is saved.
+  const [ticks, setTicks] = useState<Record<string, boolean>>({});
+  const isTicked = (id: string) => ticks[id] ?? blocked.some(({ value }) => value === id);
+  const toggle = (id: string, isWanted: boolean) =>
+    run(async () => {
+      setTicks((before) => ({ ...before, [id]: isWanted }));
+      try {
+        await changeBlocking("services", { [isWanted ? "add" : "remove"]: [id] }, group);
+        onChanged();
+      } catch (error) {
+        setTicks((before) => ({ ...before, [id]: !isWanted }));
+        throw error;
+      }
+    });
   return (
     <Dialog title={words.open} onClose={onClose} isWide>
       <ServiceChoices of={props.services} isTicked={isTicked} onToggle={toggle} />
