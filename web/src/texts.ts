@@ -174,7 +174,7 @@ export const t = {
     title: "Upstreams", mode: "How names are resolved", list: "Upstreams, one address or URL per line", hint: "192.0.2.53\nhttps://dns.example.com/dns-query\ntls://dns.example.com", perLine: "one address or URL per line",
     modes: { recursive: "From the root servers down", forwarding: "Ask the best upstream", parallel: "Ask several upstreams at once" },
     reserve: "Reserve upstreams, asked only while all others fail",
-    tls: "Ask them over TLS, unless they are URLs", fallback: "Resolve from the root when none answers", routes: "Routes: other servers for certain domains", addRoute: "Add a route",
+    tls: "Ask them over TLS, unless they are URLs", fallback: "Resolve from the root when none answers",
     try: "Try them", tried: (node: string) => `Tried from node ${node}:`, nothing: "There are no upstreams or routes to try.", works: "works", fails: "fails", saved: "Saved.",
     fixed: (names: string) => `This node’s configuration file sets ${names}. The fields show the cluster’s values, which the file overrides on this node.`,
     overtaken: "Somebody else has changed these settings since you opened them. Reload the page.",
@@ -192,11 +192,6 @@ export const t = {
     },
     own: { block_lists: "Its own block lists", upstreams: "Its own upstreams", routes: "Its own routes" },
     resolves: { usual: "as for other clients", yes: "yes", no: "no" },
-    route: {
-      suffix: "Domain", servers: "Servers", way: "They are", another: "Another route", help: "For names without a dot, write @short-names. To remove a route, empty its fields.",
-      ways: { forward: "resolvers", "forward tls": "resolvers, over TLS", stub: "authoritative", "stub tls": "authoritative, over TLS", recursive: "not needed: resolve from the root" },
-      validation: "DNSSEC", validated: "validate", unvalidated: "don't validate",
-    },
     removeSure: (name: string) => `Remove the view ${name}?`,
     removeMeans: "Its clients get the next view that fits, or the base zones. Its records stay stored.",
     unused: "This view was removed, so no client gets these records.", clear: "Remove its records", clearSure: (name: string) => `Remove the records of the view ${name}?`,
@@ -252,7 +247,7 @@ export const t = {
     behind: (number: number, since: string) => `${count(number, "zone")} not up to date${since && ` since ${since}`}`,
   },
   secondaries: {
-    title: "Secondary servers", name: "Server", node: "Notified by node", serials: "Serials",
+    title: "Secondary servers", name: "Server",
     serial: (zone: string, serial: number | null, wanted: number) => `${zone} ${serial ?? "unknown"}${serial === wanted ? "" : ` instead of ${wanted}`}`,
   },
   access: {
