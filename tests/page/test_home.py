@@ -148,7 +148,7 @@ def test_an_alarm_names_the_list_and_leads_to_it(person: Person) -> None:
     assert ".list." not in alarm.inner_text()
     assert not person.find_barriers()
     person.click(alarm.get_by_role("link"))
-    person.click("Remove missing (127.0.0.1)")
+    person.choose("Remove", "missing (127.0.0.1)")
     person.answer()
     person.page.locator(".health:not(.warning)").wait_for()
 

@@ -17,11 +17,12 @@ HAS_COLOUR_OF_ERRORS = """element => {
 
 def test_a_form_that_ignores_its_reply_still_shows_the_warning(person: Person) -> None:
     person.open("resolver")
-    part = person.page.get_by_role("region", name="Local names")
-    part.get_by_label("Local name").fill("files.lan")
-    part.get_by_label("Value").fill("nas")
+    person.click("Add local name")
+    dialog = person.page.get_by_role("dialog")
+    dialog.locator("[name=name]").fill("files.lan")
+    dialog.get_by_label("Value").fill("nas")
     with person.page.expect_response(lambda reply: reply.request.method == "POST") as sent:
-        person.click("Add local name")
+        person.click(dialog.get_by_role("button", name="Save"))
     [warning] = sent.value.json()["messages"]
     assert person.wait_live().count(warning["text"]) == 1
 
@@ -45,7 +46,9 @@ def test_a_warning_is_a_question_before_publishing_and_a_result_after(person: Pe
 def test_a_problem_has_the_wording_for_the_page(person: Person) -> None:
     page = person.page
     person.open("blocking")
-    field = page.locator("input[placeholder^=https]").first
+    person.click("Add list")
+    person.click(page.get_by_role("radio", name="Address"))
+    field = page.locator("input[placeholder^=https]")
     field.fill("*.ads.example")
     with page.expect_response("**/v1/blocking/lists") as sent:
         field.press("Enter")
