@@ -59,6 +59,7 @@ class Person:
         self.page.goto(f"{self.base}/health/write")  # It has the page's origin, and no scripts.
         self.page.unroute_all(behavior="ignoreErrors")
         self.page.evaluate("sessionStorage.clear()")
+        self.page.mouse.move(0, 0)  # Elsewhere, it may choose a bar of a chart.
         if self.page.viewport_size != self._viewport:
             self.page.set_viewport_size(self._viewport)
         self.clicks, self.faults = 0, []

@@ -47,7 +47,7 @@ def test_the_key_for_certbot_changes_only_challenges(person: Person, api: Ask) -
 def test_an_account_with_a_token_can_get_a_key_too(person: Person, api: Ask) -> None:
     person.cluster.done_with_keys(0, "ACCOUNT", "add", "lego", "certificates", "a.test")
     person.open("access")
-    person.click("Edit lego")
+    person.choose("Edit", "lego")
     person.click("New TSIG key")
     credentials = person.page.locator("dialog pre").inner_text()
     assert add_as_certbot(credentials, "_acme-challenge", "TXT", "proof") == dns.rcode.NOERROR

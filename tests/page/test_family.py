@@ -87,7 +87,7 @@ def submit(person: Person, button: str, fields: dict[str, str]) -> None:
 
 def row(person: Person, text: str) -> Any:
     title = person.page.locator(".rule-title, td > b", has_text=text)
-    return person.page.locator(".entry-table tr, .entry-list > li", has=title)
+    return person.page.locator(".entry-table tr", has=title)
 
 
 def enter(person: Person, site: str, button: str, seconds: str = "0") -> None:
@@ -315,8 +315,9 @@ def test_aaaa_answers_are_left_out(parent: Person) -> None:
     run(parent, f"DEVICE add Tablet {TABLET}")
     open_rules(parent)
     parent.click(page.locator(".aaaa-filter summary"))
-    page.get_by_placeholder("video.example").fill("films.example.net")
     parent.click("Add domain")
+    page.get_by_placeholder("video.example").fill("films.example.net")
+    parent.click("Save")
     expect(parent, "AAAA", films=[], news=CLIENTS)
     parent.open("blocking?device=Tablet")
     row(parent, "films").get_by_role("link").wait_for()
@@ -325,7 +326,7 @@ def test_aaaa_answers_are_left_out(parent: Person) -> None:
     page.get_by_label("AAAA records").select_option("false")
     expect(parent, "AAAA", films=[TABLET], news=CLIENTS)
     open_rules(parent)
-    parent.click("Remove films.example.net")
+    parent.choose("Remove", "films.example.net")
     expect(parent, "AAAA", films=CLIENTS)
     row(parent, "films").wait_for(state="detached")
 

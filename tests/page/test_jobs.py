@@ -190,7 +190,7 @@ def test_signing_afresh_is_confirmed(person, api):
 def test_an_account_is_edited_with_the_role_that_it_has(person, api):
     api("PUT", "/v1/accounts/keeper", {"rules": ["allow read, update on a.test"]})
     person.open("access")
-    person.click("Edit keeper")
+    person.choose("Edit", "keeper")
     assert person.page.get_by_label("Role").input_value() == "Records of one zone"
     assert person.page.get_by_placeholder("example.com").input_value() == "a.test"
 
@@ -296,9 +296,9 @@ def test_get_the_line_that_adds_a_node(person, finish):
     words = ["sh", "-c", f"exec env DNS_NODE_WORKERS=1 {command}"]
     cluster.processes[3] = NodeProcess(words, cluster.folder, environment())
     person.page.locator(".new-node .come").wait_for(timeout=60_000)
-    person.click("Remove 3")
+    person.choose("Remove", "Node 3")
     person.answer()
-    person.page.get_by_role("button", name="Remove 3").wait_for(state="detached")
+    person.page.get_by_role("button", name="Actions for Node 3").wait_for(state="detached")
     cluster.down(3)
 
 
@@ -327,18 +327,33 @@ def test_allow_and_forget_the_name_of_a_query(person, finish):
     )
 
 
+def test_stop_validating_a_domain(person):
+    def is_exempt() -> bool:
+        return "broken.example" in person.cluster.say(0, "NTA").out
+
+    person.open("resolver")
+    person.click("Add domain")
+    person.page.get_by_role("dialog").get_by_label("Domain").fill("broken.example")
+    person.click("Stop validating")
+    person.page.get_by_role("dialog").wait_for(state="detached")
+    assert is_exempt()
+    person.choose("Remove", "broken.example.")
+    person.page.get_by_role("row", name="broken.example").wait_for(state="detached")
+    assert not is_exempt()
+
+
 def test_make_a_backup(person, finish):
     person.click("Make a backup")
     made = person.page.locator(".home [role=status] a")
     made.wait_for()
     finish("make a backup", 1, "home")
     made.click()
-    person.page.get_by_role("button", name="Download").first.wait_for()
+    backup = person.page.locator(".backing-up ~ table tbody tr").first
     with person.page.expect_download() as download:
-        person.click("Download")
+        person.choose("Download", backup)
     assert download.value.path().read_bytes()[-88:].startswith(b"dns-node backup\n")
     assert " key export " in person.page.locator(".backing-up aside pre").inner_text()
-    person.click("How to restore")
+    person.choose("How to restore", backup)
     assert (
         download.value.suggested_filename in person.page.locator("dialog pre").nth(2).inner_text()
     )

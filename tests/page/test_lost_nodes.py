@@ -14,16 +14,20 @@ def test_cluster_says_whether_changes_work_and_offers_only_live_leaders(person: 
     if cluster.document(0, "STATUS")["leader"] != "0":
         cluster.done(0, "MOVE-LEADER", "0")
     person.open("cluster")
-    page.get_by_role("button", name="Make leader 2").wait_for()
+    lead = page.get_by_role("menuitem", name="Make leader")
+    person.click("Actions for Node 2")
+    lead.wait_for()
     page.locator(".availability:not(.reduced, .stopped)").wait_for()
 
     cluster.down(2)
     page.locator(".availability.reduced").wait_for()
-    assert not page.get_by_role("button", name="Make leader 2").count()
-    assert page.get_by_role("button", name="Make leader 1").count()
+    assert page.get_by_role("menuitem").all_inner_texts() == ["Remove"]
+    page.keyboard.press("Escape")
+    person.click("Actions for Node 1")
+    lead.wait_for()
     cluster.done(0, "ADD", "www.a.test", "A", "192.0.2.2")
 
     cluster.down(1)
     page.locator(".availability.stopped").wait_for()
-    page.get_by_role("button", name="Make leader").wait_for(state="detached")
+    lead.wait_for(state="detached")
     assert not person.find_barriers()

@@ -70,7 +70,7 @@ def test_a_second_parent_is_invited_does_the_daily_jobs_and_resets_the_password(
     assert phone.locator("main").evaluate("it => it.scrollWidth <= it.clientWidth")
 
     person.page.reload()
-    person.click(f"Edit {NAME}")
+    person.choose("Edit", NAME)
     person.click("Reset password")
     other = browser.new_page(viewport=SMALL)
     other.goto(person.page.locator("dialog pre").inner_text())

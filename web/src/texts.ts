@@ -128,7 +128,7 @@ export const t = {
   },
   anchors: {
     title: "Domains without validation", help: "If the signatures of a domain are broken, this node can still resolve it for a day.",
-    add: "Stop validating", configured: "by the configuration",
+    empty: "No exceptions.", domain: "Domain", exempt: "Not validated", add: "Add domain", stop: "Stop validating", configured: "by the configuration",
   },
   backups: {
     title: "Backups", help: "A backup has everything: zones, history, settings and accounts. These are on this node.", none: "There are no backups on this node yet.",

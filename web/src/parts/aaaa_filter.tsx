@@ -2,17 +2,19 @@
 import { useState } from "preact/hooks";
 import { may } from "../api";
 import { changeBlocking, inheritedLabel } from "../blocking";
-import { type Group, isForAll, isOwnRule, layerAt, rulesOf } from "../rules";
+import { type Group, isForAll, isOwnRule, layerAt, type Rule, rulesOf } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
+import { EntryList } from "./entries";
+import { Field, FormDialog, textOf } from "./form_dialog";
 import { Problems, useAction } from "./loading";
 import { wordsOf } from "./routes";
-import { keyOfRule, RuleRow } from "./rule";
+import { keyOfRule, RuleTitle } from "./rule";
 
 const words = texts.aaaa;
 
 export function AaaaFilter({ of: group, onChanged }: { of: Group; onChanged: () => void }) {
-  const { problems, isBusy, run } = useAction();
+  const { problems, run } = useAction();
   const inherited = group.below.find(({ filter_aaaa }) => filter_aaaa !== null);
   const domains = rulesOf(group, "aaaa_filter").filter(({ value }) => value);
   const [wasInUse] = useState((group.filter_aaaa ?? inherited?.filter_aaaa) || domains.length > 0);
@@ -20,27 +22,16 @@ export function AaaaFilter({ of: group, onChanged }: { of: Group; onChanged: () 
     const enabled = choice ? choice === "true" : null;
     return run(() => changeBlocking("filter-aaaa", { enabled }, group).then(onChanged));
   };
-  const add = (event: SubmitEvent) => {
-    event.preventDefault();
-    const form = event.target as HTMLFormElement;
-    const text = String(new FormData(form).get("domains"));
+  const add = (fields: FormData) => {
+    const text = textOf(fields, "domains");
     // Without names, the request would switch the filter on for all domains.
     const names = wordsOf(text).length ? wordsOf(text) : [text];
-    void run(async () => {
-      await changeBlocking("filter-aaaa", { enabled: true, names }, group);
-      form.reset();
-      onChanged();
-    });
+    return changeBlocking("filter-aaaa", { enabled: true, names }, group).then(onChanged);
   };
-  const remove = ({ value, source }: (typeof domains)[number]) =>
-    run(async () => {
-      await changeBlocking(
-        "filter-aaaa",
-        { enabled: false, names: [value] },
-        layerAt(group, source),
-      );
-      onChanged();
-    });
+  const remove = ({ value, source }: Rule) => {
+    const body = { enabled: false, names: [value] };
+    return changeBlocking("filter-aaaa", body, layerAt(group, source)).then(onChanged);
+  };
   return (
     <details class="aaaa-filter" open={wasInUse}>
       <summary>{words.title}</summary>
@@ -63,34 +54,33 @@ export function AaaaFilter({ of: group, onChanged }: { of: Group; onChanged: () 
           </select>
         </label>
       </div>
-      {may("settings") && (
-        <form class="row-form" onSubmit={add}>
-          <label>
-            {words.domains}
-            <input name="domains" required placeholder="video.example" autocapitalize="none" />
-          </label>
-          <button type="submit" disabled={isBusy}>
-            {words.add}
-          </button>
-        </form>
-      )}
       <Problems of={problems} />
-      <ul class="entry-list">
-        {domains.map((rule) => (
-          <RuleRow key={keyOfRule(rule)} of={rule} group={group} title={rule.value}>
-            {may("settings") && isOwnRule(group, rule) && (
-              <button
-                type="button"
-                class="quiet"
-                aria-label={`${t.remove} ${rule.value}`}
-                onClick={() => remove(rule)}
-              >
-                ✕
-              </button>
-            )}
-          </RuleRow>
-        ))}
-      </ul>
+      <EntryList
+        title={words.domains}
+        of={domains}
+        columns={[
+          {
+            head: words.domain,
+            cell: (rule) => <RuleTitle of={rule} group={group} title={rule.value} />,
+          },
+        ]}
+        labelOf={({ value }) => value}
+        keyOf={keyOfRule}
+        actionsOf={(rule) => [
+          may("settings") &&
+            isOwnRule(group, rule) && {
+              label: t.remove,
+              isDangerous: true,
+              run: () => remove(rule),
+            },
+        ]}
+        add={words.add}
+        dialog={(_, onClose) => (
+          <FormDialog title={words.add} onSubmit={add} fieldOf={() => "domains"} onClose={onClose}>
+            <Field name="domains" label={words.domain} placeholder="video.example" required />
+          </FormDialog>
+        )}
+      />
     </details>
   );
 }

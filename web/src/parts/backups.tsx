@@ -7,6 +7,7 @@ import { RotateKey } from "./cluster_key";
 import { Command } from "./command";
 import { Dialog } from "./dialog";
 import { Contents, Problems, useAction, useLoad } from "./loading";
+import { RowMenu } from "./menu";
 import { isConfirmed } from "./question";
 import { time } from "./revision";
 
@@ -63,17 +64,16 @@ export function Backups() {
                     <td class="across" title={name}>{created_at_ms ? time(created_at_ms) : <span class="warning">{t.backups.damaged(name)}</span>}</td>
                     <td class="number" data-label={t.backups.revision}>{revision?.toLocaleString("en")}</td>
                     <td class="number" data-label={t.backups.size}>{t.octets(size_octets)}</td>
-                    <td class="number actions">
+                    <td class="menu">
                       {may("all") && (
-                        <>
-                          {commands && <button class="quiet" onClick={() => setRestored(backups[n])}>{t.backups.restore}</button>}
-                          <button class="quiet" disabled={isBusy} onClick={() => run(() => download(`/v1/backups/${encodeURIComponent(name)}`, name))}>
-                            {t.download}
-                          </button>
-                          <button class="quiet" aria-label={`${t.remove} ${name}`} onClick={() => remove(name)}>
-                            {t.remove}
-                          </button>
-                        </>
+                        <RowMenu
+                          label={name}
+                          of={[
+                            { label: t.download, run: () => run(() => download(`/v1/backups/${encodeURIComponent(name)}`, name)) },
+                            Boolean(commands) && { label: t.backups.restore, run: () => setRestored(backups[n]) },
+                            { label: t.remove, isDangerous: true, run: () => remove(name) },
+                          ]}
+                        />
                       )}
                     </td>
                   </tr>

@@ -37,7 +37,9 @@ type Props<T> = {
   /** The row's menu. *edit* opens the dialog. The list shows the problems of an action that fails. */
   actionsOf?: (entry: T, edit: Action) => (Action | false | undefined)[];
   /** The label of the Add button, which opens the dialog without an entry. */
-  add?: string;
+  add?: string | undefined;
+  /** The right that adding needs, if it is not `settings`. */
+  right?: Parameters<typeof may>[0];
   dialog?: (entry: T | undefined, onClose: () => void) => ComponentChildren;
   /** More buttons beside the heading. */
   tools?: ComponentChildren;
@@ -75,7 +77,7 @@ export function EntryList<T>(props: Props<T>) {
         <h2>{title}</h2>
         <div>
           {props.tools}
-          {props.add && may("settings") && (
+          {props.add && may(props.right ?? "settings") && (
             <button type="button" class="add-entry" onClick={() => setOpened({})}>
               {props.add}
             </button>

@@ -18,8 +18,11 @@ function place(menu: HTMLElement, button: HTMLElement): void {
   menu.style.left = `${Math.max(GAP_PX, right - menu.offsetWidth)}px`;
 }
 
+type Props = { of: (Action | false | undefined)[]; label: string; tabIndex?: number };
+
 /** *label* names the row for screen readers. */
-export function RowMenu(props: { of: Action[]; label: string; tabIndex?: number }) {
+export function RowMenu(props: Props) {
+  const actions = props.of.filter((action) => typeof action === "object");
   const id = useId();
   const button = useRef<HTMLButtonElement>(null);
   const menu = useRef<HTMLDivElement>(null);
@@ -59,7 +62,7 @@ export function RowMenu(props: { of: Action[]; label: string; tabIndex?: number 
     const kind = action.isDangerous ? "danger" : "";
     return <button type="button" class={kind} onClick={run} {...shared} />;
   };
-  if (!props.of.length) return null;
+  if (!actions.length) return null;
   return (
     <span class="row-menu">
       <button
@@ -81,7 +84,7 @@ export function RowMenu(props: { of: Action[]; label: string; tabIndex?: number 
         onToggle={(event) => setOpen(event.newState === "open")}
         onKeyDown={onKeyDown}
       >
-        {isOpen && props.of.map(item)}
+        {isOpen && actions.map(item)}
       </div>
     </span>
   );

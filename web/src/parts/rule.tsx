@@ -40,16 +40,6 @@ export function RuleTitle({ of: rule, group, title, remark }: TitleProps) {
   );
 }
 
-/** An item of a short list of rules. The *children* are its buttons. */
-export function RuleRow({ children, ...props }: TitleProps & { children: ComponentChildren }) {
-  return (
-    <li>
-      <RuleTitle {...props} />
-      {children}
-    </li>
-  );
-}
-
 /** The layer that has a rule, as a link if the rule is edited on another screen. */
 export function RuleSource({ of: rule, group }: Props) {
   if (!group.device && isOwnRule(group, rule)) return null;

@@ -3,6 +3,7 @@ import { ask, begin, findMe, get, may, me, readsAll, type Account, type Problem 
 import { AccountDialog } from "../parts/account";
 import { Kerberos } from "../parts/kerberos";
 import { Contents, Problems, problemsOf, useAction, useLoad } from "../parts/loading";
+import { RowMenu } from "../parts/menu";
 import { IdentityProvider } from "../parts/provider";
 import { QrCode } from "../parts/qr_code";
 import { isConfirmed } from "../parts/question";
@@ -47,7 +48,7 @@ function Accounts() {
       <Problems of={problems} />
       <Contents of={found}>
         {({ accounts }) => (
-          <table class="accounts">
+          <table class="entry-table">
             <thead>
               <tr>
                 <th>{t.access.name}</th>
@@ -59,7 +60,7 @@ function Accounts() {
             <tbody>
               {accounts.map((account) => (
                 <tr key={account.name}>
-                  <td>{account.display_name}</td>
+                  <td><b>{account.display_name}</b></td>
                   <td>
                     {account.rules.map((rule) => (
                       <code key={rule}>{rule}</code>
@@ -73,15 +74,8 @@ function Accounts() {
                     {account.has_token && <span class="badge">{t.access.hasToken}</span>}{" "}
                     {account.has_tsig && <span class="badge">{t.access.hasTsig}</span>}
                   </td>
-                  <td class="number">
-                    {!account.has_provider && (
-                      <button class="quiet" aria-label={`${t.edit} ${account.display_name}`} onClick={() => setOpened(account)}>
-                        {t.edit}
-                      </button>
-                    )}
-                    <button class="quiet" aria-label={`${t.remove} ${account.display_name}`} onClick={() => remove(account)}>
-                      {t.remove}
-                    </button>
+                  <td class="menu">
+                    <RowMenu label={account.display_name} of={[!account.has_provider && { label: t.edit, run: () => setOpened(account) }, { label: t.remove, isDangerous: true, run: () => remove(account) }]} />
                   </td>
                 </tr>
               ))}

@@ -5,6 +5,7 @@ import { Backends } from "../parts/backends";
 import { Backups } from "../parts/backups";
 import { Certificate } from "../parts/certificate";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
+import { RowMenu } from "../parts/menu";
 import { NewNode } from "../parts/new_node";
 import { isConfirmed } from "../parts/question";
 import { Secondaries } from "../parts/secondaries";
@@ -81,15 +82,14 @@ export function Cluster() {
                     <div class="dim version">{versionOf(member)}</div>
                   </td>
                   {may("members") && (
-                    <td class="number actions">
-                      {member.role === "voter" && member.connected !== false && status.leader && member.id !== status.leader && (
-                        <button class="quiet" aria-label={`${t.cluster.lead} ${member.id}`} onClick={() => lead(member.id)}>
-                          {t.cluster.lead}
-                        </button>
-                      )}
-                      <button class="quiet" aria-label={`${t.remove} ${member.id}`} onClick={() => remove(member.id)}>
-                        {t.remove}
-                      </button>
+                    <td class="menu">
+                      <RowMenu
+                        label={t.home.node(member.id)}
+                        of={[
+                          member.role === "voter" && member.connected !== false && Boolean(status.leader) && member.id !== status.leader && { label: t.cluster.lead, run: () => lead(member.id) },
+                          { label: t.remove, isDangerous: true, run: () => remove(member.id) },
+                        ]}
+                      />
                     </td>
                   )}
                 </tr>

@@ -3,6 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { ask, may, type Changed, type PoolState } from "../api";
 import { Contents, Empty, Problems, useAction, useLoad } from "../parts/loading";
+import { RowMenu } from "../parts/menu";
 import { NewPool, placeOf, PoolEditor } from "../parts/pool_editor";
 import { isConfirmed } from "../parts/question";
 import { time } from "../parts/revision";
@@ -72,8 +73,7 @@ function PoolCard({ of: { name, zone, pool, members, answered, problem }, onEdit
       <header>
         <h2><a href={link("zones", zone, "records", name)}>{name}</a></h2>
         {pause(pool.paused)}
-        {mayEdit && <button class="quiet" aria-label={`${t.edit} ${name}`} onClick={onEdit}>{t.edit}</button>}
-        {mayEdit && <button class="quiet" aria-label={`${t.remove} ${name}`} onClick={() => run(remove)}>{t.remove}</button>}
+        {mayEdit && <RowMenu label={name} of={[{ label: t.edit, run: onEdit }, { label: t.remove, isDangerous: true, run: () => run(remove) }]} />}
       </header>
       <p class="dim">{pool.paused ? t.pools.paused : pool.check ? t.pools.checked(pool.check) : t.pools.unchecked}</p>
       {members.some((each) => each.answered && each.state === "down") && <p class="warning">{t.pools.allDown}</p>}

@@ -71,7 +71,7 @@ export function Views() {
                       label={view.name}
                       of={[
                         { label: t.edit, run: () => setEdited(view) },
-                        ...(n > 0 ? [{ label: t.views.up, run: () => raise(view.name) }] : []),
+                        n > 0 && { label: t.views.up, run: () => raise(view.name) },
                         { label: t.remove, isDangerous: true, run: () => remove(view.name) },
                       ]}
                     />

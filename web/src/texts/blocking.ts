@@ -35,7 +35,8 @@ export const texts = {
     all: "AAAA records",
     on: "left out",
     off: "answered",
-    domains: "Leave out only for a domain",
+    domains: "Domains without IPv6 addresses",
+    domain: "Domain",
     add: "Add domain",
   },
   family: {
