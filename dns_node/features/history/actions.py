@@ -127,7 +127,8 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
 
 def revision_of(row: HistoryRow, lines_max: int | None = None) -> Revision:
     """Return the API representation of a history row, with at most *lines_max* lines of text."""
-    actor = display_name(row.actor)
+    is_own = row.interface == "cluster" and row.actor == row.node
+    actor = f"node {row.node}" if is_own else display_name(row.actor)
     return Revision(
         row.revision, row.at_ms, row.interface, row.actor, row.node, row.reason,
         [name_text(apex) for apex in zones_of(row)], list(islice(_lines(row), lines_max)),
