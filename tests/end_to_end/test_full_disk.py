@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from dns_node.cluster.members.key_exchange import read_keys
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.waiting import always, eventually
@@ -88,6 +89,10 @@ class SmallDisks(Cluster):
         assert status == 200, text
         return set(re.findall(r'^dns_node_alarm\{subject="(.*)"\} 1', text, re.MULTILINE))
 
+    def has_saved_keys(self, n: int) -> bool:
+        """Return whether node *n* has saved the key of the voters and that of all members."""
+        return len(read_keys(self.data_dir(n))) == 2
+
     def is_stopped(self, n: int) -> bool:
         """Return whether node *n* takes no part in replication."""
         return "stopped" in self.status(n)["role"]
@@ -106,6 +111,7 @@ def start(tmp_path: Path) -> Iterator[Start]:
         cluster.start_all(zones=False)
         cluster.token = cluster.done_with_keys(0, "ACCOUNT tester administrator").lines[0]
         cluster.done(0, "ADD: www.example.com A 192.0.2.1 wait=all")
+        eventually(lambda: all(map(cluster.has_saved_keys, cluster.ports)), 30, "the keys", 0.3)
         eventually(lambda: not any(map(cluster.alarms, cluster.ports)), 30, "no alarms", 0.3)
         return cluster
 
