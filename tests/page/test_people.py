@@ -35,7 +35,7 @@ def test_a_second_parent_is_invited_does_the_daily_jobs_and_resets_the_password(
     person.click("New account")
     person.page.get_by_label("Name", exact=True).fill(NAME)
     person.page.get_by_label("Role").select_option("Parent (allow sites, give extra time)")
-    person.page.get_by_label("A link lasts").select_option("3 days")
+    person.page.get_by_label("A login link lasts").select_option("3 days")
     person.click("Create with a login link")
 
     def is_sampled() -> bool:

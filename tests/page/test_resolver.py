@@ -6,6 +6,7 @@ import socketserver
 import subprocess
 import threading
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 from zoneinfo import ZoneInfo
@@ -13,6 +14,7 @@ from zoneinfo import ZoneInfo
 import dns.message
 import dns.query
 import dns.rrset
+import dns.xfr
 import pytest
 
 from tests.end_to_end import dns_client
@@ -164,21 +166,34 @@ def test_a_secondary_server_is_added_edited_and_removed(
         settings = api("GET", "/v1/settings")["settings"]
         return next(each["value"] for each in settings if each["name"] == "transfers.notify")
 
+    def transferred() -> set[str]:
+        found = set()
+        for zone in ("a.test", "b.test"):
+            with suppress(dns.xfr.TransferError):
+                port = person.cluster.ports[0]
+                next(dns.query.xfr("127.0.0.1", zone, port=port, source="127.0.0.3", timeout=20))
+                found.add(zone)
+        return found
+
     page, server = person.page, upstreams[2]
+    person.cluster.done(0, "ADD", "www.b.test", "A", "192.0.2.1")
+    assert not transferred()
     person.open("cluster")
     person.click("Add secondary")
     correct(person, {"IP address": "ns2.example", "Zones": "a.test"}, "IP address", server)
     assert stored() == [f"{server} on a.test"]
+    eventually(lambda: transferred() == {"a.test"}, 20, "the transfer of one zone")
     rows = page.get_by_role("region", name="Secondary servers").locator("tbody tr")
     rows.get_by_text("notified by node 0").wait_for()
     assert rows.count() == 1
     person.choose("Edit", rows)
     page.get_by_label("Zones", exact=True).fill("")
     person.click("Save")
+    eventually(lambda: len(transferred()) == 2, 20, "the transfer of all zones")
     person.choose("Remove", server)
     assert stored() == [server]
     person.answer()
-    eventually(lambda: not stored(), 20, "the removal")
+    eventually(lambda: not stored() and not transferred(), 20, "the removal")
 
 
 def test_a_local_name_is_added_and_removed(person: Person) -> None:

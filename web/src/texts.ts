@@ -255,7 +255,7 @@ export const t = {
     roles: { certificates: "Certificates of one zone", zone: "Records of one zone", zoneViewer: "Read one zone", server: "Another nameserver (transfers of a zone)", parent: "Parent (allow sites, give extra time)", viewer: "Viewer", operator: "Operator", administrator: "Administrator", custom: "Rules of your own" },
     newToken: "New token", newKey: "New TSIG key", forProgram: "Create with a token", forPerson: "Create with a login link", forServer: "Create with a TSIG key", link: "Login link",
     linkHelp: (name: string, lifetime: string) => `This link lets ${name} in, once, within ${lifetime}. A password can be set after that.`,
-    lifetime: "A link lasts", lifetimes: { 600: "10 minutes", 86400: "1 day", 259200: "3 days", 604800: "7 days" } as Record<string, string>,
+    lifetime: "A login link lasts", lifetimes: { 600: "10 minutes", 86400: "1 day", 259200: "3 days", 604800: "7 days" } as Record<string, string>,
     reset: "Reset password", resetTotp: "The reset link also turns off one-time passwords (for a lost phone)",
     resetHelp: (name: string, lifetime: string) => `With this link, ${name} can set a new password, once, within ${lifetime}. That ends the account’s other logins.`,
     deleteOwn: "This is your own account. You can remove it only if another administrator can log in.", qrCode: "QR code for your authenticator app",

@@ -60,7 +60,7 @@ function Editor({ edited, onChange, onClose }: { edited: Route | undefined; onCh
     <FormDialog title={edited ? `${t.edit} ${edited.suffix}` : texts.add} onSubmit={submit} buttons={hasServers && <button name="try">{texts.try}</button>} {...{ fieldOf, onClose }}>
       <Field name="suffix" label={texts.suffix} value={edited?.suffix} placeholder="corp.example" hint={texts.suffixHint} required />
       <Field name="kind" label={texts.way} value={way} options={Object.entries(texts.ways)} onChange={setWay} />
-      {hasServers && <Field name="servers" label={texts.servers} value={edited?.servers?.join("\n")} placeholder={t.upstreams.perLine} rows={3} required />}
+      {hasServers && <Field name="servers" label={texts.servers} value={edited?.servers?.join("\n")} placeholder={t.upstreams.perLine} rows={3} onChange={() => setTried(undefined)} required />}
       <Checkbox name="validation" label={texts.validate} isChecked={edited?.validation !== false} />
       {tried && <Trials of={tried} />}
     </FormDialog>

@@ -1,32 +1,59 @@
 // The servers that copy zones from the cluster, and which serials they have.
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { get, type Secondary } from "../api";
-import { changeList, readLists } from "../settings";
+import { changeAll, insisting, readLists } from "../settings";
 import { t } from "../texts";
 import { texts } from "../texts/secondaries";
 import { EntryList, usualActions } from "./entries";
-import { Field, FormDialog, textOf } from "./form_dialog";
+import { Checkbox, Field, FormDialog, textOf } from "./form_dialog";
 import { useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { time } from "./revision";
+import { listKeys } from "./secondary_zone";
 
-const SETTING = "transfers.notify";
+const NOTIFY = "transfers.notify";
+const RULES = "transfers.rules";
 const REFRESH_MS = 5000;
+/** How long a server may take to follow a change before its state is a warning. */
+const PATIENCE_MS = 60_000;
 
-/** A row without an *entry* of the setting is a server that the node has found in another way. */
-type Row = { server: string; entry?: string; key?: string | undefined; zones?: string | undefined; state: Secondary | undefined };
+/** A server's *entry* in NOTIFY, and the *rule* in RULES that admits just its address. */
+type Stored = { entry?: string; rule?: string | undefined };
+/** A row without an entry is a server that the node has found in another way. */
+type Row = Stored & { server: string; key?: string | undefined; zones?: string | undefined; state: Secondary | undefined };
 
 const withoutUsualPort = (server: string) => server.toLowerCase().replace(/^\[(.*)\](?::53)?$|^([\d.]+):53$/, "$1$2");
 
+function ruleFor(server: string, zones?: string): string {
+  const address = server.replace(/^\[(.*)\](?::\d+)?$|^([\d.]+):\d+$/, "$1$2");
+  return `allow transfer${zones ? ` on ${zones}` : ""} from ${address}`;
+}
+
 async function load(): Promise<Row[]> {
-  const [[entries = []], { secondaries }] = await Promise.all([readLists(SETTING), get<{ secondaries: Secondary[] }>("/v1/secondaries")]);
+  const [[entries = [], rules = []], { secondaries }] = await Promise.all([readLists(NOTIFY, RULES), get<{ secondaries: Secondary[] }>("/v1/secondaries")]);
   const listed = entries.map((entry) => {
     const [, server = entry, key, zones] = /^(\S+)(?:\s+key\s+(\S+))?(?:\s+on\s+(\S+))?$/i.exec(entry.trim()) ?? [];
-    return { server, entry, key, zones, state: secondaries.find((each) => withoutUsualPort(each.server) === withoutUsualPort(server)) };
+    const rule = rules.find((each) => each === ruleFor(server, zones));
+    return { server, entry, rule, key, zones, state: secondaries.find((each) => withoutUsualPort(each.server) === withoutUsualPort(server)) };
   });
   const others = secondaries.filter((each) => !listed.some(({ state }) => state === each));
   return [...listed, ...others.map((state) => ({ server: state.server, state }))];
 }
+
+function replaced(list: string[], before?: string, after?: string): string[] {
+  // The order of rules matters, so what stays keeps its place.
+  const kept = list.filter((each) => each !== before || each === after);
+  return after && !kept.includes(after) ? [...kept, after] : kept;
+}
+
+/** Replace a server's entry and rule in one change. */
+const replace = (before: Stored, after: Stored) =>
+  insisting(async () => {
+    const [entries = [], rules = []] = await readLists(NOTIFY, RULES);
+    const edits: Parameters<typeof changeAll>[0] = [[NOTIFY, entries, replaced(entries, before.entry, after.entry)]];
+    if (before.rule !== after.rule) edits.push([RULES, rules, replaced(rules, before.rule, after.rule)]);
+    await changeAll(edits);
+  });
 
 export function Secondaries() {
   const found = useLoad(load, []);
@@ -36,14 +63,9 @@ export function Secondaries() {
     const timer = setInterval(found.reload, REFRESH_MS);
     return () => clearInterval(timer);
   }, [hasRows]);
-  const remove = async ({ server, entry }: Row) => {
-    if (!(await isConfirmed({ title: texts.removeSure(server), lines: [texts.removeMeans], yes: t.remove }))) return;
-    await changeList(SETTING, (entries) => entries.filter((each) => each !== entry)).then(found.reload);
-  };
-  const save = (edited: Row | undefined, fields: FormData) => {
-    const clauses = ["key", "on"].filter((word) => textOf(fields, word)).map((word) => `${word} ${textOf(fields, word)}`);
-    const entry = [textOf(fields, "server"), ...clauses].join(" ");
-    return changeList(SETTING, (entries) => [...entries.filter((each) => each !== edited?.entry && each !== entry), entry]).then(found.reload);
+  const remove = async (row: Row) => {
+    const lines = [row.rule ? texts.removeWithRule : texts.removeMeans];
+    if (await isConfirmed({ title: texts.removeSure(row.server), lines, yes: t.remove })) await replace(row, {}).then(found.reload);
   };
   return (
     <EntryList
@@ -61,14 +83,27 @@ export function Secondaries() {
       labelOf={({ server, entry }) => entry ?? server}
       actionsOf={(row, edit) => (row.entry ? usualActions(edit, () => remove(row)) : [])}
       add={texts.add}
-      dialog={(edited, onClose) => (
-        <FormDialog title={edited ? `${t.edit} ${edited.server}` : texts.add} onSubmit={(fields) => save(edited, fields)} fieldOf={() => "server"} onClose={onClose}>
-          <Field name="server" label={texts.address} value={edited?.server} placeholder="192.0.2.53" required />
-          <Field name="key" label={texts.key} value={edited?.key} hint={texts.keyHint} pattern="\s*\S*\s*" />
-          <Field name="on" label={texts.zones} value={edited?.zones} placeholder={texts.allZones} hint={texts.zonesHint} pattern="\s*\S*\s*" />
-        </FormDialog>
-      )}
+      dialog={(edited, onClose) => <Editor {...{ edited, onClose }} onSaved={found.reload} />}
     />
+  );
+}
+
+function Editor({ edited, onSaved, onClose }: { edited: Row | undefined; onSaved: () => void; onClose: () => void }) {
+  const keys = useLoad(listKeys, []).value ?? [];
+  const [key, setKey] = useState(edited?.key ?? "");
+  const save = (fields: FormData) => {
+    const [server, zones] = [textOf(fields, "server"), textOf(fields, "on")];
+    const entry = [server, key.trim() && `key ${key.trim()}`, zones && `on ${zones}`].filter(Boolean).join(" ");
+    const rule = fields.has("admit") ? ruleFor(server, zones) : undefined;
+    return replace(edited ?? {}, { entry, rule }).then(onSaved);
+  };
+  return (
+    <FormDialog title={edited ? `${t.edit} ${edited.server}` : texts.add} onSubmit={save} fieldOf={() => "server"} onClose={onClose}>
+      <Field name="server" label={texts.address} value={edited?.server} placeholder="192.0.2.53" required />
+      <Field name="on" label={texts.zones} value={edited?.zones} placeholder={texts.allZones} hint={texts.zonesHint} pattern="\s*\S*\s*" />
+      <Field name="key" label={texts.key} value={key} suggestions={keys} hint={texts.keyHint} onChange={setKey} pattern="\s*\S*\s*" />
+      {(!key.trim() || edited?.rule) && <Checkbox name="admit" label={texts.admit} isChecked={!edited || Boolean(edited.rule || edited.key)} />}
+    </FormDialog>
   );
 }
 
@@ -82,9 +117,10 @@ function Server({ server, state }: Row) {
 }
 
 function State({ of: state }: { of: Secondary }) {
+  const isOverdue = state.last_error || Date.now() - (state.behind_since_ms ?? 0) > PATIENCE_MS;
   return (
     <>
-      <div class={state.behind ? "warning" : ""}>{stateOf(state)}</div>
+      <div class={state.behind && isOverdue ? "warning" : ""}>{stateOf(state)}</div>
       <details>
         <summary class="dim">{t.count(state.zones ?? 0, "zone")}, {texts.notifiedBy(state.node ?? "")}</summary>
         {state.serials?.map(({ zone, serial, wanted }) => (

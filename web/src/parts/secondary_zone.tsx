@@ -26,7 +26,7 @@ const POLLS_BEFORE_TRYING = 4;
 
 const words = texts.newZone;
 
-async function listKeys(): Promise<string[]> {
+export async function listKeys(): Promise<string[]> {
   if (!may("accounts")) return [];
   const { accounts } = await get<{ accounts: Account[] }>("/v1/accounts");
   return accounts.filter((account) => account.has_tsig).map((account) => account.name);

@@ -111,7 +111,7 @@ export const texts = {
     list: "List",
     state: "State",
     clients: "Applies to",
-    rules: "Rules",
+    rules: "Entries",
     hits: "Matches",
     states: {
       active: "active",
@@ -147,10 +147,12 @@ export const texts = {
     kinds: { block: "block list", allow: "allow list" },
     add: "Add list",
     upload: "Choose a file, or drop it here.",
-    uploadMeans: "A hosts file, a list of domains, or rules for ad blockers.",
+    uploadMeans:
+      "A hosts file, a list of domains, or rules for ad blockers. It becomes a zone whose name ends in .rpz.",
     wideRules: "Keep rules that block a whole top-level domain, such as com, or everything",
     removeSure: (list: string) => `Remove the list ${list}?`,
-    removeMeans: (rules: number) => `Its ${t.count(rules, "rule")} will no longer apply.`,
+    removeMeans: (entries: number) =>
+      `Its ${entries.toLocaleString("en")} ${entries === 1 ? "entry" : "entries"} will no longer apply.`,
     replaceSure: (list: string) => `Replace the list ${list}?`,
     replace: "Replace the list",
   },

@@ -7,8 +7,9 @@ export const texts = {
   address: "IP address",
   key: "TSIG key",
   keyHint:
-    "Optional. To make a key that may transfer zones, create an account for another nameserver " +
-    "under “Access”.",
+    "The name of a key, if the server uses one. To make a key, create an account for another " +
+    "nameserver under “Access”.",
+  admit: "Allow this address to transfer the zones without a key",
   zones: "Zones",
   zonesHint: "One zone, or a pattern such as *.example.com.",
   allZones: "all",
@@ -17,4 +18,5 @@ export const texts = {
   unknown: "not contacted yet",
   removeSure: (server: string) => `Remove the secondary server ${server}?`,
   removeMeans: "It will no longer be notified of changes. Its right to transfer zones stays.",
+  removeWithRule: "It will no longer be notified, and the rule that allows its address is removed.",
 };
