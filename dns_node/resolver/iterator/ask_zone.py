@@ -255,10 +255,12 @@ class _ZoneQuery:
         return Effort.GLUE if tries == 1 else Effort.OTHER_FAMILY
 
     def _adapted_servers(self) -> list[NameServer]:
-        """Return the servers that have meanwhile answered another question's plainer query."""
+        """Return the servers that have meanwhile answered another question's plainer query, unless
+        they have failed this question in another way."""
         began_s, now_s = self._search.began_s, self._state.now_s
         replied = (each for each in self._search.servers if each.replied_s > began_s)
-        return [each for each in replied if each.capabilities.without(now_s)]
+        adapted = (each for each in replied if each.capabilities.without(now_s))
+        return [each for each in adapted if each not in self._failing]
 
     def _untried(self, servers: list[NameServer]) -> list[NameServer]:
         return [each for each in servers if each not in self._tries]
