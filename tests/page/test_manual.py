@@ -76,3 +76,12 @@ def test_a_reader_searches_and_leaves_the_docs_folder_without_another_host(manua
     assert not faults
     assert all(address.startswith(manual) for address in requested)
     tab.close()
+
+
+@pytest.mark.parametrize(("width_px", "colors"), [(1280, "light"), (390, "dark")])
+def test_axe_finds_nothing(manual, person, width_px, colors):
+    person.page.set_viewport_size({"width": width_px, "height": 800})
+    person.page.emulate_media(color_scheme=colors)
+    for name in ("index", "guides/install", "reference/metrics"):
+        person.page.goto(f"{manual}/{name}.html")
+        assert not person.find_barriers(), name
