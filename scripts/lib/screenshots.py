@@ -63,6 +63,8 @@ HIDDEN = """() => {
 }"""
 """How many pixels are out of sight, to the right and below."""
 HEIGHT_MAX_PX = 2400
+HOME_HEIGHT_PX = 1010
+"""The height at which Home shows its first chart."""
 
 
 def prepare(page: Any, screen: str) -> None:
@@ -158,6 +160,8 @@ def save_whole(page: Any, stem: Path) -> None:
 
 def save_small(page: Any, path: Path) -> None:
     """Save a picture that takes little room in the repository."""
+    if path.stem == "home":
+        page.set_viewport_size({**page.viewport_size, "height": HOME_HEIGHT_PX})
     wanted = {"format": "webp", "quality": 80}
     found = page.context.new_cdp_session(page).send("Page.captureScreenshot", wanted)
     path.write_bytes(b64decode(found["data"]))
@@ -176,6 +180,7 @@ def take_with(data: str, folder: Path, looks: list[str], screens: list[str]) -> 
         server = f"127.0.0.1:{silent.getsockname()[1]}"
         if zones:
             cluster.sign(SIGNED)
+        if zones and "docs" not in looks:  # A bedtime would push the chart out of the picture.
             cluster.run(*(line.format(server=server) for line in ENTRIES))
         if data == "much":
             cluster.add_views_and_pool()
