@@ -212,7 +212,8 @@ class General:
     )
     default_ttl_s: int = setting(
         whole(0, SECOND_MAX, "seconds"),
-        "Applies to a record that is added without a TTL, if its name has no record of that type.",
+        "The TTL of a record that is added without one, if the name has no record of "
+        "that type yet.",
         3600,
         is_live=True,
     )
