@@ -2,7 +2,7 @@
 
 import re
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from dns_node.config.secondary_list import ZONE_NAME
@@ -126,7 +126,8 @@ class SecondarySection:
 
 def secondaries() -> Shape:
     """Return the parser for `transfers.secondaries`, which refuses duplicate zones."""
-    inner = list_of(section_shape(SecondarySection))
+    expected = 'an object like {"zone": "example.com", "primaries": ["192.0.2.1"]}'
+    inner = list_of(replace(section_shape(SecondarySection), expected=expected))
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         found = inner.read(value, path, reading)
