@@ -1,6 +1,7 @@
 """Draws a sequence of steps, and plays it on a new cluster."""
 
 import os
+import re
 import traceback
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
@@ -209,6 +210,8 @@ class Run:
             site.say(site.nodes[0], f"DNSSEC {zone} automatic")
         if "zone files" in rules.find_alarms(site):  # So does a file whose change was undone.
             site.say(0, f"LOAD {FOLDER / 'followed.zone'}")
+        if cut := re.search(r": delegation (\S+):", rules.find_alarms(site)):
+            site.say(site.nodes[0], f"DELEGATE {cut[1]}")  # And a delegation that was removed.
         if rules.find_alarms(site):
             world().clock.sleep(60)
         if rules.find_alarms(site):
