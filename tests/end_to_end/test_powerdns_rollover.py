@@ -53,6 +53,8 @@ class Scene:
         self.resolver = Unbound(folder / "unbound", self.parents.root, self._clock.environment())
         for each in (cluster, self.parents, self.resolver):
             stack.callback(each.stop)
+        # A node that finds no root server at its start resolves nothing until its next probe.
+        self.parents.start("")
         cluster.start_all(zones=False)
         (cluster.folder / "zone").write_text(ZONE + self.parents.name_servers)
         cluster.done(0, "LOAD", str(cluster.folder / "zone"))
@@ -101,7 +103,7 @@ def ds_of(key: Key) -> str:
 
 def test_every_answer_is_secure_while_a_library_rolls_the_keys(scene: Scene) -> None:
     old_ksk, old_zsk = scene.add("ksk"), scene.add("zsk")
-    scene.parents.start(ds_of(old_ksk))
+    scene.parents.replace_ds(ds_of(old_ksk))
     scene.resolver.start()
     scene.wait()
 
