@@ -35,6 +35,7 @@ def test_every_released_option_is_still_taken(capsys):
     for line in {line for each in released.RELEASES for line in released.read(each, "options")}:
         subcommand, _, option = line.rpartition(" ")
         wanted.setdefault(subcommand, set()).add(option)
+    wanted[""].remove("--scenario")  # Only `resolver` has ever taken it; the main help named it.
 
     for subcommand, options in wanted.items():
         with suppress(SystemExit):

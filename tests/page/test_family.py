@@ -209,7 +209,7 @@ def test_devices_share_a_view_and_one_is_exempted(parent: Person) -> None:
     row(parent, "games").get_by_role("link", name="kids").wait_for()
     assert not row(parent, "games").get_by_role("button").count()
     enter(parent, "quiz", "Block")
-    page.locator("[data-label=Rules]").get_by_text("1", exact=True).wait_for()
+    page.locator("[data-label=Entries]").get_by_text("1", exact=True).wait_for()
     parent.choose("Allow here", "Clips")
     parent.click(page.get_by_role("switch"))
     expect(parent, clips=[PHONE], ads=[PHONE], quiz=[TABLET, LAPTOP], games=[LAPTOP])
