@@ -55,6 +55,9 @@ FIXED = {
             ["send", 0, ["PUT", "/v1/zones/example.com/file", "@ 60 NS ns1.example.net.\n"]],
         ]
     ),
+    "the disk fills up while secondary zones are checked": Plan(
+        [["follow_primary", 0, 0, 50, 10], ["rest"], ["fill_disk", 0, 0], ["sleep", 60], ["rest"]]
+    ),
     "the node process restarts during a piped script": Plan(
         [["pipe", 0, 300], ["crash", 0, "node", 15], ["sleep", 20]] * 4
     ),

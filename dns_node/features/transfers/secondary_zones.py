@@ -74,7 +74,9 @@ class SecondaryZones:
     def __init__(self, reactor: Any, api: NodeApi, member: LocalMember, readings: MemberReadings):
         self._readings = readings
         self._reactor, self._api, self._member = reactor, api, member
-        self._processes = ChannelProcesses(reactor, _MODULE, "copies", self._take, world=api.world)
+        self._processes = ChannelProcesses(
+            reactor, _MODULE, "refreshes the", self._take, world=api.world
+        )
         self._sent_state: Any = None
         self._status = RefreshStatus({})
         self._unsent: list[RefreshCommand] = []

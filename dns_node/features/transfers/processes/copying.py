@@ -389,6 +389,8 @@ def main(world: World) -> int:
 
     try:
         world.run_async(copy())
+    except OSError as error:  # A full disk, for example. The node starts this process again.
+        _log.error("secondary zones can't be refreshed: %s", error)
     except Exception:
         _log.exception("internal error")
     return 1
