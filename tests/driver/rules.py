@@ -6,9 +6,13 @@ import re
 import dns.message
 import dns.rdatatype
 
+from tests.driver.requests import NAMES
 from tests.driver.site import CATALOG, SECONDARY, Site
 
-CAUSED_BY_REQUESTS = "acme", "alias", "ineffective settings", "policy", "pool", "zone check"
+CAUSED_BY_REQUESTS = (
+    *("acme", "alias", "ineffective settings", "policy", "pool", "zone check"),
+    *(f"copy {name}" for name in NAMES),  # The primaries have other zones.
+)
 """How the subjects of alarms begin that a drawn request may cause for good, for example by naming
 a server that does not exist."""
 

@@ -34,6 +34,9 @@ OPENING = (
 )
 """Creates some of the things that the examples of the verbs refer to."""
 FILE_ZONES = ("shop.example",)
+REMEDIES = r"LOAD \S+ replace force", r"DELEGATE \S+(?= updates)"
+"""The commands that alarms name after a request has taken a zone from its file, or removed a
+delegation."""
 FAULTY_STEPS = 12
 """Faults end this often, or most requests would only wait for their time-outs."""
 LARGE_EVERY = 4
@@ -210,8 +213,9 @@ class Run:
             site.say(site.nodes[0], f"DNSSEC {zone} automatic")
         if "zone files" in rules.find_alarms(site):  # So does a file whose change was undone.
             site.say(0, f"LOAD {FOLDER / 'followed.zone'}")
-        if cut := re.search(r": delegation (\S+):", rules.find_alarms(site)):
-            site.say(site.nodes[0], f"DELEGATE {cut[1]}")  # And a delegation that was removed.
+        for remedy in REMEDIES:
+            if found := re.search(remedy, rules.find_alarms(site)):
+                site.say(0, found[0])
         if rules.find_alarms(site):
             world().clock.sleep(60)
         if rules.find_alarms(site):
