@@ -126,6 +126,9 @@ def test_the_check_sends_the_unlogged_probe_and_retries_after_servfail(tmp_path,
     with Namespace() as machine:
         machine.run("ip", "address", "add", "192.0.2.1", "dev", "lo")
         machine.run("ip", "address", "add", "2001:db8::a:1", "dev", "lo", "nodad")
+        # The kernel adds the route of an IPv6 address a moment later.
+        routes = [*machine.prefix, "ip", "-6", "route", "show", "table", "local"]
+        eventually(lambda: b"2001:db8::a:1" in subprocess.check_output(routes), 10, "the route")
         with machine.inside(lambda: socket.socket(family, socket.SOCK_DGRAM)) as server:
             server.bind((host, 53))
             server.settimeout(10)
