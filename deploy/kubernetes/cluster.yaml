@@ -574,7 +574,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:1.3.0
+          image: dns-node:1.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -652,7 +652,7 @@ spec:
         app.kubernetes.io/instance: dns-node
         app.kubernetes.io/component: voter
       annotations:
-        checksum/configuration: "f65dfab67077ee9a"
+        checksum/configuration: "2ad57695cc348aa3"
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
       enableServiceLinks: false
@@ -676,7 +676,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:1.3.0
+          image: dns-node:1.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -756,7 +756,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-d1df8a8c
+  name: dns-node-setup-24461752
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node
@@ -784,7 +784,7 @@ spec:
       serviceAccountName: dns-node-setup
       containers:
         - name: setup
-          image: dns-node:1.3.0
+          image: dns-node:1.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -505,7 +505,7 @@ spec:
         app.kubernetes.io/instance: dns-node
         app.kubernetes.io/component: voter
       annotations:
-        checksum/configuration: "c02d8163685b0dc8"
+        checksum/configuration: "057e56b9d719997d"
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
       enableServiceLinks: false
@@ -529,7 +529,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:1.3.0
+          image: dns-node:1.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -609,7 +609,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-d1df8a8c
+  name: dns-node-setup-24461752
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node
@@ -637,7 +637,7 @@ spec:
       serviceAccountName: dns-node-setup
       containers:
         - name: setup
-          image: dns-node:1.3.0
+          image: dns-node:1.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -568,7 +568,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:1.3.0
+          image: dns-node:1.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -664,7 +664,7 @@ spec:
         app.kubernetes.io/instance: cluster-name
         app.kubernetes.io/component: voter
       annotations:
-        checksum/configuration: "2b3195d7e4b1c018"
+        checksum/configuration: "3c45aa0d9d62507a"
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
       enableServiceLinks: false
@@ -688,7 +688,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:1.3.0
+          image: dns-node:1.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -768,7 +768,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: cluster-name-setup-084c64e2
+  name: cluster-name-setup-d7882b98
   namespace: cluster-namespace
   labels:
     app.kubernetes.io/name: dns-node
@@ -796,7 +796,7 @@ spec:
       serviceAccountName: cluster-name-setup
       containers:
         - name: setup
-          image: dns-node:1.3.0
+          image: dns-node:1.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
