@@ -29,7 +29,7 @@ from dns_node.dns.zone.node_row import owner_key, parse_owner_key
 from dns_node.dns.zone.snapshot import Overlay, SourceHeader, SourceKey, Tally, ZoneHeader
 from dns_node.wire.rrset import WireName
 
-STORE_SCHEMA = 18
+STORE_SCHEMA = 19
 """The newest schema that this release reads, for both the store and log entries. Schema 2 preserves
 the letter case of names. Schema 3 adds overlays. Schema 4 lets secondary zones contain the invalid
 data that other secondary servers also accept. Schema 5 moves notes to a table of their own. Schema
@@ -40,7 +40,7 @@ Schema 15 keeps routes in a table, and adds settings. Schema 16 adds a setting, 
 root zone no longer encloses names. Schema 17 allows a login in the URL of the webhook, and has new
 rules for the zones of DirectAdmin (`owner.PANEL_RULES_SINCE`). Schema 18 keeps each secondary zone
 of the settings in a row, encrypts DNSSEC keys again in batches, deletes renewals early, and has
-the precondition `MemberHasRole`."""
+the precondition `MemberHasRole`. Schema 19 records which zones are private, and adds settings."""
 
 ROOT_COPY_SINCE = 16
 """The first schema in which a copy of the root zone encloses no names."""
