@@ -31,6 +31,7 @@ import dns.exception
 import dns.rdatatype
 import dns.zonefile
 
+from dns_node.config.private_zones import Privacy
 from dns_node.config.recursion import QuestionLimitsSection
 from dns_node.config.upstream import DNS_PORT, parse_upstream
 from dns_node.diagnostics.errors import InputError, Problem
@@ -116,6 +117,10 @@ class NoZones:
     def setting(self, name: str) -> str | None:
         """Return None: the store has no cluster settings."""
         return None
+
+    def privacy(self) -> Privacy:
+        """Return no names: the store has no zones."""
+        return Privacy()
 
     def value(self, key: str) -> str | None:
         """Return None: the key-value store is empty."""

@@ -53,9 +53,9 @@ def _steps(snapshot: LmdbReader, settings: Settings) -> Iterator[str]:
 
 
 def _private_aliases(snapshot: LmdbReader, settings: Settings) -> Iterator[str]:
-    if not any(view.zones for view in settings.views):
-        return
     visibility = find_visibility(snapshot, settings)
+    if not visibility.private:
+        return
     routes = {parse_name(route.suffix) for route in settings.recursion.routes}
     index = AliasIndex()
     index.search(snapshot)

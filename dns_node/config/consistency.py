@@ -24,8 +24,17 @@ def check_consistency(settings: Settings) -> tuple[list[Problem], list[str]]:
         *_check_ports(settings),
         *_check_directories(settings),
         *_check_user(settings),
+        *_check_views(settings),
     ]
     return problems, list(_advise(settings))
+
+
+def _check_views(settings: Settings) -> Iterator[Problem]:
+    for number, view in enumerate(settings.views):
+        if view.within:
+            what = "only the cluster's views can lie within each other, as all nodes share records."
+            hint = "Remove views from the file, and set them with SETTINGS views."
+            yield Problem(f"views.{number}.within", what, hint)
 
 
 def _check_query_locs(settings: Settings) -> Iterator[Problem]:

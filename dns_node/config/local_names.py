@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import msgspec
 
+from dns_node.config.nested_views import outer_views
 from dns_node.config.recursion import TTL_S_MAX
 from dns_node.config.section import read_section
 from dns_node.config.typed_values import (
@@ -21,7 +22,7 @@ from dns_node.config.typed_values import (
     whole,
 )
 from dns_node.config.upstream import domain_name
-from dns_node.config.views_section import VIEW_NAME
+from dns_node.config.views_section import VIEW_NAME, ViewSection
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Message
 from dns_node.wire.names import ParseError, reverse_name
@@ -195,13 +196,15 @@ def _find_loops(entries: Sequence[LocalNameSection], path: str) -> Iterator[Prob
 
 
 def entries_for(
-    entries: Sequence[LocalNameSection], view_name: str
+    entries: Sequence[LocalNameSection], views: Sequence[ViewSection], view_name: str
 ) -> tuple[LocalNameSection, ...]:
     """Return the *entries* that apply in the view *view_name* ('' for none). The view's own entries
-    come first, and replace the common entries of the same name."""
-    own = [each for each in entries if each.view == view_name]
-    names = {each.name for each in own}
-    return (*own, *[each for each in entries if each.view is None and each.name not in names])
+    come first, and replace the inherited and the common entries of the same name."""
+    found: list[LocalNameSection] = []
+    for layer in (view_name, *reversed(outer_views(views, view_name)), None):
+        names = {each.name for each in found}
+        found += [each for each in entries if each.view == layer and each.name not in names]
+    return tuple(found)
 
 
 def with_renamed_views(

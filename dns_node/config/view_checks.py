@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Any, Final
 
+from dns_node.config.nested_views import outer_views, with_inherited
 from dns_node.config.network_ranges import Ranges, first_owners, spans_of
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import PROBLEMS_MAX, UNREADABLE, ParseContext, Shape, list_of
@@ -25,9 +26,10 @@ def view_list() -> Shape:
         if isinstance(value, list) and len(value) > VIEWS_MAX:
             return reading.refuse(path, f"there are {len(value)} views; {VIEWS_MAX} are allowed.")
         views = inner.read(value, path, reading)
-        if views is not UNREADABLE:
-            reading.problems += islice(_find_mistakes(views, value, path), PROBLEMS_MAX)
-        return views
+        if views is UNREADABLE:
+            return views
+        reading.problems += islice(_find_mistakes(views, value, path), PROBLEMS_MAX)
+        return with_inherited(views)
 
     return Shape(inner.expected, read, is_list=True)
 
@@ -41,6 +43,8 @@ def _find_mistakes(
         here = f"{path}.{number}"
         if taken.setdefault(("name", view.name), number) != number:
             yield Problem(f"{here}.name", f"two views are called {view.name}.", "Rename one.")
+        if view.within:
+            yield from _check_outer_view(views, view, f"{here}.within")
         # A view for devices may be empty for a while, as they are assigned one by one.
         is_for_devices = "devices" in written[number]
         if not (view.networks or view.countries or view.continents or view.keys or is_for_devices):
@@ -65,6 +69,19 @@ def _find_mistakes(
             owners = _owners_within(ranges, "any", number)
             if max(owners) < number:
                 yield _shadowed_problem(here, places[0], view, views[max(owners)])
+
+
+def _check_outer_view(
+    views: Sequence[ViewSection], view: ViewSection, where: str
+) -> Iterator[Problem]:
+    outermost = (*outer_views(views, view.name), view.name)[0]
+    if view.within and all(each.name != view.within for each in views):
+        text = "the view {view} lies within {outer}, and there would be no such view."
+        what = Message.quoting(text, "a view would be missing.", view=view.name, outer=view.within)
+        yield Problem(where, what, "Put it within another view, or within none.")
+    elif any(each.name == outermost and each.within == view.name for each in views):
+        what = Message.quoting("the view {view} would lie within itself.", view=view.name)
+        yield Problem(where, what)
 
 
 def find_place(views: Sequence[ViewSection], number: int) -> int:

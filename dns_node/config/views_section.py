@@ -38,6 +38,9 @@ from dns_node.config.upstream import Upstream, domain_name, upstream
 VIEW_NAME = "[a-z0-9_][a-z0-9_-]{0,62}"
 """Pattern for valid view names. The state machine checks it too, so changing it requires a new
 store schema."""
+NESTING_SINCE = 19
+CLIENT_KEYS = ("networks", "devices", "countries", "continents", "keys")
+"""The keys that select the clients of a view."""
 
 
 def _matching(pattern: str, expected: str) -> Shape:
@@ -47,6 +50,18 @@ def _matching(pattern: str, expected: str) -> Shape:
         return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.")
 
     return Shape(expected, read)
+
+
+def _outer_view() -> Shape:
+    inner = _matching(VIEW_NAME, "the name of a view, or false")
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        if value is None or value is False:
+            return None
+        reading.require_schema(NESTING_SINCE)
+        return inner.read(value, path, reading)
+
+    return Shape(inner.expected, read, is_text=True)
 
 
 def _zone_name() -> Shape:
@@ -107,9 +122,17 @@ class ViewSection:
         is_live=True,
         since=7,
     )
+    within: str | None = setting(
+        _outer_view(),
+        "The view whose records, private zones, upstreams and rules this view inherits. For a new "
+        "view, the default is the view that had its clients; false prevents that. A configuration "
+        "file can't have this key.",
+        None,
+        is_live=True,
+    )
     zones: tuple[str, ...] = setting(
         list_of(_zone_name()),
-        "Zones that exist only for the views that list them.",
+        "Private zones that exist for this view. They stay private until `ZONE publish`.",
         [],
         is_live=True,
     )

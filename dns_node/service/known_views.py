@@ -13,7 +13,7 @@ from dns_node.config.shared_settings import in_force
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
-from dns_node.dns.answer.visibility import ZoneVisibility, effective_visibility
+from dns_node.dns.answer.visibility import ZoneVisibility, effective_visibility, stored_privacy
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
 from dns_node.service.requests.view_zones import search_view_zones
@@ -47,6 +47,12 @@ def view_overlays(header: ZoneHeader) -> list[Overlay]:
     return [overlay for overlay in header.overlays if overlay.name != POOLS]
 
 
+def has_own_records(header: ZoneHeader, view_name: str) -> bool:
+    """Return whether the view *view_name* has differences in the zone that it does not inherit."""
+    overlay = header.overlay(view_name)
+    return overlay is not None and overlay.edited.names > 0
+
+
 def view_notes(snapshot: StoreSnapshot, apex: WireName) -> dict[str, list[str]]:
     """Return the store keys under which views keep comments and disabled records for the zone at
     *apex*, by view. A view can have these without differing from the zone."""
@@ -61,12 +67,17 @@ def view_notes(snapshot: StoreSnapshot, apex: WireName) -> dict[str, list[str]]:
 
 def find_visibility(snapshot: StoreSnapshot, settings: Settings) -> ZoneVisibility:
     """Return which zones are visible to which views, according to *snapshot* and *settings*."""
-    return effective_visibility(snapshot.setting(VIEWS), settings)
+    return effective_visibility(snapshot, settings)
 
 
-def find_private(sections: Iterable[ViewSection]) -> dict[WireName, list[str]]:
+def visibility_in(snapshot: StoreSnapshot, sections: Iterable[ViewSection]) -> ZoneVisibility:
+    """Like `find_visibility`, for the views in *sections*."""
+    return ZoneVisibility(sections).hiding(stored_privacy(snapshot))
+
+
+def find_private(snapshot: StoreSnapshot, settings: Settings) -> dict[WireName, list[str]]:
     """Return the private zones, each with the names of the views that can see it."""
-    visibility = ZoneVisibility(sections)
+    visibility = find_visibility(snapshot, settings)
     return {apex: visibility.views_listing(apex) for apex in visibility.private}
 
 
@@ -98,7 +109,7 @@ async def list_views(snapshot: LmdbSnapshot, settings: Settings, reactor: Any) -
     """Return the configured views in order, then removed views that still have data in zones."""
     found = {each.name: ViewSummary(each.name, each) for each in find_sections(snapshot, settings)}
     async for apex, header in in_slices(search_view_zones(snapshot), reactor):
-        for overlay in view_overlays(header):
+        for overlay in (each for each in view_overlays(header) if each.edited.names):
             summary = found.setdefault(overlay.name, ViewSummary(overlay.name, None))
             summary.zones[apex] = overlay.edited.names
         for name in view_notes(snapshot, apex):

@@ -6,6 +6,7 @@ environment.
 
 import heapq
 import threading
+from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import lru_cache
@@ -16,6 +17,7 @@ from typing import Any
 import lmdb
 from msgspec.structs import replace
 
+from dns_node.config.private_zones import PRIVACY, PRIVATE_PREFIX, Privacy
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.owner import is_root_copy
@@ -72,6 +74,9 @@ def used_octets(stat: Any) -> int:
     """Return the size of a table's pages, given its LMDB statistics *stat*."""
     pages: int = stat["branch_pages"] + stat["leaf_pages"] + stat["overflow_pages"]
     return pages * int(stat["psize"])
+
+
+_recent_privacy = deque[tuple[str | None, Privacy]](maxlen=3)
 
 
 def _texts(found: Iterator[tuple[bytes, bytes]], prefix: bytes) -> Iterator[tuple[str, str]]:
@@ -508,6 +513,21 @@ class LmdbSnapshot:
     def access_lists(self) -> Iterator[tuple[str, str]]:
         """Yield (name, JSON) of the zones' access lists, which `settings` leaves out."""
         return _texts(self.rows_of("kv", b"z"), b"z")
+
+    def private_rows(self) -> Iterator[tuple[str, str]]:
+        """Yield (name, JSON) of the rows of private zones, which `settings` leaves out."""
+        prefix = rows.compose_setting_key(PRIVATE_PREFIX)
+        return _texts(self.rows_of("kv", prefix), prefix)
+
+    def privacy(self) -> Privacy:
+        """Return the names that are recorded as private; the same object until they change."""
+        version = self.setting(PRIVACY)
+        for known, privacy in _recent_privacy.copy():
+            if known == version:
+                return privacy
+        privacy = Privacy().with_rows(dict(self.private_rows()))
+        _recent_privacy.appendleft((version, privacy))
+        return privacy
 
     def operation(self, operation_id: bytes) -> bytes | None:
         """Return the encoded outcome of *operation_id*, None when unknown or forgotten."""

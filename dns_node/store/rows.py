@@ -23,6 +23,7 @@ from typing import Final, Protocol
 
 import msgspec
 
+from dns_node.config.private_zones import PRIVACY, Privacy
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader, ZoneSnapshot
 from dns_node.store.domain_sets import SET_ROW_PREFIX
 from dns_node.store.entry_lists import MARK, EntryList, is_row
@@ -279,6 +280,10 @@ class StoreSnapshot(ZoneSnapshot, Protocol):
         """Return the list setting *name*, whose entries must be rows in this store."""
         ...
 
+    def privacy(self) -> Privacy:
+        """Return the names that are recorded as private."""
+        ...
+
     def settings(self) -> Iterable[tuple[str, str]]:
         """Return (name, JSON) of the cluster settings that don't have their defaults."""
         ...
@@ -369,6 +374,8 @@ def compose_setting_key(name: str) -> bytes:
         return b"e" + name.encode() if path else b"s" + setting.encode()
     if name.startswith(SET_ROW_PREFIX):
         return b"d" + name.encode()
+    if name.partition(" ")[0] == PRIVACY:
+        return b"p" + name.encode()
     if name.startswith(ID_PREFIX):
         return b"i" + name.encode()
     return (b"z" if name.startswith(ACCESS_PREFIX) else b"s") + name.encode()

@@ -14,6 +14,7 @@ from typing import Any, Final, Self
 
 from msgspec.structs import replace
 
+from dns_node.config.private_zones import PRIVACY, PRIVATE_PREFIX
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.dnssec import nsec3
 from dns_node.dns.zone import node_row
@@ -412,6 +413,8 @@ class WriteTransaction(BufferedSnapshot):
                 whole[LIST_NAME] = with_entry(stored, name, value)
             elif is_row(name):
                 lists.setdefault(setting_of(name), {})[name] = value
+            elif name.startswith(PRIVATE_PREFIX):
+                self._put_private(name, value)
             else:
                 whole[name] = value
         for name, value in whole.items():
@@ -421,6 +424,13 @@ class WriteTransaction(BufferedSnapshot):
                 self._put_setting_row(name, value)
         for name, changed in lists.items():
             self._put_entries(name, changed)
+
+    def _put_private(self, name: str, value: str | None) -> None:
+        digest = int(self.setting(PRIVACY) or "0", 16)
+        for each in filter(None, (self.setting(name), value)):
+            digest ^= layout.store_row_hash(b"kv", name.encode(), each.encode())
+        self._put_setting_row(name, value)
+        self._put_setting_row(PRIVACY, f"{digest:x}" if digest else None)
 
     def _put_entries(self, name: str, changed: Rows) -> None:
         entries = self.entry_list(name).with_rows(changed)

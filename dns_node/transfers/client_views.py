@@ -24,8 +24,8 @@ def choose_updated_view(
     """Return the view in which an update from *address*, signed with *key_name* if any, changes the
     zone at *apex*; '' for the base zone."""
     view_name = views.records_for(address, key_name, may_update=True)
-    if header.overlay(view_name) is None and views.views_listing(apex) == [view_name]:
-        return ""  # The zone is private to this view, so it needs no overlay.
+    if header.overlay(view_name) is None and view_name in views.views_listing(apex):
+        return ""  # A private zone is the same for all views that list it.
     return view_name
 
 

@@ -10,8 +10,9 @@ import msgspec
 
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.devices_section import Sender
+from dns_node.config.private_zones import PRIVACY, Privacy
 from dns_node.config.protection import RateLimit
-from dns_node.config.stored_views import listed_zones, view_names
+from dns_node.config.stored_views import view_names
 from dns_node.diagnostics.errors import WireError
 from dns_node.diagnostics.metrics import INDEX, Counters, UncountedShare
 from dns_node.dns.answer.cookies import NO_SECRETS
@@ -35,6 +36,7 @@ from dns_node.dns.answer.respond import (
     respond_servfail,
 )
 from dns_node.dns.answer.shared_block import SharedBlock, changes_s, secrets_at
+from dns_node.dns.answer.visibility import HasPrivacy, stored_privacy
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.query_log.events import Event, EventRing, Lines, Sink, Source, count_queries
 from dns_node.query_log.ignored_queries import ClientSet, Ignored
@@ -62,7 +64,7 @@ if TYPE_CHECKING:
     from dns_node._native import AnsweredQuery, Core, FallbackQuery, ResolvedQuery, TicketReply
 
 
-class StoreReader(ZoneSnapshot, Protocol):
+class StoreReader(ZoneSnapshot, HasPrivacy, Protocol):
     """A renewable snapshot of the store."""
 
     def renew(self) -> None:
@@ -71,10 +73,6 @@ class StoreReader(ZoneSnapshot, Protocol):
 
     def reset(self) -> None:
         """Release the snapshot, so that its pages can be reused."""
-        ...
-
-    def setting(self, name: str) -> str | None:
-        """Return the value of a cluster setting as JSON, None when it has its default."""
         ...
 
     def rows_of(self, table: str, start: bytes = b"") -> Iterator[tuple[bytes, bytes]]:
@@ -250,8 +248,8 @@ class Answering:
         self._views_seen: tuple[int, int] | None = None
         self._stored_views: str | None = None
         self._views_by_id: dict[str, str] = {}
-        self._views_version: str | None = None
-        self._private: frozenset[WireName] = frozenset()
+        self._views_versions: tuple[str | None, ...] = ()
+        self._private = Privacy()
 
     def begin(self) -> None:
         """Move to the newest revision of the store."""
@@ -281,12 +279,11 @@ class Answering:
         return {old[key]: new[key] for key in old.keys() & new.keys() if old[key] != new[key]}
 
     def _follow_private_zones(self, reader: StoreReader) -> None:
-        """Hide the zones that the `views` setting in the store marks as private.
+        """Hide the zones that the store marks as private.
 
-        The setting is read from the store because the worker's own copy lags behind, especially
-        after a start, and omits views that can't be parsed. The native core is given the setting's
-        version; whenever that differs from the store's, it falls back to Python for all
-        queries.
+        The worker's own settings lag behind, especially after a start, and omit views that can't
+        be parsed. The native core is given the versions of the views and of the private zones;
+        whenever these differ from the store's, it falls back to Python for all queries.
         """
         seen = reader.revision(), int(self._now_s)  # A new store may have the same revision.
         if seen == self._views_seen:
@@ -298,14 +295,15 @@ class Answering:
             self._rename_views(names)
             reader.renew()
             stored = reader.setting(VIEWS)
-        if self._views_seen is None or stored != self._stored_views:
-            self._private = listed_zones(stored)
+        versions = reader.setting(VIEWS + MARK), reader.setting(PRIVACY)
+        if self._views_seen is None or versions != self._views_versions:
+            self._private = stored_privacy(reader)
             views = self.settings.views.hiding(self._private)
             self.settings = msgspec.structs.replace(self.settings, views=views)
-        version = reader.setting(VIEWS + MARK)
-        if self.native is not None and (self._views_seen is None or version != self._views_version):
-            self.native.configure_private(version, list(self._private))
-        self._views_version = version
+            if self.native is not None:
+                shown = [sorted(views.private_zones_of(each.name)) for each in views.sections]
+                self.native.configure_private(versions, list(views.private), shown)
+        self._views_versions = versions
         self._views_seen, self._stored_views = seen, stored
 
     def end(self) -> None:

@@ -13,7 +13,6 @@ from typing import NamedTuple
 from dns_node.cluster.event import Event
 from dns_node.cluster.members.key_exchange import read_keys
 from dns_node.cluster.members.key_file import compose_key_file
-from dns_node.config.cluster_settings import VIEWS
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.visibility import effective_visibility
 from dns_node.store.reader import LmdbReader
@@ -55,7 +54,7 @@ class BackupFiles(NamedTuple):
 
 def visible_zones(snapshot, view):
     """Return a reader of the zones as the clients of *view* get them."""
-    return effective_visibility(snapshot.setting(VIEWS)).zones_for(snapshot, view)
+    return effective_visibility(snapshot).zones_for(snapshot, view)
 
 
 class Site:

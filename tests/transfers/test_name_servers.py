@@ -2,6 +2,7 @@
 
 from types import SimpleNamespace
 
+from dns_node.config.private_zones import Privacy
 from dns_node.dns.answer.visibility import ZoneVisibility
 from dns_node.features.transfers.processes.name_servers import NameServerAddresses
 from dns_node.wire.names import parse_name
@@ -10,7 +11,7 @@ from tests.worlds import WORLD
 
 def test_a_private_name_is_left_to_the_node_and_not_to_the_system_resolver():
     no_zones = SimpleNamespace(enclosing_zone=lambda _: None, zone=lambda _: None)
-    visibility = ZoneVisibility().hiding(frozenset({parse_name("corp.test")}))
+    visibility = ZoneVisibility().hiding(Privacy(frozenset({parse_name("corp.test")})))
     name, found, asked = parse_name("ns.corp.test"), [], []
     servers = NameServerAddresses(found.append, WORLD)
     servers.unresolved.add_listener(asked.append)

@@ -18,6 +18,8 @@ export type Route = { suffix: string; servers?: string[]; kind?: string; tls?: b
 /** What is missing or null is as for clients without a view. */
 export type View = {
   name: string;
+  /** False is only written: it says that the view inherits nothing. */
+  within?: string | false;
   networks?: string[];
   countries?: string[];
   continents?: string[];

@@ -44,6 +44,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     - *calls* means that its release supports calls to the leader (`replication.leader_calls`).
     - *pre_vote* and *zlib* mean that it answers pre-votes and reads compressed envelopes.
     - *settings* holds checksums of the configuration keys that must be equal on all members.
+    - *limits* lists the keys that keep clients out, if its own configuration sets them.
     """
 
     format: int = FORMAT
@@ -68,6 +69,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     pre_vote: bool = False
     zlib: bool = False
     settings: dict[str, int] = {}
+    limits: tuple[_Short, ...] = ()
     instance: _Proof = b""
     linked_ms: _Number = 0
 
@@ -104,6 +106,7 @@ class Peer:
     supports_compression: bool = False
     settings: tuple[tuple[str, int], ...] = ()
     instance: bytes = b""
+    limits: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -228,6 +231,7 @@ def peer_of(
         supports_pre_vote=hello.pre_vote,
         supports_compression=hello.zlib,
         settings=tuple(hello.settings.items()),
+        limits=hello.limits,
         instance=hello.instance,
     )
 

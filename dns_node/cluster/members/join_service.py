@@ -1,6 +1,6 @@
 """Admit peers, and answer nodes that want to join."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from msgspec.structs import replace
 
@@ -38,6 +38,10 @@ REMOVED = (
     "node {node} was removed from the cluster; to bring it back, move its data directory away and "
     "join again"
 )
+MORE_OPEN = (
+    "the members refuse some clients with the key {key} in their own configuration, and this node "
+    "would answer them; set {key} for the whole cluster with SETTINGS, or in this node's file too"
+)
 FULL = (
     f"the cluster has {EDGES_MAX} edges, including absent ones; remove some with MEMBER remove, "
     "or lower members.edge_absence_s_max"
@@ -66,6 +70,8 @@ class JoinService:
         self._node, self._fingerprint, self._log = node, fingerprint, cluster_log
         self._members, self._peers, self._roles = members, peers, roles
         self._voters_keys = voters_keys
+        self.needed_limits: Sequence[str] = ()
+        """The keys with which this node refuses clients, and which the cluster does not set."""
 
     def admit(self, peer: Peer, kind: str) -> PeerRefusal | None:
         """Return why *peer* may not open a connection of *kind*, None when it may."""
@@ -118,6 +124,8 @@ class JoinService:
         role = "edge" if is_edge else "learner"
         if row is not None and (why := _token_mismatch(row, peer, role, known)):
             return JoinRefused((f"{why}.",))
+        if key := self._missing_limit(peer):
+            return JoinRefused((MORE_OPEN.format(key=key),))
         if known is None and is_edge and self._has_all_edges():
             return JoinRefused((FULL,))
         if known is not None and known.fingerprint and self._is_connected(known):
@@ -146,6 +154,12 @@ class JoinService:
     def _prove(self, token: str, peer: Peer) -> Welcome:
         proof = sign_claim(token, self._fingerprint, peer.fingerprint) if token else b""
         return replace(self.welcome(), proof=proof)
+
+    def _missing_limit(self, peer: Peer) -> str:
+        """Return a key with which all members keep clients out, and which *peer* lacks; or ''."""
+        others = [each for each in self._peers().values() if each.node != peer.node]
+        shared = (key for key in self.needed_limits if all(key in each.limits for each in others))
+        return next((key for key in shared if key not in peer.limits), "")
 
     def _has_all_edges(self) -> bool:
         return sum(each.role == "edge" for each in self._log.members().values()) >= EDGES_MAX

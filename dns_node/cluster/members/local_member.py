@@ -1,6 +1,6 @@
 """This node as a cluster member: wires up the peer links, replica, membership and snapshots."""
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import closing
 from functools import partial
 from pathlib import Path
@@ -127,6 +127,7 @@ class LocalMember:
         self._loss_listeners: list[Callable[[int, int], Awaitable[None]]] = []
         self._is_calm, self._is_mute, self._is_compacting = True, False, False
         self._checksums: dict[str, int] = {}
+        self._limits: tuple[str, ...] = ()
         self.identity = open_identity(data_directory, node)
         self.key = open_key(data_directory, world.rng)
         self.replica = self._build_replica(settings, new_executor)
@@ -363,6 +364,14 @@ class LocalMember:
             self._checksums = checksums
             self.links.send_hello()
 
+    def announce_limits(self, own: tuple[str, ...], needed: Sequence[str]) -> None:
+        """Announce which keys that keep clients out this node's *own* configuration sets. It
+        refuses clients with the *needed* ones, for which the cluster has no value."""
+        self.members.join_service.needed_limits = needed
+        if own != self._limits:
+            self._limits = own
+            self.links.send_hello()
+
     def is_mute(self, node: str) -> bool:
         """Return whether *node* (this node or a connected peer) reports that it answers no DNS
         queries."""
@@ -473,6 +482,7 @@ class LocalMember:
             "pre_vote": True,
             "zlib": True,
             "settings": self._checksums,
+            "limits": self._limits,
             **self.members.hello_fields(),
         }
 

@@ -36,7 +36,14 @@ from dns_node.cluster.operations.members import (
     Trim,
 )
 from dns_node.cluster.operations.operation import UnknownSchemaError
-from dns_node.cluster.operations.overlays import Hide, InView, PutInOverlay, PutPublished
+from dns_node.cluster.operations.overlays import (
+    DeriveViews,
+    Hide,
+    InView,
+    PutInOverlay,
+    PutPublished,
+)
+from dns_node.cluster.operations.privacy import KeepPrivate
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.secrets import (
     NoteExport,
@@ -79,7 +86,7 @@ Operation = (
     Add | Remove | Replace | DropZone | RestoreZone | Import | ForgetSource
     | PutKey | DeleteKey | PutComments | Derived | MarkDerived
     | PutSetting
-    | PutEntries
+    | PutEntries | KeepPrivate | DeriveViews
     | FormCluster | PutMember | DropMember | PutToken | DropTokens
     | PutSecret | PutKeyring | Reseal | PutAccount | NoteExport
     | PutSigned | InView | Hide | PutInOverlay | PutPublished

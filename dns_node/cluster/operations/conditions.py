@@ -15,15 +15,15 @@ from dns_node.cluster.operations.wording import (
 )
 from dns_node.config.cluster_settings import VIEWS, is_large
 from dns_node.diagnostics.stored_messages import Reason
-from dns_node.dns.zone.differences import merge
+from dns_node.dns.zone.differences import merge_all
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.owner import Owner, describe_owner, owner_of, owner_prefix
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.store.domain_sets import SET_ROW_PREFIX
 from dns_node.store.entry_lists import setting_of
 from dns_node.store.rows import AccountRow, StoreSnapshot
+from dns_node.store.view_layers import differences_at
 from dns_node.wire.names import ROOT, name_text
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import RRset, WireName
@@ -154,14 +154,14 @@ class ViewShows(Condition, frozen=True, tag="shows"):
 
     @classmethod
     def now(
-        cls, snapshot: ZoneSnapshot, apex: WireName, view_name: str, owner: WireName, rrtype: int
+        cls, snapshot: StoreSnapshot, apex: WireName, view_name: str, owner: WireName, rrtype: int
     ) -> "ViewShows":
         """Build a precondition that the view's RRset remains as it is in *snapshot*."""
         header = snapshot.zone(apex)
-        overlay = header and header.overlay(view_name)
         base = without_signing(None if header is None else snapshot.node(header.zone_id, owner))
-        own = (overlay and snapshot.node(overlay.zone_id, owner)) or {}
-        return cls(apex, view_name, owner, rrtype, _comparable(merge(base, own).get(rrtype)))
+        layers = differences_at(snapshot, header, view_name, owner) if header else []
+        seen = merge_all(base, layers)
+        return cls(apex, view_name, owner, rrtype, _comparable(seen.get(rrtype)))
 
     def rejection_reason(self, snapshot: StoreSnapshot) -> str:
         now = self.now(snapshot, self.apex, self.view_name, self.owner, self.rrtype).rrset

@@ -28,13 +28,13 @@ class DraftZone:
 
     *overlays* are kept when the zone's contents are replaced.  *overlay_nodes* are the nodes that
     the command touched in each overlay; *signed_rows* are the signed overlay rows that the command
-    supplies, if any.
+    supplies, if any.  *has_new_nesting* says that views inherit from other views than before.
     """
 
     __slots__ = (
         "apex", "published", "zone_id", "tally", "flags", "kind", "origin", "nodes", "originals",
         "touched_by", "requested_serial", "serial_floor", "created_from", "is_imported",
-        "file_serial", "is_copy", "overlays", "overlay_nodes", "signed_rows",
+        "file_serial", "is_copy", "overlays", "overlay_nodes", "signed_rows", "has_new_nesting",
     )  # fmt: skip
 
     def __init__(self, apex: WireName, published: ZoneHeader | None):
@@ -47,7 +47,7 @@ class DraftZone:
         self.serial_floor = 0
         self.file_serial: int | None = None
         self.created_from: ZoneTemplate | None = None
-        self.is_imported = self.is_copy = False
+        self.is_imported = self.is_copy = self.has_new_nesting = False
         self.overlays = () if published is None else published.overlays
         self.overlay_nodes: dict[str, dict[WireName, dict[int, RRset]]] = {}
         self.signed_rows: dict[str, dict[WireName, Node]] | None = None

@@ -23,11 +23,19 @@ class RowsChange(Struct):
 class OverlayChange(Struct):
     """A pending write to the records of one view, or of a zone's pools: as users entered them
     (*edited*) and as they are served (*published*). An empty node is deleted. *overlay* has the
-    counts from before the write."""
+    counts from before the write. *outer* has the writes to the views from which it inherits,
+    outermost first. With *is_whole*, any of its published rows may be missing or outdated."""
 
     overlay: Overlay
     edited: Mapping[WireName, Node]
     published: Mapping[WireName, Node]
+    outer: Sequence["OverlayChange"] = ()
+    is_whole: bool = False
+
+    @property
+    def layers(self) -> Sequence["OverlayChange"]:
+        """The writes to all edited rows from which the published rows are derived."""
+        return (*self.outer, self)
 
 
 class ZoneChange(Struct):

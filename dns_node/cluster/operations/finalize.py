@@ -16,6 +16,7 @@ from dns_node.cluster.operations.overlay_changes import (
     check_may_have_overlays,
     find_overlay_edits,
 )
+from dns_node.cluster.operations.privacy import inherit_privacy
 from dns_node.cluster.operations.records import find_additions
 from dns_node.cluster.operations.settings import (
     as_history,
@@ -59,9 +60,11 @@ def finalize(draft: Draft, command: Command, store: ZoneSnapshot) -> tuple[Outco
     for zone in list(draft.zones.values()):
         if zone.is_there and zone.published is None:
             check_new_zone(draft, zone)
+            inherit_privacy(draft, zone)
     diffs: list[ZoneDiff] = []
     for zone in draft.zones.values():
-        if zone.nodes or zone.overlay_nodes or zone.zone_id != _zone_id(zone.published):
+        is_touched = zone.nodes or zone.overlay_nodes or zone.has_new_nesting
+        if is_touched or zone.zone_id != _zone_id(zone.published):
             diff = _finalize_zone(draft, command, zone, store)
             if diff is not None:
                 diffs.append(diff)
@@ -80,7 +83,7 @@ def finalize(draft: Draft, command: Command, store: ZoneSnapshot) -> tuple[Outco
     if draft.keys or draft.settings:
         keys, settings = _key_diffs(draft.keys), _key_diffs(draft.settings)
         effects.keys = {diff.key: diff.after for diff in keys}
-        effects.settings = {diff.key: diff.after for diff in settings}
+        effects.settings |= {diff.key: diff.after for diff in settings}
         settings = tuple(as_history(draft, settings))
     notes = tuple(draft.notes)
     if not diffs and not keys and not settings and not draft.others:
@@ -144,10 +147,11 @@ def _finalize_zone(
     if not zone.is_there:
         return _withdraw(draft, zone)
     _check(draft, command, zone, changed)
-    edits = find_overlay_edits(draft, zone) if zone.overlay_nodes else {}
+    edits = find_overlay_edits(draft, zone) if zone.overlay_nodes or zone.has_new_nesting else {}
+    has_edits = bool(edits) or zone.has_new_nesting
     published = zone.published
     wishes_later = published is not None and is_later(zone.requested_serial, published.serial)
-    is_changed = changed or edits or zone.is_new or wishes_later
+    is_changed = changed or has_edits or zone.is_new or wishes_later
     if (edits or zone.overlays) and (is_changed or is_secondary(zone)):
         check_may_have_overlays(draft, zone)
     if draft.problems:
@@ -155,7 +159,7 @@ def _finalize_zone(
     if not is_changed:
         _hand_over(draft, zone)
         return None
-    found = _publish(draft, command, zone, changed, diff, has_edits=bool(edits))
+    found = _publish(draft, command, zone, changed, diff, has_edits=has_edits)
     return _with_overlays(draft, store, zone, edits, found) if edits or zone.overlays else found
 
 

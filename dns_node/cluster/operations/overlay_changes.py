@@ -3,17 +3,22 @@
 An overlay holds a view's differences from the zone, or the zone's pools. Its *published rows* are
 the rows that queries are answered from, derived from the rows that users edit. For an unsigned
 zone, they are derived during apply. For a signed zone, the command supplies them (`PutPublished`).
+
+The published rows of a view that lies within others are derived from their edited rows too. So it
+has an overlay wherever they have one.
 """
 
+from collections import Counter
 from collections.abc import Iterable, Mapping
+from itertools import chain
 from typing import Final
 
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.effects import OverlayChange
-from dns_node.cluster.operations.settings import zone_limits
+from dns_node.cluster.operations.settings import pending_nesting, zone_limits
 from dns_node.diagnostics.stored_messages import Note, Prefix, Reason, StoredWarning
 from dns_node.dns.zone.check import check_node
-from dns_node.dns.zone.differences import merge, own_records
+from dns_node.dns.zone.differences import merge, merge_all, own_records
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.overlay import published_row
 from dns_node.dns.zone.owner import is_secondary
@@ -29,8 +34,8 @@ from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, SOA, A
 OVERLAYS_MAX: Final = 65
 """Maximum number of overlays per zone: 64 for views and one for pools."""
 NAMES_MAX: Final = 20_000
-"""Maximum number of names in all overlays of a zone together.  A single command must derive them
-all when the zone is reloaded or gets a new key."""
+"""Maximum number of names in all overlays of a zone together, including inherited ones.  A single
+command must derive them all when the zone is reloaded or gets a new key."""
 
 Nodes = Mapping[WireName, Node]
 
@@ -39,7 +44,8 @@ def find_overlay_edits(draft: Draft, zone: DraftZone) -> dict[str, Nodes]:
     """Validate and return the command's changes to the views and pools of *zone*, by overlay name.
     An invalid change rejects the command."""
     found: dict[str, Nodes] = {}
-    names = sum(overlay.edited.names for overlay in zone.overlays)
+    heirs = Counter(chain.from_iterable(pending_nesting(draft).values()))
+    names = sum(each.edited.names * (1 + heirs[each.name]) for each in zone.overlays)
     growth = 0
     for name, nodes in zone.overlay_nodes.items():
         overlay, changed = zone.overlay(name), {}
@@ -47,13 +53,13 @@ def find_overlay_edits(draft: Draft, zone: DraftZone) -> dict[str, Nodes]:
             before = (overlay and draft.snapshot.node(overlay.zone_id, owner)) or {}
             if node != before:
                 changed[owner] = node
-                growth += bool(node) - bool(before)
+                growth += (bool(node) - bool(before)) * (1 + heirs[name])
                 if name != POOLS and own_records(node):
                     _check(draft, zone, name, owner, node)
         if changed:
             found[name] = changed
     apex = name_text(zone.apex)
-    if growth > 0 and names + growth > NAMES_MAX:
+    if (growth > 0 or zone.has_new_nesting) and names + growth > NAMES_MAX:
         draft.refuse(Reason.VIEWS_TOO_LARGE.line(apex, f"{NAMES_MAX:,}"))
     if len({*found, *(overlay.name for overlay in zone.overlays)}) > OVERLAYS_MAX:
         draft.refuse(Reason.TOO_MANY_VIEWS.line(apex, OVERLAYS_MAX - 1))
@@ -100,23 +106,18 @@ def change_overlays(
     full.
     """
     _note_overruled(draft, store, zone, changed)
-    changes, diffs = [], []
-    for name in sorted({*edits, *(overlay.name for overlay in zone.overlays)}):
-        overlay = zone.overlay(name)
-        if overlay is None:
-            overlay = Overlay(name, draft.new_zone_id())
-            draft.new_zone_id()  # Reserve the id for the published rows.
-        edited = edits.get(name, {})
+    changes, diffs = _begin_changes(draft, zone, edits), []
+    for change in changes:
+        overlay, name, edited = change.overlay, change.overlay.name, change.edited
         if zone.signed_rows is not None:
             rows: Nodes = zone.signed_rows.get(name, {})
         else:
-            rows = _derive(store, zone, overlay, edited, changed)
-        published = {
+            rows = _derive(store, zone, change, changed)
+        published = change.published = {
             owner: row
             for owner, row in rows.items()
             if row != (store.node(overlay.published_id, owner) or {})
         }
-        changes.append(OverlayChange(overlay, edited, published))
         if name != POOLS and zone.published is not None and overlay in zone.published.overlays:
             _note_missed(draft, store, zone, overlay, edited, changed)
         if edited or published:
@@ -124,6 +125,25 @@ def change_overlays(
             derived = rrset_diffs(published, _nodes_at(store, overlay.published_id, published))
             diffs.append(OverlayDiff(name, overlay.zone_id, own, derived))
     return changes, tuple(diffs)
+
+
+def _begin_changes(
+    draft: Draft, zone: DraftZone, edits: Mapping[str, Nodes]
+) -> list[OverlayChange]:
+    """Return a change without published rows for each overlay that *zone* has or needs."""
+    nesting, names = pending_nesting(draft), {*edits, *(each.name for each in zone.overlays)}
+    names |= {name for name, outer in nesting.items() if not names.isdisjoint(outer)}
+    changes = {}
+    for name in sorted(names):
+        overlay = zone.overlay(name)
+        is_whole = zone.has_new_nesting or (overlay is None and name in nesting)
+        if overlay is None:
+            overlay = Overlay(name, draft.new_zone_id())
+            draft.new_zone_id()  # Reserve the id for the published rows.
+        changes[name] = OverlayChange(overlay, edits.get(name, {}), {}, is_whole=is_whole)
+    for name, change in changes.items():
+        change.outer = [changes[each] for each in nesting.get(name, ()) if each in changes]
+    return list(changes.values())
 
 
 def _note_missed(
@@ -193,30 +213,47 @@ def _nodes_at(
     return {owner: store.node(zone_id, owner) or {} for owner in owners}
 
 
-def stays(store: ZoneSnapshot, overlay: Overlay, edited: Nodes) -> bool:
-    """Return whether the view or pools in *overlay* still have records after the edits."""
-    before = _nodes_at(store, overlay.zone_id, edited)
-    return bool(overlay.edited.names + sum(bool(edited[o]) - bool(before[o]) for o in edited))
+def stays(store: ZoneSnapshot, change: OverlayChange) -> bool:
+    """Return whether the view or the pools still have records after *change*."""
+
+    def count_names(layer: OverlayChange) -> int:
+        before = _nodes_at(store, layer.overlay.zone_id, layer.edited)
+        growth = sum(bool(node) - bool(before[owner]) for owner, node in layer.edited.items())
+        return layer.overlay.edited.names + growth
+
+    return any(map(count_names, change.layers))
 
 
-def _derive(
-    store: ZoneSnapshot, zone: DraftZone, overlay: Overlay, edited: Nodes, changed: Nodes
-) -> Nodes:
+def edited_layers(
+    store: ZoneSnapshot, change: OverlayChange, owners: Iterable[WireName], *, is_whole: bool
+) -> dict[WireName, list[Node]]:
+    """Return the edited nodes that apply after *change*, outermost first: at *owners*, at the names
+    that the command edits, and with *is_whole* at all others."""
+    found: dict[WireName, list[Node]] = {owner: [] for owner in owners}
+    for layer in change.layers:
+        found |= {owner: [] for owner in layer.edited}
+        found |= {owner: [] for owner, _ in store.walk(layer.overlay.zone_id)} if is_whole else {}
+    for layer in change.layers:
+        for owner, nodes in found.items():
+            if node := layer.edited.get(owner, store.node(layer.overlay.zone_id, owner)):
+                nodes.append(node)
+    return found
+
+
+def _derive(store: ZoneSnapshot, zone: DraftZone, change: OverlayChange, changed: Nodes) -> Nodes:
     """Recompute the served records of a view or of the pools, for the names that have changed."""
-    owners = dict.fromkeys((*changed, *edited))
-    if zone.is_new or is_signed(zone.originals.get(zone.apex)):
-        for zone_id in (overlay.zone_id, overlay.published_id):
-            owners.update((owner, None) for owner, _ in store.walk(zone_id))
-    is_kept = stays(store, overlay, edited)
+    is_whole = change.is_whole or zone.is_new or is_signed(zone.originals.get(zone.apex))
+    outdated = (owner for owner, _ in store.walk(change.overlay.published_id)) if is_whole else ()
+    is_kept = stays(store, change)
     rows: dict[WireName, Node] = {}
-    for owner in owners:
-        own = edited[owner] if owner in edited else store.node(overlay.zone_id, owner) or {}
-        if not own and (owner != zone.apex or not is_kept):
+    affected = edited_layers(store, change, (*changed, *outdated), is_whole=is_whole)
+    for owner, layers in affected.items():
+        if not layers and (owner != zone.apex or not is_kept):
             rows[owner] = {}
             continue
         base = changed[owner] if owner in changed else store.node(zone.zone_id, owner) or {}
-        if overlay.name == POOLS:
-            rows[owner] = compose_choices(base, own)
+        if change.overlay.name == POOLS:
+            rows[owner] = compose_choices(base, layers[0] if layers else {})
         else:
-            rows[owner] = published_row(base, merge(base, own))
+            rows[owner] = published_row(base, merge_all(base, layers))
     return rows

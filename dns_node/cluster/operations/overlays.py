@@ -11,10 +11,11 @@ from dns_node.cluster.operations.foreign_zones import may_replace_zone
 from dns_node.cluster.operations.needs import AuthorizationContext, Need, ZoneFound, plain
 from dns_node.cluster.operations.operation import ITEM_OCTETS, RECORDS_MIN, SLOW, LogOperation
 from dns_node.cluster.operations.records import Add, Remove, Replace, edit_node, zone_of
+from dns_node.cluster.operations.settings import pending_nesting
 from dns_node.cluster.operations.well_formed import find_bad_row, is_name, is_record
 from dns_node.cluster.operations.wording import rrset_name
 from dns_node.cluster.operations.zones import SIGNED_ITEMS
-from dns_node.config.views_section import VIEW_NAME
+from dns_node.config.views_section import NESTING_SINCE, VIEW_NAME
 from dns_node.diagnostics.stored_messages import Note, Reason
 from dns_node.dns.zone.differences import HIDDEN, differ, hidden_types, merge, with_hidden
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
@@ -75,6 +76,8 @@ class InView(_OverlayOperation, frozen=True, tag="in view"):
         if zone is None:
             return
         base = without_signing(draft.node(zone, edit.owner))
+        for outer in pending_nesting(draft).get(self.view_name, ()):
+            base = merge(base, draft.edit_overlay(zone, outer, edit.owner))
         own = draft.edit_overlay(zone, self.view_name, edit.owner)
         is_apex = edit.owner == zone.apex
         if self.is_as_seen:
@@ -164,6 +167,8 @@ class Hide(_OverlayOperation, frozen=True, tag="hide"):
             return
         own = draft.edit_overlay(zone, self.view_name, self.owner)
         there = {*(draft.node(zone, self.owner) or ()), *own}
+        for outer in pending_nesting(draft).get(self.view_name, ()):
+            there.update(draft.edit_overlay(zone, outer, self.owner))
         if not there or self.rrtype not in (ANY, *there):
             what = rrset_name(self.owner, self.rrtype) if there else name_text(self.owner)
             draft.note(Note.NOT_THERE.line(f"{what}; it will be hidden if the zone gets it"))
@@ -258,6 +263,35 @@ class PutInOverlay(_OverlayOperation, frozen=True, tag="layer"):
 
     def find_added_names(self) -> Iterable[WireName]:
         return (owner for owner, _, rrset in self.rrsets if rrset is not None)
+
+    def preparation_octets(
+        self, snapshot: StoreSnapshot, *, is_evaluated: bool, is_forced: bool
+    ) -> int:
+        return SLOW
+
+
+class DeriveViews(_OverlayOperation, frozen=True, tag="views"):
+    """Derive all published rows of the zone at *apex* again, because views inherit from other
+    views than before."""
+
+    apex: WireName
+
+    since = NESTING_SINCE
+    is_for_voters = True
+
+    def validation_error(self) -> str:
+        return "" if is_name(self.apex) else "the zone is malformed"
+
+    def execute(self, draft: Draft) -> None:
+        zone = draft.zone_at(self.apex)
+        zone.has_new_nesting = zone.is_there and bool(zone.overlays)
+
+    def needs(self, authorization: AuthorizationContext) -> Iterator[Need]:
+        yield Need("settings")
+
+    def find_edited_zone(self, snapshot: StoreSnapshot, dropped: set[WireName]) -> ZoneFound:
+        header = snapshot.zone(self.apex)
+        return None if header is None else (self.apex, header)
 
     def preparation_octets(
         self, snapshot: StoreSnapshot, *, is_evaluated: bool, is_forced: bool

@@ -22,8 +22,10 @@ from dns_node.config.cluster_settings import (
     parse_setting,
     read_setting,
 )
+from dns_node.config.private_zones import PRIVACY_SINCE, PRIVATE_PREFIX
 from dns_node.config.route_names import SETS_SINCE
 from dns_node.config.secondary_list import SECONDARIES
+from dns_node.config.stored_views import Nesting, view_nesting
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.zone.check import ZoneLimits
@@ -102,6 +104,8 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
     def needed_schema(self) -> int:
         if self.name.startswith(SET_ROW_PREFIX):
             return SETS_SINCE
+        if self.name.startswith(PRIVATE_PREFIX):
+            return PRIVACY_SINCE
         if self.name.startswith((ENTRY_PREFIX, ACCESS_PREFIX)):
             return ENTRIES_SINCE
         if self.name in LARGE and len((self.value or "").encode()) > LARGE_OCTETS_MAX:
@@ -137,7 +141,7 @@ class PutSetting(LogOperation, frozen=True, tag="setting"):
                 return
         elif (
             value is not None
-            and not name.startswith(SET_ROW_PREFIX)
+            and not name.startswith((SET_ROW_PREFIX, PRIVATE_PREFIX))
             and not is_large(name, draft.snapshot.meta().schema)
             and _shared_octets(draft, name) + len(value) > SHARED_OCTETS_MAX
         ):
@@ -242,6 +246,14 @@ def find_item_edits(
     return complete_edits(name, settings.setting(name), puts[-1].value, stated) if puts else ()
 
 
+def pending_nesting(draft: Draft) -> Nesting:
+    """Return the outer views of each view, after the command's own change of the views."""
+    rows = {name: row for name, (_, row) in draft.settings.items() if name.startswith(VIEWS + MARK)}
+    if rows.pop(VIEWS + MARK, "") is None:
+        return view_nesting(draft.snapshot.entry_list(VIEWS).with_rows(rows).text)
+    return view_nesting(draft.setting(VIEWS))
+
+
 def as_history(draft: Draft, diffs: Iterable[KeyDiff]) -> Iterator[KeyDiff]:
     """Yield *diffs* as the history keeps them: of a list, only the changed rows."""
     for diff in diffs:
@@ -342,7 +354,9 @@ def _shared_octets(draft: Draft, name: str) -> int:
     return sum(
         len(key) + len(value or "")
         for key, value in stored.items()
-        if key != name and not is_large(setting_of(key), schema)
+        if key != name
+        and not is_large(setting_of(key), schema)
+        and not key.startswith(PRIVATE_PREFIX)
     )
 
 

@@ -4,19 +4,22 @@ All code that publishes zone data uses this module: answers, transfers, NOTIFY, 
 bootstrapping signals and backends.  The native core has the same rules in ``views.rs`` and
 ``overlay.rs``.
 
-- A zone that any view lists is *private*: it exists only for the views that list it.
+- A *private* zone exists only for the views that list it. A zone becomes private when a view lists
+  it, and stays so until it is published (`config.private_zones`). A zone that was created below a
+  private one exists for the views of that one.
 - The records of a view, including the addresses of its pool members, are in an overlay of the zone.
   Only `OverlayReader` reads them, so the base zone holds only public data.
 
 Clients in no view have the view name `PUBLIC`.
 """
 
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from copy import copy
 from functools import lru_cache
-from typing import Final, Self
+from typing import Final, Protocol, Self
 
 from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.private_zones import Privacy
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.config.stored_views import listed_zones
@@ -36,19 +39,33 @@ class ZoneVisibility:
     def __init__(self, sections: Iterable[ViewSection] = ()):
         self._listed = {each.name: frozenset(map(parse_name, each.zones)) for each in sections}
         self._runs = HiddenRuns()
-        self._hide(frozenset())
+        self._hide(Privacy())
 
-    def _hide(self, apexes: frozenset[WireName]) -> None:
-        self.private: frozenset[WireName] = apexes.union(*self._listed.values())
-        """The apexes of the zones that exist only for some views."""
-        self._hidden = {name: self.private - zones for name, zones in self._listed.items()}
+    def _hide(self, privacy: Privacy) -> None:
+        self.reserved: frozenset[WireName] = privacy.own.union(*self._listed.values())
+        """The names that views list or have listed, whether or not there are such zones."""
+        self.private: frozenset[WireName] = self.reserved | privacy.inherited
+        """The apexes of the zones that are not public."""
+        self._children: dict[WireName | None, set[WireName]] = {}
+        for apex in self.private - self.reserved:
+            self._children.setdefault(self.closest_reserved(apex), set()).add(apex)
+        self._shown = {name: self.with_children(zones) for name, zones in self._listed.items()}
+        self._hidden = {name: self.private - zones for name, zones in self._shown.items()}
 
-    def hiding(self, apexes: frozenset[WireName]) -> Self:
-        """Return a copy in which the zones at *apexes* are also private, visible only to views that
-        list them.  *apexes* replaces the set passed to any earlier call."""
+    def hiding(self, privacy: Privacy) -> Self:
+        """Return a copy in which the names in *privacy* are also private. They replace those that
+        were passed to any earlier call."""
         visibility = copy(self)
-        visibility._hide(apexes)
+        visibility._hide(privacy)
         return visibility
+
+    def with_children(self, apexes: frozenset[WireName]) -> frozenset[WireName]:
+        """Return *apexes*, and the zones that have inherited their privacy from them."""
+        return apexes.union(*(self._children.get(each, ()) for each in apexes))
+
+    def unlisted(self) -> frozenset[WireName]:
+        """Return the apexes of the private zones that no client can see."""
+        return self.private.difference(*self._shown.values())
 
     def hidden_from(self, view_name: str) -> frozenset[WireName]:
         """Return the apexes of the zones that don't exist for the clients of *view_name*."""
@@ -60,15 +77,18 @@ class ZoneVisibility:
 
     def private_zones_of(self, view_name: str) -> frozenset[WireName]:
         """Return the apexes of the private zones that the clients of *view_name* can see."""
-        return self._listed.get(view_name, frozenset())
+        return self._shown.get(view_name, frozenset())
 
     def views_listing(self, apex: WireName) -> list[str]:
         """Return the names of the views to which the zone at *apex* is private."""
-        return [name for name, zones in self._listed.items() if apex in zones]
+        return [name for name, zones in self._shown.items() if apex in zones]
+
+    def closest_reserved(self, name: WireName) -> WireName | None:
+        """Return the closest of the `reserved` names at or above *name*."""
+        return next((each for each in ancestors(name) if each in self.reserved), None)
 
     def closest_private(self, name: WireName) -> WireName | None:
-        """Return the closest apex at or above *name* that is listed as private, whether or not the
-        zone exists."""
+        """Return the closest private apex at or above *name*, whether or not the zone exists."""
         return next((each for each in ancestors(name) if each in self.private), None)
 
     def is_private_name(
@@ -100,16 +120,33 @@ def effective_views(stored: str | None, settings: Settings) -> Sequence[ViewSect
     return settings.views if is_in_file(settings, VIEWS) else _parse_sections(stored)
 
 
-def effective_visibility(stored: str | None, settings: Settings | None = None) -> ZoneVisibility:
-    """Return the zone visibility in effect, given the JSON views setting *stored* and the node's
-    *settings*.  Without *settings*, only the stored cluster setting is used.
+class HasPrivacy(Protocol):
+    """The part of a snapshot that says which zones are private."""
 
-    A zone that *stored* lists is always private, even if the setting is invalid or a configuration
-    file overrides it.
-    """
-    if settings is None or not is_in_file(settings, VIEWS):
-        return _stored_visibility(stored)
-    return _file_visibility(_SameObject(settings.views), stored)
+    def setting(self, name: str) -> str | None:
+        """Return the value of a cluster setting as JSON, None when it has its default."""
+        ...
+
+    def privacy(self) -> Privacy:
+        """Return the names that are recorded as private."""
+        ...
+
+
+def stored_privacy(snapshot: HasPrivacy) -> Privacy:
+    """Return the names that *snapshot* makes private on every node. These include the zones that
+    its setting `views` lists, even if that is invalid or a configuration file overrides it."""
+    return _with_listed(snapshot.privacy(), snapshot.setting(VIEWS))
+
+
+def effective_visibility(
+    snapshot: HasPrivacy, settings: Settings | None = None, changed: Mapping[str, str | None] = {}
+) -> ZoneVisibility:
+    """Return the zone visibility on the node that has the *settings*, after the settings in
+    *changed* have been written to *snapshot*.  Without *settings*, the cluster's views are used."""
+    stored = changed.get(VIEWS, snapshot.setting(VIEWS))
+    sections = effective_views(stored, settings) if settings else _parse_sections(stored)
+    privacy = _with_listed(snapshot.privacy().with_rows(changed), stored)
+    return _visibility(_SameObject(sections), privacy)
 
 
 class _SameObject:
@@ -125,17 +162,17 @@ class _SameObject:
         return isinstance(other, _SameObject) and other.sections is self.sections
 
 
-@lru_cache(maxsize=1)
+@lru_cache(maxsize=2)
 def _parse_sections(stored: str | None) -> Sequence[ViewSection]:
     sections: Sequence[ViewSection] = read_shared(VIEWS, stored)
     return sections
 
 
 @lru_cache(maxsize=2)
-def _stored_visibility(stored: str | None) -> ZoneVisibility:
-    return ZoneVisibility(_parse_sections(stored)).hiding(listed_zones(stored))
+def _with_listed(privacy: Privacy, stored: str | None) -> Privacy:
+    return privacy._replace(own=privacy.own | listed_zones(stored))
 
 
-@lru_cache(maxsize=1)
-def _file_visibility(key: _SameObject, stored: str | None) -> ZoneVisibility:
-    return ZoneVisibility(key.sections).hiding(listed_zones(stored))
+@lru_cache(maxsize=4)
+def _visibility(key: _SameObject, privacy: Privacy) -> ZoneVisibility:
+    return ZoneVisibility(key.sections).hiding(privacy)

@@ -5,6 +5,7 @@ types or whole names.  Merging the two gives valid, servable data however the ba
 """
 
 from collections.abc import Iterable
+from functools import reduce
 from typing import Final
 
 from dns_node.dns.zone.check import ALLOWED_WITH_CNAME
@@ -62,6 +63,11 @@ def merge(base: Node, own: Node) -> dict[int, RRset]:
     if NS in base and NS not in node:
         node.pop(DS, None)  # DS is only meaningful at a delegation.
     return node
+
+
+def merge_all(base: Node, layers: Iterable[Node]) -> dict[int, RRset]:
+    """Like `merge`, for the nodes of views that lie within each other, outermost first."""
+    return reduce(merge, layers, merge(base, {}))
 
 
 def differ(base: Node, wanted: Node, own: Node) -> dict[int, RRset]:

@@ -213,7 +213,7 @@ def _find_private(change: PendingChange, effects: Effects) -> set[ZoneName]:
     """Return the names whose addresses came from a zone that the new views make private."""
     if VIEWS not in effects.settings:
         return set()
-    visibility = effective_visibility(effects.settings[VIEWS], change.settings)
+    visibility = effective_visibility(change.snapshot, change.settings, effects.settings)
     routes = {parse_name(route.suffix) for route in change.settings.recursion.routes}
     return {
         name

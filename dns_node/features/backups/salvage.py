@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from dns_node.config.cluster_settings import parse_setting
+from dns_node.config.private_zones import OWN, PRIVACY, PRIVACY_SINCE, PRIVATE_PREFIX
 from dns_node.config.shared_settings import LIVE
 from dns_node.diagnostics.errors import DamageError
 from dns_node.diagnostics.printable import printable
@@ -148,16 +149,19 @@ def _repair_settings(
             lost.add(name)
     if "kv" in losses.incomplete and not lost_keys:
         lost |= {name for name in copies or ["views"] if transaction.setting(name) is None}
-    for name in sorted(lost):
+    for name in sorted(lost - {PRIVACY}):
+        if name.startswith(PRIVATE_PREFIX):
+            transaction.put_settings({name: OWN})
+            yield f"check which views list the zone {name.removeprefix(PRIVATE_PREFIX)}"
+            continue
         if name in copies:
             transaction.put_setting(name, copies[name])
             yield f"the setting {name} is taken from this node's copy of the settings; check it"
             continue
         yield f"the setting {name} is LOST{', or entries of it' if name in LISTS else ''}"
-        if name == "views":
-            _hide_zones(transaction)
-            command = f"VIEW remove {HIDING_VIEW} force"
-            yield f"ALL ZONES ARE PRIVATE until you correct the views, and run {command}"
+        if name == "views" and transaction.meta().schema < PRIVACY_SINCE:
+            _hide_zones(transaction)  # Only the views have said which zones are private.
+            yield "ALL ZONES ARE PRIVATE; correct the views, and run ZONE publish for the others"
         elif name in ("access.query", "access.recursion"):
             transaction.put_setting(name, parse_setting(LIVE[name], json.dumps(_LOOPBACK)))
             yield f"{name} admits ONLY THIS MACHINE until you set it again"

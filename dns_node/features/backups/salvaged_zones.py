@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import cached_property
+from itertools import chain
 from typing import Final
 
 from msgspec.structs import asdict, replace
@@ -13,7 +14,7 @@ from dns_node.dns.dnssec.keys import ZoneKey
 from dns_node.dns.dnssec.nsec3 import LIST_BIT, listed_names
 from dns_node.dns.dnssec.signing import verifies
 from dns_node.dns.zone.apex import template
-from dns_node.dns.zone.differences import merge
+from dns_node.dns.zone.differences import merge_all
 from dns_node.dns.zone.node_row import FLAG_APEX, FLAG_NSEC3, parse_node, parse_owner_key
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.overlay import published_row
@@ -27,6 +28,7 @@ from dns_node.store.rewind import UNKNOWN_TO_PRIMARY, forget_primary_serial
 from dns_node.store.sound_rows import MALFORMED, RowLosses
 from dns_node.store.tallies import TallyBuilder, tally_of
 from dns_node.store.transaction import WriteTransaction
+from dns_node.store.view_layers import layers_of
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import Node, RRset, WireName
@@ -89,7 +91,7 @@ class SalvagedZones:
                 missing = before.edited.names - after.edited.names
                 lines = self._describe_losses(b"", after.zone_id, missing)
                 faults += (f"{where}: {line}" for line in lines)
-            self._derive_overlay(apex, header.zone_id, after)
+            self._derive_overlay(apex, header, after)
         return self._recount(apex, header), faults
 
     def _is_unverified(self, zone_id: int) -> bool:
@@ -183,16 +185,19 @@ class SalvagedZones:
                     yield f"{what}, and is LOST"
         transaction.put_untallied_rows(zone_id, changed)
 
-    def _derive_overlay(self, apex: WireName, zone_id: int, overlay: Overlay) -> None:
+    def _derive_overlay(self, apex: WireName, header: ZoneHeader, overlay: Overlay) -> None:
         """Derive the published rows of *overlay*. In a signed zone, they still need signing."""
         transaction = self._transaction
         published: dict[WireName, Node] = {o: {} for o, _ in transaction.walk(overlay.published_id)}
-        for owner, own in {apex: {}, **dict(transaction.walk(overlay.zone_id))}.items():
-            base = self._node(zone_id, owner)
+        layers = [
+            dict(transaction.walk(o.zone_id)) for o in layers_of(transaction, header, overlay.name)
+        ]
+        for owner in dict.fromkeys(chain([apex], *layers)):
+            base, own = self._node(header.zone_id, owner), [each.get(owner, {}) for each in layers]
             if overlay.name == POOLS:
-                published[owner] = compose_choices(base, own)
+                published[owner] = compose_choices(base, own[0])
             else:
-                published[owner] = published_row(base, merge(base, own))
+                published[owner] = published_row(base, merge_all(base, own))
         transaction.put_untallied_rows(overlay.published_id, published)
 
     def _request_reload(self, apex: WireName, header: ZoneHeader) -> Iterator[str]:

@@ -17,6 +17,7 @@ from pathlib import Path
 
 import lmdb
 
+from dns_node.config.cluster_settings import VIEWS
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.backups.as_of import wanted_revision
@@ -122,6 +123,8 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
     rewind(transaction, revision)
     if transaction.meta().schema < ROWS_SINCE:
         drop_lifted_blocks(transaction)
+    if views := transaction.setting(VIEWS):
+        yield Setting(VIEWS, views)  # The zones' overlays depend on the nesting of the views.
     # Children come first, because a new zone is refused inside a signed zone that does not
     # delegate it, as is the case for a private zone.
     for apex, header in sorted(transaction.zones(), key=lambda zone: -len(zone[0])):
@@ -145,6 +148,7 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
     for name, value in (
         *transaction.settings(),
         *transaction.access_lists(),
+        *transaction.private_rows(),
         *transaction.set_rows(),
     ):
         yield Setting(name, value)

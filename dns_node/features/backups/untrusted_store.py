@@ -21,7 +21,7 @@ from dns_node.cluster.operations.overlays import PutInOverlay, PutPublished
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.well_formed import is_name
-from dns_node.config.cluster_settings import RECORDS_PER_TYPE, TYPES_PER_NAME
+from dns_node.config.cluster_settings import RECORDS_PER_TYPE, TYPES_PER_NAME, VIEWS
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.owner import Secondary, compose_owner, is_foreign, parse_owner
@@ -110,6 +110,8 @@ def import_rows(
                     case KeyValue(key, value):
                         importing.publish(transaction)
                         importing.put(transaction, PutKey(key, upgrade_note(key, value) or value))
+                    case Setting(name, value) if name == VIEWS:
+                        importing.do(transaction, PutSetting(name, value))
                     case Setting(name, value):
                         importing.settings.append(PutSetting(name, value))
                     case Serial(apex, latest, published):

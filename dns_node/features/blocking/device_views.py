@@ -2,21 +2,18 @@
 
 import re
 import unicodedata
-from collections.abc import Callable, Iterable, Iterator
-from copy import deepcopy
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import chain, count
 from operator import attrgetter
-from typing import Any, Final
+from typing import Final
 
-from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.devices_section import Devices, Sender, parse_address, parse_mac
-from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.schema import Settings
-from dns_node.config.views_section import ViewSection
+from dns_node.config.views_section import CLIENT_KEYS, ViewSection
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
@@ -24,12 +21,9 @@ from dns_node.dns.answer.views import Views
 from dns_node.features.devices.seen_addresses import current_macs
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.settings_draft import SettingsDraft
-from dns_node.service.requests.view_zones import search_view_zones
-from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.system.lan import Neighbour
 
 CLIENTS_NOTED: Final = 5
-_CLIENT_KEYS: Final = ("devices", "networks", "countries", "continents", "keys")
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,19 +149,17 @@ def view_name_for(label: str) -> str:
     return "-".join(re.findall("[a-z0-9_-]+", letters.replace("'", ""))).lstrip("-")[:63]
 
 
-def give_view(
-    draft: SettingsDraft, device: PlacedDevice, wanted: str | None
-) -> tuple[str, list[PutInOverlay]]:
+def give_view(draft: SettingsDraft, device: PlacedDevice, wanted: str | None) -> str:
     """Make a view list *device*: the *wanted* one, else the one that does, else a new one. Return
-    its name, and the operations that give a new view its records. Raises ActionError."""
+    its name. Raises ActionError."""
     draft.require_stored(VIEWS)
     views = {view.name: view for view in draft.settings.views}
     listing = device.view.name if device.view and device.is_listed else None
     stem = view_name_for(device.name)[:59] or "device"
     free = (each for each in chain([stem], (f"{stem}-{n}" for n in count(2))) if each not in views)
-    name, records = wanted or listing or next(free), []
+    name = wanted or listing or next(free)
     if name not in views:
-        records = _make_view(draft, device, name)
+        _make_view(draft, device, name)
     elif name != listing:
         draft.notes.append(
             Message.note(
@@ -179,7 +171,7 @@ def give_view(
         )
     if name != listing:
         _move(draft, device, name)
-    clients = (item for key in _CLIENT_KEYS if name in views for item in getattr(views[name], key))
+    clients = (item for key in CLIENT_KEYS if name in views for item in getattr(views[name], key))
     if others := _without(draft, device, list(clients)):
         shown = ", ".join(others[:CLIENTS_NOTED]) + " and others" * (len(others) > CLIENTS_NOTED)
         draft.notes.append(
@@ -191,7 +183,7 @@ def give_view(
                 clients=shown,
             ).replace(fallback="the device's view is shared, so this also applies to other clients")
         )
-    return name, records
+    return name
 
 
 def _without(draft: SettingsDraft, device: PlacedDevice, items: list[str]) -> list[str]:
@@ -215,12 +207,10 @@ def _move(draft: SettingsDraft, device: PlacedDevice, name: str) -> None:
     draft[VIEWS] = views
 
 
-def _make_view(draft: SettingsDraft, device: PlacedDevice, name: str) -> list[PutInOverlay]:
-    """Add the view *name*, with all that the present view of *device* has except its clients."""
-    source = device.view.name if device.view else None
-    stored: dict[str, Any] = next((each for each in draft[VIEWS] if each["name"] == source), {})
-    kept = {key: deepcopy(value) for key, value in stored.items() if key not in _CLIENT_KEYS}
-    draft[VIEWS] = [*draft[VIEWS], kept | {"name": name}]
+def _make_view(draft: SettingsDraft, device: PlacedDevice, name: str) -> None:
+    """Add the view *name*, within the present view of *device*."""
+    outer = {"within": device.view.name} if device.view else {}
+    draft[VIEWS] = [*draft[VIEWS], {"name": name, **outer}]
     draft.notes.append(
         Message.note(
             "view_created",
@@ -240,25 +230,3 @@ def _make_view(draft: SettingsDraft, device: PlacedDevice, name: str) -> list[Pu
                 view=name,
             )
         )
-    if source is None:
-        return []
-    draft.notes.append(
-        Message.note(
-            "view_copied",
-            "it is a copy of the view {view}, and won't follow later changes there",
-            view=source,
-        )
-    )
-    if any(each.view == source for each in draft.settings.local_names):
-        draft.require_stored(LOCAL_NAMES)
-        own = [each for each in draft[LOCAL_NAMES] if each.get("view") == source]
-        draft[LOCAL_NAMES] = [*draft[LOCAL_NAMES], *(each | {"view": name} for each in own)]
-    return list(_copy_records(draft.snapshot, source, name))
-
-
-def _copy_records(snapshot: LmdbSnapshot, source: str, name: str) -> Iterator[PutInOverlay]:
-    for apex, header in filter(None, search_view_zones(snapshot)):
-        if overlay := header.overlay(source):
-            rows = snapshot.walk(overlay.zone_id)
-            rrsets = ((owner, each.rrtype, each) for owner, node in rows for each in node.values())
-            yield PutInOverlay(apex, name, tuple(rrsets))

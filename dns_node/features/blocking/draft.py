@@ -2,17 +2,15 @@
 
 import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.config.block_lists import KEEP_OWN_RULES, LAYERS_SINCE
 from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
 from dns_node.config.device_rules import DEVICE_RULES, DeviceRules
 from dns_node.config.devices_section import DEVICES, Devices, DeviceSection, parse_reference
-from dns_node.config.local_names import LOCAL_NAMES
+from dns_node.config.nested_views import outer_views
 from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import LIVE, find_setting, in_force, read_shared
@@ -44,7 +42,7 @@ _ADD_KEEP: Final = f"To keep those rules, add the word {KEEP_OWN_RULES}."
 _RESOURCES: Final = tuple(
     Resource.setting(name)
     for name in LIVE
-    if name in (VIEWS, DEVICES, DEVICE_RULES, LOCAL_NAMES) or name.startswith(f"{POLICY}.")
+    if name in (VIEWS, DEVICES, DEVICE_RULES) or name.startswith(f"{POLICY}.")
 )
 
 
@@ -75,7 +73,6 @@ class Draft(SettingsDraft):
         """The directory with this node's downloads."""
         self.has_layers = snapshot.meta().schema >= LAYERS_SINCE
         self.policy: PolicySection = self.settings.recursion.policy
-        self._records: list[PutInOverlay] = []
         self.is_changed = False
         self.is_first_rule = False
         """Whether the target is a device that had neither rules nor a view that lists it."""
@@ -108,7 +105,7 @@ class Draft(SettingsDraft):
             if self.locator.name_of(rules.device) != device.name:
                 self._heir = Devices(self.settings.devices).named(device.name)
             return device.view, rules
-        view_name, self._records = give_view(self, device, view_name)
+        view_name = give_view(self, device, view_name)
         self._named = device.rules
         self._is_view_implied = self.has_layers and not clients.view
         self._note_sharing(is_view_named=bool(clients.view))
@@ -157,6 +154,13 @@ class Draft(SettingsDraft):
     def is_common(self) -> bool:
         """Whether the edit is for all clients."""
         return self.target is self.policy
+
+    @cached_property
+    def outer(self) -> Sequence[ViewSection]:
+        """The views from which the view of the target inherits, outermost first."""
+        views, view = self.settings.views, self.layers.view
+        names = (*outer_views(views, view.within), view.within) if view and view.within else ()
+        return [_find_view(views, name) for name in names]
 
     @cached_property
     def higher(self) -> Sequence[Group]:
@@ -214,8 +218,7 @@ class Draft(SettingsDraft):
             if self._heir is not None:
                 take_over(self, self._heir, keeps_view=True)
             self[DEVICE_RULES] = [each for each in self[DEVICE_RULES] if len(each) > 1]
-        edits = super().edits()
-        return replace(edits, operations=(*edits.operations, *self._records))
+        return super().edits()
 
     def label(self, section: Section | None = None) -> str:
         """Return words for the clients of *section*, by default the target."""

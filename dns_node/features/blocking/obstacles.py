@@ -6,14 +6,14 @@ from typing import Final, Literal
 from dns_node.config.local_names import entries_for
 from dns_node.config.schema import Settings
 from dns_node.config.views_section import ViewSection
-from dns_node.dns.answer.visibility import ZoneVisibility
-from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.resolver.feeds.policy_tables import table_path
 from dns_node.resolver.own_zones import find_own_data
 from dns_node.resolver.policy.local_names import LocalNames
 from dns_node.resolver.policy.special_names import SpecialNames
 from dns_node.resolver.question import Question
 from dns_node.resolver.responsibility import Source, find_responsible
+from dns_node.service.known_views import visibility_in
+from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import A
@@ -35,14 +35,14 @@ class Obstacles:
     """The obstacles for the clients of *view*. *directory* has this node's downloads."""
 
     def __init__(
-        self, snapshot: ZoneSnapshot, settings: Settings, view: ViewSection | None, directory: Path
+        self, snapshot: StoreSnapshot, settings: Settings, view: ViewSection | None, directory: Path
     ):
         view, policy = view or ViewSection(""), settings.recursion.policy
         routes = settings.recursion.routes if view.routes is None else view.routes
         self.directory = directory
         self._routes = frozenset(parse_name(each.suffix) for each in routes)
-        self._zones = ZoneVisibility(settings.views).zones_for(snapshot, view.name)
-        self.local_entries = entries_for(settings.local_names, view.name)
+        self._zones = visibility_in(snapshot, settings.views).zones_for(snapshot, view.name)
+        self.local_entries = entries_for(settings.local_names, settings.views, view.name)
         self._local = LocalNames(self.local_entries, tuple(self._routes))
         resolved = policy.resolved_special_names if policy.special_names else (".",)
         self._special = SpecialNames(without=map(parse_name, resolved), routes=self._routes)

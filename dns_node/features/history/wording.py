@@ -9,6 +9,7 @@ from dns_node.cluster.operations.derived_marks import shown_comment
 from dns_node.cluster.operations.note_keys import PREFIX, split_variant, ttls_key
 from dns_node.cluster.operations.note_values import RecordNote, parse_note
 from dns_node.config.cluster_settings import PRIVATE
+from dns_node.config.private_zones import PRIVATE_PREFIX
 from dns_node.config.route_names import DOMAIN_SETS
 from dns_node.config.setting_changes import describe_setting_change
 from dns_node.dns.zone.differences import HIDDEN
@@ -68,7 +69,10 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
         before, after = _shorten(key.before or "absent"), _shorten(key.after or "absent")
         yield f"    key {_shorten(key.key)}: {before} -> {after}"
     for setting in row.setting_changes():
-        if setting.key != DOMAIN_SETS and (has_json or setting.key not in ENTRY_SETTINGS):
+        if setting.key.startswith(PRIVATE_PREFIX):
+            state = "private" if setting.after else "no longer private"
+            yield f"    {setting.key.removeprefix(PRIVATE_PREFIX)} is {state}"
+        elif setting.key != DOMAIN_SETS and (has_json or setting.key not in ENTRY_SETTINGS):
             yield f"    setting {setting.key}: {_values(setting)}"
         else:
             yield from _entry_lines(setting, row.renames_in(setting.key))

@@ -9,13 +9,14 @@ from dns_node.config.local_names import LOCAL_NAMES, PASS, LocalNameSection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.messages import Message
-from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
-from dns_node.dns.zone.snapshot import ZoneSnapshot
+from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.resolver.own_zones import find_own_data
 from dns_node.resolver.question import Question
 from dns_node.resolver.responsibility import Source, find_responsible
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
+from dns_node.service.known_views import visibility_in
+from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors, name_text, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import A
@@ -28,10 +29,10 @@ _INPUTS: Final = frozenset((LOCAL_NAMES, VIEWS, "access.recursion", "recursion.r
 class Obstacles:
     """Explains why local names have no effect with the zones in *snapshot* and the *settings*."""
 
-    def __init__(self, snapshot: ZoneSnapshot, settings: Settings):
+    def __init__(self, snapshot: StoreSnapshot, settings: Settings):
         self._snapshot, self._settings = snapshot, settings
         self._views = {view.name: view for view in settings.views}
-        self._visibility = ZoneVisibility(settings.views)
+        self._visibility = visibility_in(snapshot, settings.views)
 
     def explain(self, entry: LocalNameSection) -> str:
         """Return why some or all clients don't get *entry*, and what to do; '' if they get it."""

@@ -8,7 +8,6 @@ from typing import Final
 
 import msgspec
 
-from dns_node.config.cluster_settings import VIEWS
 from dns_node.dns.answer.visibility import PUBLIC, effective_visibility
 from dns_node.dns.zone.node_row import parse_node
 from dns_node.dns.zone.owner import is_secondary
@@ -79,7 +78,7 @@ def find_hiding_zone(snapshot: StoreSnapshot, apex: WireName, owner: WireName) -
     closest = snapshot.enclosing_zone(owner)
     if closest is None or closest[0] == apex:
         return None
-    visibility = effective_visibility(snapshot.setting(VIEWS))
+    visibility = effective_visibility(snapshot)
     for name in visibility.views_listing(apex) or [PUBLIC]:
         seen = visibility.zones_for(snapshot, name).enclosing_zone(owner)
         if seen is not None and seen[0] == apex:
@@ -217,7 +216,7 @@ class PoolIndex:
 
     def follow(self, snapshot: LmdbSnapshot) -> None:
         """Update the index with the changes since the last call."""
-        private = effective_visibility(snapshot.setting(VIEWS)).private
+        private = effective_visibility(snapshot).private
         changed = self._find_changed(snapshot) if private == self._private else None
         self._private = private
         if changed is None:

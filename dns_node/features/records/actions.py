@@ -10,7 +10,6 @@ from msgspec import UNSET, Meta
 from dns_node.cluster.operations.needs import plain
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.answer.visibility import ZoneVisibility
 from dns_node.dns.zone.node_row import parse_owner_key
 from dns_node.features.records.display import add_display
 from dns_node.features.records.edits import records_of
@@ -32,7 +31,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Limit, RecordSet, RecordSets, ViewName
 from dns_node.service.actions.paging import read_name, read_parameter
 from dns_node.service.actions.rights import to_read_zone
-from dns_node.service.known_views import find_sections, view_overlays
+from dns_node.service.known_views import find_sections, view_overlays, visibility_in
 from dns_node.service.requests.view_zones import search_view_zones
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
@@ -165,7 +164,7 @@ def _readable_zones(
     view_name, is_only = query.view or "", query.differences
     sections = find_view_sections(call, snapshot)
     check_reading(sections, view_name, None, is_differences_only=is_only)
-    hidden = () if is_only else ZoneVisibility(sections).hidden_from(view_name)
+    hidden = () if is_only else visibility_in(snapshot, sections).hidden_from(view_name)
     shown = call.read_filter()
     following = (
         search_view_zones(snapshot, first)

@@ -20,7 +20,7 @@ from dns_node.cluster.operations.record_notes import (
 )
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
+from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.dns.zone.differences import hidden_types, merge
 from dns_node.dns.zone.node_row import owner_key, parse_owner_key
 from dns_node.dns.zone.nsec_chain import OF_SIGNER, without_signing
@@ -28,7 +28,7 @@ from dns_node.dns.zone.overlay import seen_node
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.records.search import RowFilter
-from dns_node.service.known_views import check_view, view_overlays
+from dns_node.service.known_views import check_view, view_overlays, visibility_in
 from dns_node.service.reading import find_holder, rrsets_of
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import is_subdomain, name_text
@@ -276,11 +276,13 @@ def open_zone(
     *is_differences_only*, a zone that is private to other views may be read too.
     """
     check_reading(sections, view_name, header, is_differences_only=is_differences_only)
-    visibility = ZoneVisibility(sections)
+    visibility = visibility_in(snapshot, sections)
     if view_name and not is_differences_only and not visibility.is_visible(apex, view_name):
         owners = visibility.views_listing(apex)
         what = f"the zone {name_text(apex)} does not exist for the view {view_name}."
-        raise InputError([Problem("", what, f"It is private to: {', '.join(owners)}.")])
+        raise InputError(
+            [Problem("", what, f"It is private to: {', '.join(owners) or 'no view'}.")]
+        )
     return ZoneRecords(
         snapshot,
         apex,
@@ -309,6 +311,8 @@ def find_zone_of(
         header = snapshot.zone(apex)
         return (apex, header) if header and is_subdomain(owner, apex) else None
     seen = (
-        ZoneVisibility(sections).zones_for(snapshot, view_name, PUBLIC) if view_name else snapshot
+        visibility_in(snapshot, sections).zones_for(snapshot, view_name, PUBLIC)
+        if view_name
+        else snapshot
     )
     return find_holder(seen, owner, rrtype) or find_holder(snapshot, owner, rrtype)

@@ -30,7 +30,7 @@ from dns_node.service.actions.messages import (
 )
 from dns_node.service.actions.paging import compose_place, place_of, read_name, read_place
 from dns_node.service.actions.rights import in_some_zone, to_read_zone
-from dns_node.service.known_views import find_private, find_sections, view_overlays
+from dns_node.service.known_views import find_private, view_overlays
 from dns_node.service.requests.name_servers import default_name_servers
 from dns_node.service.slices import find_smallest, in_slices
 from dns_node.store.reader import LmdbReader
@@ -82,10 +82,6 @@ def octets_in(search: str) -> bytes:
     return b"" if "\\" in search else max(search.split("."), key=len).encode()
 
 
-def _find_private(call: Call, snapshot: LmdbReader) -> dict[WireName, list[str]]:
-    return find_private(find_sections(snapshot, call.api.settings))
-
-
 def _source(apex: WireName, owner: Owner) -> tuple[str, str | None]:
     """Return where a zone comes from, and the path of its file."""
     if isinstance(owner, File):
@@ -110,7 +106,7 @@ class ZoneListing:
 
     async def _list_by_name(self, call: Call[ZoneQuery], snapshot: LmdbReader) -> Zones:
         query = call.query
-        found, private = Zones([]), _find_private(call, snapshot)
+        found, private = Zones([]), find_private(snapshot, call.api.settings)
         zones = _search(call, snapshot, read_name(query.after))
         async for zone in in_slices(zones, call.api.reactor):
             if len(found.zones) == query.limit:
@@ -133,7 +129,7 @@ class ZoneListing:
                 yield (place, zone) if after is None or place > after else None
 
         found = await find_smallest(places(), query.limit + 1, call.api.reactor)
-        private = _find_private(call, snapshot)
+        private = find_private(snapshot, call.api.settings)
         page = Zones(
             [self.describe_zone(call, snapshot, *zone, private) for _, zone in found[: query.limit]]
         )
@@ -185,7 +181,9 @@ class ZoneListing:
         with call.api.store.snapshot() as snapshot:
             zone = find_zone(call, snapshot)
             await self._zone_times.follow(snapshot)
-            found = self.describe_zone(call, snapshot, *zone, _find_private(call, snapshot))
+            found = self.describe_zone(
+                call, snapshot, *zone, find_private(snapshot, call.api.settings)
+            )
             if snapshot.value(ttls_key(zone[0])) is not None:
                 read = partial(read_lowering, apex=zone[0], now=call.api.store.signing_time())
                 lowering = await call.api.store.plan(call.actor.name, read)

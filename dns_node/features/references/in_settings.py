@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
 from dns_node.cluster.operations.needs import plain
+from dns_node.cluster.operations.settings import changed_settings
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import CLIENT_LISTS
@@ -119,8 +120,11 @@ def _rename_devices(draft: ReferenceDraft, renames: Renames) -> None:
 def find_exposed_records(draft: ReferenceDraft, changed: ChangedNames) -> Iterator[Problem]:
     """Yield a problem for each move of records into a zone that more clients can see."""
     before = find_visibility(draft.change.snapshot, draft.change.settings)
-    after = effective_visibility(draft.stored(VIEWS), draft.change.settings)
+    snapshot, written = draft.change.snapshot, changed_settings(draft.change.edits.operations)
+    after = effective_visibility(snapshot, draft.change.settings, written)
     for move in changed.moves:
+        if move.is_split and not snapshot.zone(move.target) and move.target not in after.private:
+            continue  # A new zone inherits the privacy of its parent.
         if move.has_records and any(
             after.is_visible(move.target, name) and not before.is_visible(move.source, name)
             for name in (PUBLIC, *after.views_listing(move.target))

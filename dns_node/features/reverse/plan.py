@@ -12,7 +12,6 @@ from typing import Final
 import msgspec
 
 from dns_node.cluster.operations.effects import Effects, ZoneChange
-from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
 from dns_node.dns.answer.visibility import effective_visibility
 from dns_node.dns.zone.differences import HIDDEN
@@ -86,13 +85,13 @@ class Plan:
         keys: Mapping[str, bytes], adopted: Collection[tuple[WireName, WireName]] = (),
     ):  # fmt: skip
         self.store, self._adopted = StoreAfter(snapshot, effects), adopted
-        visibility = effective_visibility(self.store.setting(VIEWS), settings)
+        visibility = effective_visibility(snapshot, settings, effects.settings)
         self.hosts, self.places = (
             Hosts(self.store, visibility),
             Places(self.store, visibility, keys),
         )
         self._hosts_before = Hosts(StoreAfter(snapshot, Effects()), visibility)
-        before = effective_visibility(snapshot.setting(VIEWS), settings)
+        before = effective_visibility(snapshot, settings)
         self._has_new_audiences = before is not visibility and audiences(before) != audiences(
             visibility
         )

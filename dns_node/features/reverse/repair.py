@@ -6,7 +6,6 @@ from typing import Final
 
 from dns_node.cluster.operations.derived import Derived
 from dns_node.cluster.operations.effects import Effects
-from dns_node.config.cluster_settings import VIEWS
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.visibility import effective_visibility
 from dns_node.features.reverse import hooks
@@ -86,7 +85,7 @@ class ReverseRepair:
 
     async def _note_changes(self) -> None:
         snapshot, known = self._api.store.shared_snapshot(), self._revision
-        visibility = effective_visibility(snapshot.setting(VIEWS), self._api.settings)
+        visibility = effective_visibility(snapshot, self._api.settings)
         revision = snapshot.revision()
         circumstances = snapshot.meta().schema, audiences(visibility)
         if circumstances != self._circumstances or revision < known:

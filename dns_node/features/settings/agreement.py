@@ -2,10 +2,13 @@
 
 Members exchange checksums of their effective values. A cluster-wide setting is the same everywhere,
 so only a node that sets the key in its own file or environment raises the alarm.
+
+They also announce which of the keys that keep clients out they set by themselves, so that the
+leader can refuse a new node that would admit these clients.
 """
 
 import zlib
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Final
 
 from dns_node.cluster.members.local_member import LocalMember
@@ -19,11 +22,16 @@ from dns_node.service.scheduler import never, task
 DIFFERING: Final = AlarmKind("differing", place=Place("setting"))
 
 _CONSEQUENCES: Final = {
-    "views": "A zone that is private on one node may be public on another",
+    "views": "Clients of a view may not get its records and private zones from every node",
     "auto_zones.enabled": "Whether a change is accepted depends on which node leads",
     "limits.mass_delete_percent": "Whether a change is accepted depends on which node leads",
     "kv.size_max_mib": "Whether a change is accepted depends on which node leads",
 }
+_LIMITS: Final[dict[str, Callable[[Settings], bool]]] = {
+    "access.query": lambda settings: "any" not in settings.access.query,
+    "views": lambda settings: any(view.recursion is False for view in settings.views),
+}
+"""The keys whose defaults keep nobody out, each with a test of whether a node's value does."""
 
 
 def compute_checksums(settings: Settings, *, may_lead: bool) -> dict[str, int]:
@@ -69,10 +77,16 @@ class SettingsAgreement:
         self._source: tuple[Settings, bool] | None = None
         self._configured: dict[str, int] = {}
 
-    @task("comparing settings with other nodes", interval_s=1.0, has_work=never)
+    @task(
+        "comparing settings with other nodes", interval_s=1.0, has_work=never, follows_settings=True
+    )
     def look(self) -> None:
         """Send this node's checksums to its peers if they have changed."""
         settings = self._api.settings
+        own = tuple(key for key in _LIMITS if is_in_file(settings, key))
+        with self._api.store.snapshot() as snapshot:
+            needed = [k for k in own if _LIMITS[k](settings) and snapshot.setting(k) is None]
+        self._member.announce_limits(own, needed)
         may_lead = self._member.replica.progress.members.get(self._api.node_id) == "voter"
         if self._source and self._source[0] is settings and self._source[1] == may_lead:
             return

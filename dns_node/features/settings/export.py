@@ -7,7 +7,8 @@ from typing import Final
 from dns_node.cluster.operations.needs import SIGNING
 from dns_node.cluster.operations.note_keys import REFUSALS
 from dns_node.cluster.operations.settings import ANCHOR
-from dns_node.config.cluster_settings import shown_value
+from dns_node.config.cluster_settings import VIEWS, shown_value
+from dns_node.config.stored_views import listed_zones
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -56,6 +57,9 @@ def _remarks(snapshot: LmdbSnapshot, states: Sequence[SettingState]) -> Iterator
     keys = (key for key, _ in snapshot.values())
     kinds = {
         "zones and their pools": any(snapshot.zones()),
+        "the privacy of zones that no view lists": (
+            snapshot.privacy().own - listed_zones(snapshot.setting(VIEWS))
+        ),
         "accounts and their TSIG keys": snapshot.accounts(),
         "the passwords of servers and lists": has_stored_passwords(snapshot),
         "the ACME certificate": snapshot.secrets("acme "),

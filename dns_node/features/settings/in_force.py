@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
 from dns_node.config.cached_settings import FILE_NAME, WHILE_DAMAGED, read_cached_settings
@@ -54,6 +55,7 @@ class SettingsManager:
         self._cache = CacheWriter(api.launch.node.data_dir, api.world)
         self._members: set[str] = set()
         self._warnings: list[Problem] = []
+        self._is_joining = False
 
     @on(NodeEvent.STORE_OPENED)
     def start(self) -> None:
@@ -64,6 +66,9 @@ class SettingsManager:
             has_cluster = bool(snapshot.cluster_uuid())
         if self._shared == WHILE_DAMAGED:
             _log.warning("%s is damaged; the settings are taken from the store", FILE_NAME)
+        if not has_cluster and self._api.launch.join is not None:
+            self._is_joining = True
+            self._apply(self._api.launch)
         if has_cluster or not self._shared:
             # The copy may be missing, damaged or incomplete. Correct it before the feeds start,
             # because they delete the tables of all lists that the settings don't name.
@@ -99,6 +104,14 @@ class SettingsManager:
         return [*lines, left] if left else lines
 
     @on(NodeEvent.CAUGHT_UP)
+    def admit_clients(self) -> None:
+        """Apply the cluster's settings. A node that has joined refuses all clients until now,
+        because its store has lacked the latest access lists and private zones."""
+        self.follow()
+        if self._is_joining:
+            self._is_joining = False
+            self._apply(self._api.launch)
+
     @on(NodeEvent.SETTINGS_CHANGED)
     def follow(self) -> None:
         """Apply the cluster-wide settings if they have changed in the store."""
@@ -176,6 +189,9 @@ class SettingsManager:
         """Apply the settings of *launch*.  Return a message about those that need a restart, or
         ''."""
         self._api.launch = launch
+        if self._is_joining:
+            access = replace(launch.settings.access, query=())
+            launch = replace(launch, settings=replace(launch.settings, access=access))
         left = self._workers.apply(launch)
         logs.set_level(launch.settings.logging.level)
         logs.set_time_zone(launch.settings.logging.time_zone)

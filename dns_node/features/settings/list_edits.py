@@ -11,6 +11,7 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.list_passwords import hide_password
 from dns_node.config.shared_settings import read_shared
 from dns_node.config.spellings import ascii_pattern
+from dns_node.config.stored_views import inherited_value
 from dns_node.config.typed_values import shown_json
 from dns_node.config.view_checks import VIEWS_MAX, find_place
 from dns_node.config.views_section import ViewSection
@@ -147,6 +148,8 @@ def edit_view(views: Sequence[Any], edit: EditView, followed: Mapping[str, Any])
     view = views[number]
     if isinstance(value, EditList):
         items = view.get(edit.key)
+        if items is None and VIEW_KEYS[edit.key]["default"] is None:
+            items = inherited_value(views, view["name"], edit.key)
         if items is None and edit.key in followed:
             items = followed[edit.key]
             notes.append(

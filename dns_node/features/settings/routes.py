@@ -10,6 +10,7 @@ from msgspec import UNSET, Struct, UnsetType
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.recursion import RouteSection
 from dns_node.config.route_names import ROUTES, SHORT_NAMES, is_set_name
+from dns_node.config.stored_views import inherited_value
 from dns_node.config.typed_values import ParseContext, Shape
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
@@ -79,7 +80,8 @@ def find_routes(api: NodeApi, snapshot: StoreSnapshot, view_name: str) -> list[R
     general = [Route(**each) for each in value_in_force(api, snapshot, ROUTES)]
     views = value_in_force(api, snapshot, VIEWS)
     if view_name:
-        views = [views[find_view(views, view_name)]]
+        inherited = inherited_value(views, view_name.lower(), "routes")
+        views = [{"routes": inherited} | views[find_view(views, view_name)]]
         general = general if views[0].get("routes") is None else []
     own = (Route(**each, view=view["name"]) for view in views for each in view.get("routes") or ())
     return [*general, *own]
@@ -136,12 +138,13 @@ def _edit_in_view(call: Call[RouteQuery, RouteEdit], draft: SettingsDraft) -> Ed
     views, name, notes = draft[VIEWS], call.query.view, []
     routes = views[find_view(views, name)].get("routes")
     if routes is None:
-        routes = value_in_force(call.api, draft.snapshot, ROUTES)
+        routes = inherited_value(views, name.lower(), "routes")
+        routes = value_in_force(call.api, draft.snapshot, ROUTES) if routes is None else routes
         notes.append(
             Message.note(
                 "view_has_routes",
-                "the view {view:word} has its own routes now, starting from a copy of the general "
-                "ones",
+                "the view {view:word} has its own routes now, starting from a copy of those that "
+                "it has followed",
                 Hint(f"; to follow those again, write VIEW set {name} routes default"),
                 view=name,
             )

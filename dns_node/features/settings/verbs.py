@@ -50,6 +50,8 @@ GUARDED: Final = (*NAMES, FORCE)
 """The options of a change of `views`. In the value of another setting, ``force`` is a word."""
 _ASSIGNMENT: Final = re.compile(r"([^\s=]+)=\s*(.+)", re.DOTALL)
 _LIST_EDIT: Final = re.compile(r"(add|remove)(?:\s+(.+))?", re.DOTALL | re.IGNORECASE)
+NO_VIEW: Final = "none"
+"""The value of `within` for a view that inherits nothing."""
 _ECHO_CHARACTERS_MAX: Final = 200
 
 
@@ -221,6 +223,8 @@ def read_list_edit(target: Target, text: str, *, is_added: bool) -> EditList | E
 def read_view_value(target: Target, text: str) -> EditView:
     """Return the edit that gives one key of a view the value in *text*."""
     value = None if text.lower() == DEFAULT else read_loosely(text, target.shape)
+    if target.key == "within" and text.lower() == NO_VIEW:
+        value = False
     return EditView(target.view_name, target.key, value)
 
 

@@ -9,6 +9,7 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.countries import country as country_shape
 from dns_node.config.stored_views import view_names
 from dns_node.config.typed_values import client_network
+from dns_node.config.views_section import CLIENT_KEYS
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
@@ -33,6 +34,7 @@ from dns_node.features.settings.list_edits import (
 )
 from dns_node.features.settings.verbs import (
     GUARDED,
+    NO_VIEW,
     find_bare_items,
     read_list_edit,
     read_view_value,
@@ -54,7 +56,6 @@ from dns_node.service.reports.answer import Answer
 from dns_node.wire.names import name_text
 
 ITEMS_NAMED: Final = 20
-_CLIENT_KEYS: Final = ("networks", "devices", "countries", "continents", "keys")
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +84,7 @@ async def show_view(call: Call) -> OneView:
 
 
 @action(right=Need("settings"))
-async def create_view(call: Call[object, dict[str, list[str]]]) -> Answer:
+async def create_view(call: Call[object, dict[str, object]]) -> Answer:
     """Create a view with the clients and zones in the call's body, unless the name is taken."""
     name = call.path["view"]
 
@@ -94,7 +95,7 @@ async def create_view(call: Call[object, dict[str, list[str]]]) -> Answer:
             hint += f"or DEVICE set NAME view={name}."
             raise ActionError.of(Code.ALREADY_EXISTS, f"There is a view {name} already.", hint)
         entry, hints = {"name": name, **call.body}, []
-        if entry.keys().isdisjoint(_CLIENT_KEYS):
+        if entry.keys().isdisjoint(CLIENT_KEYS):
             entry["devices"] = []  # Only a view for devices may be empty.
             hints.append(
                 Message.note(
@@ -162,8 +163,10 @@ VIEW: Final = Verb(
     "Clients belong to a view by their TSIG key, device, network, country or continent. The zones "
     "of a view are private to it. To give a view its own records, blocking or routes, add "
     "view=NAME to ADD:, BLOCK or ROUTE.\n\n"
+    "A new view inherits from the view that had its clients, unless you add within=none, or name "
+    "another view.\n\n"
     f"A KEY is one of: {', '.join(VIEW_KEYS)}.\n\n"
-    "A change that makes a private zone public, or moves a TSIG key that may update, needs force.",
+    "A change that shows a private zone to all, or moves a TSIG key that may update, needs force.",
     rank=120,
     topic=Topic.BLOCKING,
 )
@@ -187,7 +190,7 @@ def show_one(name: View) -> Invocation:
 def add_view(
     name: NewName, network: Sequence[Networks] = (), *,
     device: Sequence[DeviceName] = (), key: Sequence[TsigKey] = (), zone: Sequence[Zone] = (),
-    country: Sequence[Country] = (), continent: Sequence[Continent] = (),
+    country: Sequence[Country] = (), continent: Sequence[Continent] = (), within: View = "",
 ) -> Invocation:  # fmt: skip
     lists: dict[str, Sequence[str]] = {
         "networks": [each for word in network for each in word],
@@ -197,7 +200,9 @@ def add_view(
         "continents": continent,
         "zones": [name_text(each).removesuffix(".") or "." for each in zone],
     }
-    body = {part: list(items) for part, items in lists.items() if items}
+    body: dict[str, object] = {part: list(items) for part, items in lists.items() if items}
+    if within:
+        body["within"] = within != NO_VIEW and within
     warnings = tuple(
         f"{each} is taken as one address. A network needs a prefix length, as in 192.0.2.0/24."
         for each in lists["networks"]
@@ -276,6 +281,7 @@ def _render_views(found: ViewList, call: Call) -> list[str]:
 def _view_lines(summary: ViewSummary) -> Iterator[str]:
     yield from _heading(summary)
     if section := summary.section:
+        yield from _listed("within", [section.within] if section.within else [])
         yield from _listed("networks", section.networks)
         yield from _listed("devices", section.devices)
         yield from _listed("countries", section.countries)

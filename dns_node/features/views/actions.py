@@ -34,8 +34,8 @@ class View(Struct):
 
     *private_zones* exist only for the views that list them; *zones* are the zones in which the view
     has differences.  If *configured* is false, the setting `views` no longer lists the view, and no
-    client gets its records.  The criteria that match clients are shown only to accounts that may
-    read everything.
+    client gets its records.  *within* is the view from which it inherits.  That, and the criteria that
+    match clients, are shown only to accounts that may read everything.
     """
 
     name: str
@@ -47,6 +47,7 @@ class View(Struct):
     private_zones: list[str]
     zones: list[DifferingZone]
     devices: list[str] = []
+    within: str | None = None
 
 
 class Views(Struct):
@@ -108,7 +109,7 @@ def _describe(call: Call, summary: ViewSummary) -> View:
     found.private_zones = [name_text(z) for z in private if call.may(Need("read", plain(z)))]
     if call.may(READ):
         found.networks, found.keys = list(section.networks), list(section.keys)
-        found.devices = list(section.devices)
+        found.devices, found.within = list(section.devices), section.within
         found.countries, found.continents = list(section.countries), list(section.continents)
     return found
 

@@ -8,12 +8,16 @@ from typing import Final
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.overlay_changes import NAMES_MAX
 from dns_node.cluster.operations.overlays import PutInOverlay
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.stored_views import view_nesting
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.differences import differ, hidden_types, merge, own_records, with_hidden
 from dns_node.dns.zone.nsec_chain import without_signing
+from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.service.requests.request import Edits
 from dns_node.store.history import rrset_diffs
+from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import ALIAS, ANY, NS, SOA, ZONEMD
@@ -84,13 +88,15 @@ def _differ(base: Node, given: Node | None, own: Node) -> Node:
     return differ(base, wanted, with_hidden(kept, hidden_types(own) - {ANY}))
 
 
-def fill_view(snapshot: ZoneSnapshot, apex: WireName, view_name: str, wanted: Nodes) -> Edits:
+def fill_view(snapshot: StoreSnapshot, apex: WireName, view_name: str, wanted: Nodes) -> Edits:
     """Return the edits that make the view *view_name* serve exactly *wanted* in the zone at *apex*,
     provided that the zone is unchanged. Raises InputError, including when the zone does not
     exist."""
     header = _find_zone(snapshot, apex)
     own = _find_own(snapshot, header, view_name)
-    put = compare_view(apex, view_name, snapshot.walk(header.zone_id), wanted, own)
+    outer = view_nesting(snapshot.setting(VIEWS)).get(view_name, ("",))[-1]
+    below = OverlayReader(snapshot, outer)
+    put = compare_view(apex, view_name, below.walk(_find_zone(below, apex).zone_id), wanted, own)
     return Edits((put,), (ZoneIs(apex, header.zone_id, header.serial),))
 
 

@@ -1,10 +1,11 @@
 """Guards and warnings for views.
 
-Records can be added only to a view that exists.  A change of the setting `views` can make private
-zones public, move a TSIG key to another view, or leave records that no client gets.
+Records can be added only to a view that exists.  A change of the setting `views` can show private
+zones to all clients or to none, move a TSIG key to another view, or leave records that no
+client gets.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 
 from dns_node.cluster.operations.command import Operation
@@ -14,21 +15,20 @@ from dns_node.cluster.operations.settings import changed_settings
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import VIEWS
-from dns_node.config.devices_section import Devices, parse_address
-from dns_node.config.network_ranges import first_owners
+from dns_node.config.devices_section import Devices
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force, is_in_file, read_shared
 from dns_node.config.stored_views import (
     key_views,
     listed_zones,
-    private_zones,
     view_names,
 )
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.messages import Message, Severity
+from dns_node.diagnostics.messages import Hint, Message, Severity
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.views import Views
-from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
+from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility, effective_visibility
+from dns_node.features.views.nesting import pair_views
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import (
@@ -40,7 +40,12 @@ from dns_node.service.changes.validation import (
     only_for,
     warning,
 )
-from dns_node.service.known_views import find_renamed, find_visibility, unknown_view
+from dns_node.service.known_views import (
+    find_renamed,
+    find_visibility,
+    has_own_records,
+    unknown_view,
+)
 from dns_node.service.reports.answer import Refused
 from dns_node.service.reports.consequences import Consequence
 from dns_node.service.requests.view_zones import search_view_zones
@@ -52,6 +57,7 @@ from dns_node.wire.rrset import WireName
 ZONES_NAMED = 10
 _UPDATE_KEY_MOVED = "update_key_moved"
 _VIEW_HAS_RECORDS = "view_has_records"
+_EVERYBODY = frozenset(("any", "0.0.0.0/0", "::/0"))
 _UPDATING = frozenset(("update", "apex", "all"))
 
 
@@ -95,7 +101,7 @@ def check_exposure(change: PendingChange) -> Refused | Precondition | None:
 def _find_exposure(
     snapshot: StoreSnapshot, after: str | None, operations: Sequence[Operation]
 ) -> Iterator[Problem]:
-    if problem := _find_opened(snapshot, after, operations):
+    if problem := _find_opened(snapshot, operations):
         yield problem
     renamed = find_renamed(snapshot, operations)
     for moved in _find_moved_keys(snapshot, snapshot.setting(VIEWS), after, renamed):
@@ -130,10 +136,17 @@ def _describe_key_use(view_name: str, may_update: bool) -> str:
     return f"{does} the view that matches the client's address"
 
 
-def _find_opened(
-    snapshot: StoreSnapshot, after: str | None, operations: Sequence[Operation]
-) -> Problem | None:
-    opened = private_zones(snapshot.setting(VIEWS)) - private_zones(after)
+def _closed_zones(snapshot: StoreSnapshot, changed: Mapping[str, str | None]) -> set[WireName]:
+    """Return the private zones after the settings in *changed* have been written, except those of a
+    view for all addresses."""
+    visibility = effective_visibility(snapshot, None, changed)
+    views = read_shared(VIEWS, changed.get(VIEWS, snapshot.setting(VIEWS)))
+    for_all = (each.name for each in views if not _EVERYBODY.isdisjoint(each.networks))
+    return set(visibility.private).difference(*map(visibility.private_zones_of, for_all))
+
+
+def _find_opened(snapshot: StoreSnapshot, operations: Sequence[Operation]) -> Problem | None:
+    opened = _closed_zones(snapshot, {}) - _closed_zones(snapshot, changed_settings(operations))
     opened -= {each.apex for each in operations if isinstance(each, DropZone)}
     names = sorted(
         name_text(apex).rstrip(".") or "." for apex in opened if snapshot.zone(apex) is not None
@@ -147,7 +160,7 @@ def _find_opened(
         zones=", ".join(names[:ZONES_NAMED]),
         more=more,
     )
-    return Problem(VIEWS, what, "List them in the zones of a view, or force the change.")
+    return Problem(VIEWS, what, "If that is meant, force the change.")
 
 
 @warning(Occasion.DRY_RUN)
@@ -167,8 +180,8 @@ def preview_view_effects(change: AcceptedChange) -> Iterator[Consequence]:
 @warning(Occasion.SETTINGS_CHANGED, order=10)
 def warn_of_view_effects(change: AcceptedChange) -> Iterator[Message]:
     """Yield warnings about a change of `views`: keys that leave their view, new keys without an
-    account, clients that lose private zones, removed views that still have records, and names under
-    new private zones that remain public."""
+    account, clients that lose private zones, zones that lose their last view, removed views that
+    still have records, and names under new private zones that remain public."""
     snapshot, diffs = change.snapshot, change.history.settings if change.history else ()
     renamed = change.history.renames_in(VIEWS) if change.history else {}
     for diff in (each for each in diffs if each.key == VIEWS):
@@ -177,11 +190,12 @@ def warn_of_view_effects(change: AcceptedChange) -> Iterator[Message]:
             yield from islice(
                 _find_lost_zones(snapshot, change.settings, diff.before, diff.after), ZONES_NAMED
             )
-        private = private_zones(diff.after)
-        listed = listed_zones(diff.after)
-        for apex in sorted(private - private_zones(diff.before)):
-            yield from _find_public_records(snapshot, listed, apex)
-            yield from islice(_find_public_children(snapshot, listed, apex), ZONES_NAMED)
+        before, after = {e.key: e.before for e in diffs}, {e.key: e.after for e in diffs}
+        old, new = (effective_visibility(snapshot, change.settings, e) for e in (before, after))
+        yield from _find_unlisted(snapshot, new.unlisted() - old.unlisted())
+        for apex in sorted(_closed_zones(snapshot, after) - _closed_zones(snapshot, before)):
+            yield from _find_public_records(snapshot, new, apex)
+            yield from islice(_find_public_children(snapshot, new.private, apex), ZONES_NAMED)
         known = key_views(diff.before)
         for key, view_name in key_views(diff.after).items():
             if key not in known and snapshot.account(key) is None:
@@ -196,7 +210,7 @@ def warn_of_view_effects(change: AcceptedChange) -> Iterator[Message]:
         gone = [name for name in view_names(diff.before) if name not in kept]
         zones = list(filter(None, search_view_zones(snapshot))) if gone else []
         for name in gone:
-            if apexes := tuple(apex for apex, header in zones if header.overlay(name)):
+            if apexes := tuple(apex for apex, header in zones if has_own_records(header, name)):
                 yield Message.warning(
                     _VIEW_HAS_RECORDS,
                     "the view {view} is gone, but still has records in {zones:zone}; no "
@@ -213,7 +227,7 @@ def _find_lost_zones(
     devices = Devices(settings.devices)
     old = Views(read_shared(VIEWS, before), devices=devices)
     new = Views(read_shared(VIEWS, after), devices=devices)
-    for source, target in sorted(set(_pair_views(old, new))):
+    for source, target in sorted(set(pair_views(old, new))):
         if not target or source == target:
             continue
         lost = old.private_zones_of(source) & new.hidden_from(target)
@@ -228,34 +242,37 @@ def _find_lost_zones(
             ).replace(fallback="clients that move to another view lose private zones")
 
 
-def _pair_views(old: Views, new: Views) -> Iterator[tuple[str, str]]:
-    """Yield the old and the new view of each address range, and of each device in a new view."""
-    for views in (old, new):
-        for size, (starts, _) in first_owners([each.networks for each in views.sections]).items():
-            for start in starts:
-                address = start.to_bytes(size)
-                yield old.find(address)[0], new.find(address)[0]
-    for identifier, target in new.by_identifier.items():
-        if parse_address(identifier):
-            yield old.name_of(identifier), target
-        else:
-            yield old.by_identifier.get(identifier, ""), target
+def _find_unlisted(snapshot: StoreSnapshot, apexes: Iterable[WireName]) -> Iterator[Message]:
+    """Yield a warning if there are zones at *apexes*, which are private and in no view."""
+    if zones := sorted(name_text(apex) for apex in apexes if snapshot.zone(apex)):
+        yield Message.warning(
+            "private_zones_unlisted",
+            "no view lists the private zones {zones:zone}, so no client gets them",
+            Hint("; list them in a view, or make them public with ZONE publish"),
+            zones=tuple(zones),
+        ).replace(fallback="no view lists some private zones, so no client gets them")
 
 
 @warning(Occasion.ZONES_CHANGED)
 def warn_of_public_names(change: AcceptedChange) -> Iterator[Message]:
-    """Yield warnings if the whole zones that *change* has loaded publish names that belong to a
-    private zone."""
+    """Yield messages about the whole zones that *change* has loaded: those that are private without
+    being listed, and those that publish names of a private zone."""
     snapshot, made = change.snapshot, change.command
     visibility = find_visibility(snapshot, change.settings)
     new = {zone.apex for zone in find_named(made.operations)}
-    for apex in sorted(new - visibility.private):
-        if above := visibility.closest_private(apex):
-            yield _public_child(apex, above)
+    yield from _find_unlisted(snapshot, new & visibility.unlisted())
+    for apex in sorted((new & visibility.private) - visibility.reserved - visibility.unlisted()):
+        yield Message.note(
+            "private_child",
+            "the zone {child:name} is private, like {zone:name}",
+            Hint(f"; ZONE publish {name_text(apex)} makes it public"),
+            child=name_text(apex),
+            zone=name_text(visibility.closest_reserved(apex) or apex),
+        )
     loaded = new | {each.source.origin for each in made.operations if isinstance(each, Import)}
-    for apex in sorted(visibility.private) if loaded else ():
+    for apex in sorted(visibility.reserved) if loaded else ():
         if snapshot.zone(apex) is None and not loaded.isdisjoint(ancestors(apex)):
-            yield from _find_public_records(snapshot, visibility.private, apex)
+            yield from _find_public_records(snapshot, visibility, apex)
 
 
 def _find_public_children(
@@ -265,24 +282,20 @@ def _find_public_children(
         if not is_subdomain(child, apex):
             return
         if child not in private:
-            yield _public_child(child, apex)
-
-
-def _public_child(child: WireName, apex: WireName) -> Message:
-    return Message.warning(
-        "public_child",
-        "the zone {child:name} is public, although {zone:name} is private. To make it private too, "
-        "add it to the zones of the view.",
-        child=name_text(child),
-        zone=name_text(apex),
-    )
+            yield Message.warning(
+                "public_child",
+                "the zone {child:name} is public, although {zone:name} is private. To make it "
+                "private too, add it to the zones of the view.",
+                child=name_text(child),
+                zone=name_text(apex),
+            )
 
 
 def _find_public_records(
-    snapshot: LmdbSnapshot, private: frozenset[WireName], apex: WireName
+    snapshot: LmdbSnapshot, visibility: ZoneVisibility, apex: WireName
 ) -> Iterator[Message]:
     """Yield a warning if a public zone has records at or below the private zone at *apex*."""
-    above = ZoneVisibility().hiding(private).zones_for(snapshot, PUBLIC).enclosing_zone(apex)
+    above = visibility.zones_for(snapshot, PUBLIC).enclosing_zone(apex)
     if above is None:
         return
     zone_id = above[1].zone_id

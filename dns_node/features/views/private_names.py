@@ -79,15 +79,18 @@ def check_private_names(change: PendingChange) -> None:
         if needs_delegation and (owner, edit.rrtype) == (apex, NS):
             continue
         what = (
-            f"{name_text(owner)} would be published in the zone above {name}, which the setting "
-            "views lists as private but which does not exist yet."
+            f"{name_text(owner)} would be published in the zone above {name}, which is private "
+            "but does not exist."
         )
-        hint: str | Hint = f"Create the zone {name} first, or take it out of the setting."
+        hint: str | Hint = Hint(
+            f"Create the zone {name} first, or give up its privacy with ZONE publish {name}",
+            page=f"Create the zone {name} first.",
+        )
         if needs_delegation:
             hint = Hint(
                 "The zone above is signed, so it needs a delegation, which its clients can see. "
-                f"First write ADD: {name} NS SERVER. To keep the name secret too, take it out of "
-                "the setting, and add the records with view=NAME.",
+                f"First write ADD: {name} NS SERVER. To keep the name secret too, run "
+                f"ZONE publish {name} and add the records with view=NAME.",
                 page=f"The zone above is signed, so first add NS records for {name} there. Its "
                 "clients can see them.",
             )
@@ -112,7 +115,7 @@ def _find_strays(
             continue
         if isinstance(edit, Replace) and edit.apex is not None:
             continue  # UNDO brings back what was there.
-        apex = visibility.closest_private(edit.owner)
+        apex = visibility.closest_reserved(edit.owner)
         if apex is None or (edit.owner, edit.rrtype) == (apex, DS):
             continue  # A DS record belongs to the zone above (RFC 4034 section 5).
         has_zone = apex in created or (apex not in dropped and snapshot.zone(apex) is not None)

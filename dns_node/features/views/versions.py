@@ -13,6 +13,7 @@ from typing import Final
 from dns_node.cluster.operations.command import Command, Operation
 from dns_node.cluster.operations.effects import OverlayChange, ZoneChange
 from dns_node.cluster.operations.evaluate import evaluate
+from dns_node.cluster.operations.overlay_changes import edited_layers
 from dns_node.cluster.operations.overlays import Hide, InView, PutInOverlay
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import zone_limits
@@ -21,7 +22,7 @@ from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.stored_messages import in_view
 from dns_node.dns.zone.check import ZoneFinding, ZoneLimits, check_node
-from dns_node.dns.zone.differences import merge
+from dns_node.dns.zone.differences import merge_all
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.service.changes.validation import PendingChange, command_guard
@@ -81,21 +82,16 @@ def _find_new_errors(
 ) -> list[ZoneFinding]:
     """Return the validation errors that a pending change introduces in one view of a zone."""
     assert zone.rows is not None
-    overlay_id, old, limits = (
-        change.overlay.zone_id,
-        snapshot.zone(zone.apex),
-        zone_limits(snapshot),
-    )
-    after = _Version(
-        snapshot, zone.apex, zone.rows.zone_id, overlay_id, zone.rows.changed, change.edited
-    )
-    owners: Iterable[WireName] = chain(zone.rows.changed, change.edited)
-    if old is None or old.zone_id != zone.rows.zone_id:
-        owners = chain(change.edited, (owner for owner, _ in snapshot.walk(overlay_id)))
+    old, limits = snapshot.zone(zone.apex), zone_limits(snapshot)
+    layers = {each.overlay.zone_id: each.edited for each in change.layers}
+    after = _Version(snapshot, zone.apex, zone.rows.zone_id, zone.rows.changed, layers)
+    owners: Iterable[WireName] = chain(zone.rows.changed, *layers.values())
+    if old is None or old.zone_id != zone.rows.zone_id or change.is_whole:
+        owners = edited_layers(snapshot, change, (), is_whole=True)
     found = after.find_errors(owners, limits)
     if not found or old is None:
         return found
-    before = _Version(snapshot, zone.apex, old.zone_id, overlay_id, {}, {})
+    before = _Version(snapshot, zone.apex, old.zone_id, {}, dict.fromkeys(layers, {}))
     known = set(map(_kind_of, before.find_errors((each.owner for each in found), limits)))
     return [each for each in found if _kind_of(each) not in known]
 
@@ -109,8 +105,8 @@ def _kind_of(finding: ZoneFinding) -> tuple[WireName, int | str]:
 class _Version:
     """The zone at *apex* as one view would see it after a pending change.
 
-    The base zone is stored under *base_id*, and *changed* has its modified nodes. The view's
-    differences are stored under *overlay_id*, and *edited* has their modified nodes.
+    The base zone is stored under *base_id*, and *changed* has its modified nodes. *layers* has the
+    modified nodes of the view's inherited and own differences, by the ids of their rows.
     """
 
     def __init__(
@@ -118,29 +114,23 @@ class _Version:
         snapshot: StoreSnapshot,
         apex: WireName,
         base_id: int,
-        overlay_id: int,
         changed: _Nodes,
-        edited: _Nodes,
+        layers: Mapping[int, _Nodes],
     ):
-        self._snapshot, self._apex, self._base_id, self._overlay_id = (
-            snapshot,
-            apex,
-            base_id,
-            overlay_id,
-        )
-        self._changed, self._edited = changed, edited
+        self._snapshot, self._apex, self._base_id = snapshot, apex, base_id
+        self._changed, self._layers = changed, layers
         self._nodes: dict[WireName, Node] = {}
 
     def _read(self, zone_id: int, fresh: _Nodes, owner: WireName) -> Node:
         return (fresh[owner] if owner in fresh else self._snapshot.node(zone_id, owner)) or {}
 
-    def _own(self, owner: WireName) -> Node:
-        return self._read(self._overlay_id, self._edited, owner)
+    def _own(self, owner: WireName) -> list[Node]:
+        return [node for layer in self._layers.items() if (node := self._read(*layer, owner))]
 
     def _node(self, owner: WireName) -> Node:
         if owner not in self._nodes:
             base = without_signing(self._read(self._base_id, self._changed, owner))
-            self._nodes[owner] = merge(base, self._own(owner))
+            self._nodes[owner] = merge_all(base, self._own(owner))
         return self._nodes[owner]
 
     def find_errors(self, owners: Iterable[WireName], limits: ZoneLimits) -> list[ZoneFinding]:
@@ -154,8 +144,9 @@ class _Version:
 
     def _names_below(self, top: WireName) -> Iterator[WireName]:
         """Yield the existing and pending names below *top*, in the base zone and in the view."""
-        yield from (name for name in chain(self._changed, self._edited) if is_subdomain(name, top))
-        for zone_id in (self._base_id, self._overlay_id):
+        pending = chain(self._changed, *self._layers.values())
+        yield from (name for name in pending if is_subdomain(name, top))
+        for zone_id in (self._base_id, *self._layers):
             name = self._snapshot.successor(zone_id, top)
             while name is not None and is_subdomain(name, top):
                 yield name
@@ -168,7 +159,7 @@ class _Version:
         if own:
             findings = check_node(owner, node, owner == self._apex, limits)
             yield from (each for each in findings if not each.is_warning)
-        if DS in own and owner == self._apex:
+        if any(DS in each for each in own) and owner == self._apex:
             why = "a DS record belongs in the parent zone (RFC 4034 section 5)."
             yield ZoneFinding(owner, DS, f"{name_text(owner)} DS: {why}")
         for above in takewhile(lambda name: is_subdomain(name, self._apex), ancestors(owner)):

@@ -14,6 +14,7 @@ from dns_node.features.records.change_verbs import change_records
 from dns_node.features.records.lowered_ttls import expiry_text
 from dns_node.features.records.zones import ZoneListing, ZoneQuery
 from dns_node.features.views.actions import ClearQuery, delete_differences
+from dns_node.features.views.privacy import publish_zone
 from dns_node.features.zone_files.actions import ZoneUploads
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
@@ -27,7 +28,7 @@ from dns_node.service.actions.replies import REFUSED, OkLine, VerbReply, refused
 from dns_node.service.actions.results import Change, options_of
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.known_views import find_private, find_sections
+from dns_node.service.known_views import find_private
 from dns_node.service.reading import list_zones
 from dns_node.service.reports.answer import Unknown
 from dns_node.service.requests.request import FORCE
@@ -83,7 +84,7 @@ Template = Annotated[
 
 ZONE: Final = Verb(
     "ZONE",
-    "list, create, suspend or delete zones, or lower their TTLs",
+    "list, create, publish, suspend or delete zones, or lower their TTLs",
     "A new zone gets SOA and NS records, and the records of a template from the setting "
     "zone_templates. Repeat ns= for each name server. A network such as 192.0.2.0/24 stands for "
     "its reverse zone. To create a zone from a file, use LOAD. Secondary (slave) zones are "
@@ -161,6 +162,17 @@ def remove_zone(zone: Zone | None = None, *, view: View = "") -> Invocation:
 
 @form(
     ZONE,
+    "publish ZONE",
+    "serve a private zone to all clients",
+    example="ZONE publish example.com",
+    writes=NAMES,
+)
+def publish(zone: Zone) -> Invocation:
+    return Invocation(publish_zone, {"zone": name_text(zone)}, subject=name_text(zone))
+
+
+@form(
+    ZONE,
     "suspend ZONE",
     "stop serving a zone, but keep its records and keys",
     example="ZONE suspend example.com",
@@ -230,7 +242,7 @@ def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
         "source": zone.file or (_CLUSTER if zone.source == "http" else zone.source),
         "signed": "yes" if zone.signed else "no",
         "views": ", ".join(zone.views or ()),
-        "private to": ", ".join(zone.private_to or ()),
+        "private to": "no view" if zone.private_to == [] else ", ".join(zone.private_to or ()),
         "pools": zone.pools,
         **(_grant_facts(zone.grants) if isinstance(zone.grants, messages.ZoneGrants) else {}),
     }
@@ -266,12 +278,12 @@ async def zones(call: Call) -> VerbReply:
     widths = list(map(len, heads))
     with call.api.store.snapshot() as snapshot:
         rows, slices = [], Slices(call.api.reactor)
-        private = find_private(find_sections(snapshot, call.api.settings))
+        private = find_private(snapshot, call.api.settings)
         for zone in list_zones(snapshot):
             await slices.rest()
             name, source = name_text(zone.apex), _owner_text(zone.owner, zone.apex)
             if zone.apex in private:
-                source += f" (private to {', '.join(private[zone.apex])})"
+                source += f" (private to {', '.join(private[zone.apex]) or 'no view'})"
             if zone.is_suspended:
                 source += " (suspended)"
             rows.append((name, str(zone.serial), str(zone.records), source))

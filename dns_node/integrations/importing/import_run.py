@@ -48,7 +48,7 @@ from dns_node.integrations.importing.zone_plan import (
 from dns_node.service.actions.replies import describe_extent
 from dns_node.service.reports.extent import Extent
 from dns_node.system.privileges import acting_as
-from dns_node.wire.names import name_text
+from dns_node.wire.names import ancestors, name_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DNSKEY, NSEC3PARAM
 
@@ -214,13 +214,21 @@ class ImportRun:
         try:
             if has_views:
                 shown = {name: private[name] for name in done if name in private}
-                setting.finish(shown, [name for name in was_private if name not in private])
+                public = [name for name in was_private if name not in private]
+                setting.finish(shown, public, self._public_children())
                 self.told += [f"{counted(len(shown), 'zone')} private."] if shown else []
         except InputError as error:
             self.problems += error.problems
         for name in done:
             if remembered.zones[name] == RememberedZone(remembered.zones[name].source):
                 del remembered.zones[name]
+
+    def _public_children(self) -> list[str]:
+        """Return the loaded zones that the old server shows to all, below its private ones."""
+        zones = self.source.configuration.zones
+        private = {zone.apex for zone in zones if zone.is_private}
+        below = (z for z in zones if not z.is_private and not private.isdisjoint(ancestors(z.apex)))
+        return [name for zone in below if (name := name_text(zone.apex)) in self.taken]
 
     def _find_groups(self, reads: Sequence[ReadZone], remembered: Remembered) -> list[Group]:
         """Return the views needed for the zones in *reads*, and for previously imported zones that

@@ -238,6 +238,10 @@ class RunningNode:
         value = json.dumps(entries, separators=(",", ":"))
         return self._change(" ".join(["SETTINGS views", value, "wait=all", *self._options()]))
 
+    def publish(self, zone: str) -> None:
+        """Serve the private *zone* to all clients."""
+        self._change(f"ZONE publish {zone}")
+
     def put_account(self, name: str, key: TsigKeyText, rules: Sequence[str]) -> None:
         """Create the account *name* with a TSIG *key* and *rules*."""
         secret = f"{key.algorithm}:{key.secret}"

@@ -59,14 +59,18 @@ class ViewsSetting:
         listing = find_listing(present)
         for zone, views in private.items():
             listing[zone] = listing[zone] - self._lost(zone, views) if zone in listing else views
-        self._write(with_listing(entries, listing), is_awaited=bool(private))
+        # The old server's views inherit nothing from each other.
+        known = {entry["name"] for entry in present}
+        stated = [each if each["name"] in known else each | {"within": False} for each in entries]
+        self._write(with_listing(stated, listing), is_awaited=bool(private))
         self.lines += _describe(present, entries)
         self.remembered.views[self.source] = {entry["name"]: entry for entry in wanted}
 
-    def finish(self, private: Listing, public: Collection[str]) -> None:
-        """Make the loaded *private* zones visible to their views, and the formerly private zones in
-        *public* visible to all. Raises InputError if the setting can't be updated."""
-        if self.node.is_dry_run or not (private or public):
+    def finish(self, private: Listing, public: Collection[str], children: Collection[str]) -> None:
+        """Make the loaded *private* zones visible to their views. Publish the formerly private
+        zones in *public*, and the *children* of private zones unless a view lists them. Raises
+        InputError if the setting can't be updated."""
+        if self.node.is_dry_run or not (private or public or children):
             return
         present = self._read()
         listing = find_listing(present)
@@ -75,11 +79,11 @@ class ViewsSetting:
         self._write(with_listing(present, listing))
         for zone, views in private.items():
             self.remembered.zones[zone].listed = tuple(sorted(views))
-        if public:
-            listing = {zone: views for zone, views in listing.items() if zone not in public}
-            self._write(with_listing(present, listing))
-            for zone in public:
-                self.remembered.zones[zone].listed = None
+        for zone in public:
+            self.node.publish(zone)
+            self.remembered.zones[zone].listed = None
+        for zone in sorted(set(children) - listing.keys()):
+            self.node.publish(zone)
 
     def _without_unmatched(self, entry: Entry) -> Entry:
         """Return the view *entry* without the networks that no client can match."""

@@ -29,7 +29,7 @@ def with_network(views: Sequence[Listed], network: str, view_name: str) -> list[
     settings. Raises InputError if no order of the views lets the narrowest network win."""
     found = []
     if view_name and all(each["name"] != view_name for each in views):
-        found.append({"name": view_name, "networks": [network]})
+        found.append({"name": view_name, "networks": [network], "within": False})
     for each in views:
         networks = list(networks_of(each.get("networks", ())))
         if (network in networks) != (each["name"] == view_name):

@@ -140,7 +140,7 @@ def _local_lines(
     pipeline: Pipeline, question: Question, config: WorkerSettings, view_name: str
 ) -> Iterator[Message]:
     """Yield a line for each entry of the local names that matches the name in *question*."""
-    entries = entries_for(config.local_names, view_name)
+    entries = entries_for(config.local_names, config.views, view_name)
     for owner, _ in pipeline.policy.local_names.matches(question.qname):
         name = name_text(owner)
         own = [each for each in entries if each.name == name]

@@ -156,7 +156,7 @@ def zone_lines(
             yield trace_line(
                 "zone {name:found} is private to {views:public}{effect:public}",
                 apex,
-                ", ".join(owners),
+                ", ".join(owners) or "no view",
                 effect,
             )
         if zone is not None and apex == zone[0]:

@@ -3,8 +3,10 @@
 from itertools import islice
 from typing import Final, NamedTuple
 
+from dns_node.config.private_zones import Privacy
 from dns_node.dns.answer.closest_zone import is_public_copy
 from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient
+from dns_node.dns.answer.visibility import stored_privacy
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.resolver.own_zones import OwnData, find_own_data
@@ -96,6 +98,7 @@ class LocalZones:
     ):
         self._answering, self.view_name, self.partition = answering, view_name, partition
         self._hidden = frozenset(partition.hidden)
+        self._source: tuple[Privacy, object] | None = None
 
     def look_up(self, question: Question, asker: PoolClient = ANYBODY) -> OwnData | None:
         """Return what our zones have for *question*. Pools select their members for *asker*."""
@@ -104,9 +107,18 @@ class LocalZones:
             return None
         reader.renew()
         try:
+            self._follow(stored_privacy(reader))
             snapshot: ZoneSnapshot = reader
             if self.partition.records_of or self._hidden:
                 snapshot = OverlayReader(reader, self.partition.records_of, self._hidden)
             return find_own_data(snapshot, question, asker, self._answering.settings.expired)
         finally:
             reader.reset()
+
+    def _follow(self, privacy: Privacy) -> None:
+        """Also hide the zones that are private only according to the store. They are not part of
+        the partition, so that a new zone below a private one does not empty the caches."""
+        if (source := (privacy, self._answering.settings.views)) != self._source:
+            self._source, views = source, self._answering.settings.views.hiding(privacy)
+            hidden = views.private.intersection(self.partition.hidden)
+            self._hidden = views.with_children(hidden) | views.unlisted()

@@ -11,11 +11,10 @@ from typing import TYPE_CHECKING, Any
 import dns.message
 from msgspec.structs import replace
 
-from dns_node.config.cluster_settings import VIEWS
-from dns_node.config.stored_views import listed_zones
 from dns_node.control.worker_requests import AnswerQuery, FindHostName
 from dns_node.dns.answer.access import ANYONE
 from dns_node.dns.answer.respond import DROP, Decision, Recurse, Reply, respond
+from dns_node.dns.answer.visibility import stored_privacy
 from dns_node.resolver.pipeline.explain_views import simulate_client_in
 from dns_node.wire.codes import NOERROR, NXDOMAIN, RD, REFUSED
 from dns_node.wire.names import parse_name
@@ -52,7 +51,7 @@ def is_private_name(resolving: "Resolving", name: WireName) -> bool:
         return settings.views.closest_private(name) is not None
     reader.renew()
     try:
-        views = settings.views.hiding(listed_zones(reader.setting(VIEWS)))
+        views = settings.views.hiding(stored_privacy(reader))
         return views.is_private_name(reader, name, settings.routes_of(""))
     finally:
         reader.reset()
@@ -96,7 +95,7 @@ def _decide(resolving: "Resolving", view_name: str, octets: bytes) -> Decision:
     reader.renew()
     try:
         # The worker's settings may lag behind the store.
-        views = asking.settings.views.hiding(listed_zones(reader.setting(VIEWS)))
+        views = asking.settings.views.hiding(stored_privacy(reader))
         settings = replace(asking.settings, recursion=ANYONE, views=views)
         return respond(octets, reader, client, resolving.world.clock.time(), settings)
     finally:

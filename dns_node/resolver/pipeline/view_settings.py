@@ -34,7 +34,7 @@ class CachePartition(msgspec.Struct, frozen=True):
 DEFAULT_PARTITION: Final = CachePartition()
 _OTHER_KEYS: Final = (
     "name", "networks", "countries", "continents", "keys", "devices", "zones", "recursion",
-    "routes", "upstreams",
+    "routes", "upstreams", "within",
 )  # fmt: skip
 """The keys of a view that are not blocking rules."""
 
@@ -44,7 +44,7 @@ def partition_of(views: Views, view_name: str, with_records: Collection[str]) ->
     with equal keys may share a cache. *with_records* names the views that have their own
     records."""
     records_of = view_name if view_name in with_records else ""
-    return CachePartition(records_of, tuple(sorted(views.hidden_from(view_name))))
+    return CachePartition(records_of, tuple(sorted(views.hidden_from(view_name) & views.reserved)))
 
 
 def cache_identity(

@@ -136,6 +136,7 @@ class Resolving:
         self._pool = ZonePool(Section())
         self._watch = ZoneWatch(answering)
         self._with_records: set[str] = set()
+        self._private = answering.settings.views.private
         self._tables: PolicyTables | None = None
         self._policy_section: Section | None = None
         """The settings from which the policies were built."""
@@ -185,8 +186,9 @@ class Resolving:
         settings = {name: resolver_settings(each, sets) for name, each in sections.items()}
         own = {"": own_rules(None)} | {view.name: own_rules(view) for view in views}
         local_names = self.answering.settings.config.local_names
+        local = {name: entries_for(local_names, views, name) for name in sections}
         rules: dict[str, object] = {
-            name: (each.policy, settings[name].routes, own[name], entries_for(local_names, name))
+            name: (each.policy, settings[name].routes, own[name], local[name])
             for name, each in sections.items()
         }
         try:
@@ -329,11 +331,12 @@ class Resolving:
         if self.pipelines is None:
             return
         changes = self._watch.take_changes()
-        if changes.has_other_zones:
+        private, self._private = self._private, self.answering.settings.views.private
+        if changes.has_other_zones or private != self._private:
             self._on_rules_changed()
         if changes.delegating:
             self.check_trust(*changes.delegating)
-        if self._watch.with_records() != self._with_records:
+        if self._watch.with_records() != self._with_records or private != self._private:
             self._assign_resolvers(self.pipelines)
             self._assign_scopes()
 
@@ -514,7 +517,7 @@ class Resolving:
         policies = {}
         for name, pipeline in pipelines.by_view.items():
             policy = policies[pipeline] = self._make_policy(pipeline)
-            entries = entries_for(config.local_names, name)
+            entries = entries_for(config.local_names, config.views, name)
             policy.local_names = build_local_names(
                 entries, policy.settings.routes, policy.settings.sets
             )

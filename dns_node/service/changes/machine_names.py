@@ -16,11 +16,11 @@ from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
-from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.service.access.principals import is_long_name_of, own_name
 from dns_node.service.access.rules import Rule
 from dns_node.service.changes.update_message import ZoneBefore
 from dns_node.service.requests.request import Actor, Edits
+from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, PTR, A
 
@@ -32,7 +32,7 @@ _Edit = Add | Remove | Replace
 
 
 def extend_self(
-    snapshot: ZoneSnapshot, actor: Actor, edits: Edits, now_ms: int
+    snapshot: StoreSnapshot, actor: Actor, edits: Edits, now_ms: int
 ) -> tuple[Actor, Edits]:
     """Return the principal *actor* with rules for the names in the update *edits* that are its own,
     and *edits* with the records and preconditions that this needs."""
@@ -82,7 +82,7 @@ def _rules_with(actor: Actor, name: str, *, is_pointer: bool) -> Iterator[Rule]:
 class _Machine:
     """Looks up which names belong to *principal* in the view *view_name*."""
 
-    def __init__(self, snapshot: ZoneSnapshot, principal: str, view_name: str):
+    def __init__(self, snapshot: StoreSnapshot, principal: str, view_name: str):
         self._snapshot, self._principal, self._view_name = snapshot, principal, view_name
         self._zones: dict[WireName, ZoneBefore] = {}
 

@@ -13,17 +13,18 @@ from dns_node.cluster.operations.conditions import Precondition, RRsetIs, ViewSh
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.well_formed import TTL_S_MAX
+from dns_node.config.private_zones import privacy_name
 from dns_node.diagnostics import messages
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.check import ALLOWED_WITH_CNAME
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.owner import Secondary, describe_owner, owner_of
-from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.service.reports.answer import Done, Refused
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Edits, Update
 from dns_node.store.rows import StoreSnapshot
+from dns_node.store.view_layers import differences_at
 from dns_node.wire.codes import (
     ANY_CLASS,
     FORMERR,
@@ -95,7 +96,7 @@ def resolve_update(snapshot: StoreSnapshot, update: Update) -> Edits | Done | Re
     return edits if edits.operations else Done(snapshot.revision(), has_changed=False)
 
 
-def read_update(snapshot: ZoneSnapshot, message: Message, view_name: str = "") -> Edits:
+def read_update(snapshot: StoreSnapshot, message: Message, view_name: str = "") -> Edits:
     """Return the edits that the UPDATE *message* makes to *snapshot*, with preconditions on the
     data that was read. With a *view_name*, the update applies to the zone as that view sees it.
     Raises NotDoneError."""
@@ -108,16 +109,15 @@ def read_update(snapshot: ZoneSnapshot, message: Message, view_name: str = "") -
     steps = (step for record in message.authority for step in changes.read(record))
     edits = tuple(_joined(zone.apex, steps))
     has_serial = any(isinstance(each, Replace) and each.rrtype == SOA for each in edits)
-    # All views share the SOA.
     operations = tuple(
-        InView(view_name, each, is_as_seen=True) if view_name and each.rrtype != SOA else each
+        InView(view_name, each, is_as_seen=True) if zone.is_for_view(each) else each
         for each in edits
     )
     # UPDATE has no "force" option, so mass deletion is always allowed. UNDO can revert it.
     return Edits(operations, tuple(zone.conditions.values()), loss=NO_LOSS, has_serial=has_serial)
 
 
-def is_in_effect(snapshot: ZoneSnapshot, update: Update, serial: int | None) -> bool:
+def is_in_effect(snapshot: StoreSnapshot, update: Update, serial: int | None) -> bool:
     """Return whether the records that *update* names are still as it has left them. *serial* is
     the one that it gave the zone, if any. The prerequisites don't count."""
     message = parse_update(update.octets)
@@ -136,7 +136,7 @@ class ZoneBefore:
     change modifies it first.
     """
 
-    def __init__(self, snapshot: ZoneSnapshot, apex: WireName, view_name: str):
+    def __init__(self, snapshot: StoreSnapshot, apex: WireName, view_name: str):
         self._snapshot, self.apex, self._view_name = snapshot, apex, view_name
         self._seen = OverlayReader(snapshot, view_name) if view_name else snapshot
         header = self._seen.zone(apex)
@@ -161,13 +161,22 @@ class ZoneBefore:
         )
         return found
 
+    def is_for_view(self, edit: Add | Remove | Replace) -> bool:
+        """Return whether *edit* changes only the view. All views share the SOA record, and those
+        of a private zone share each name at which they don't differ from it."""
+        snapshot, view_name = self._snapshot, self._view_name
+        if not view_name or edit.rrtype == SOA:
+            return False
+        header = snapshot.zone(self.apex) if snapshot.setting(privacy_name(self.apex)) else None
+        return header is None or bool(differences_at(snapshot, header, view_name, edit.owner))
+
     def check_owner(self, record: Record) -> None:
         """Raise NotDoneError (NOTZONE) unless *record* is at or below the apex."""
         if not is_subdomain(record.owner, self.apex):
             _refuse(NOTZONE, f"{name_text(record.owner)} is not in {name_text(self.apex)}")
 
 
-def _find_zone(snapshot: ZoneSnapshot, message: Message, view_name: str) -> ZoneBefore:
+def _find_zone(snapshot: StoreSnapshot, message: Message, view_name: str) -> ZoneBefore:
     """Return the zone that the zone section names (section 3.1)."""
     asked = message.question
     if asked is None or asked.qtype != SOA:

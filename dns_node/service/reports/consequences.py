@@ -172,7 +172,7 @@ def find_unseen(snapshot: StoreSnapshot, made: Command, settings: Settings) -> I
         for each in made.operations
         if isinstance(each, InView | PutInOverlay) and any(each.find_added_names())
     ]
-    private = find_private(settings.views) if additions else {}
+    private = find_private(snapshot, settings) if additions else {}
     found: dict[Message, None] = {}
     for each in additions if private else ():
         name = each.view_name if isinstance(each, InView) else each.overlay

@@ -12,16 +12,16 @@ import msgspec
 
 from dns_node.cluster.operations.command import Command, Operation
 from dns_node.cluster.operations.conditions import ZoneIs
-from dns_node.cluster.operations.effects import OverlayChange, ZoneChange
+from dns_node.cluster.operations.effects import ZoneChange
 from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.needs import secret_name
-from dns_node.cluster.operations.overlay_changes import stays
+from dns_node.cluster.operations.overlay_changes import edited_layers, stays
 from dns_node.cluster.operations.overlays import Hide, InView, PutInOverlay, PutPublished
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.dns.dnssec.signing import Signer
 from dns_node.dns.dnssec.validity import SigningTime
-from dns_node.dns.zone.differences import merge
+from dns_node.dns.zone.differences import merge_all
 from dns_node.dns.zone.nsec_chain import Nodes, SignedRows, signals_of, without_signing
 from dns_node.dns.zone.overlay import OverlayReader, published_row
 from dns_node.dns.zone.pool import parse_pool
@@ -78,6 +78,7 @@ def sign_overlays(
         if not is_signed(apex_node) or not is_signed_by(apex_node, zone_keys):
             continue
         is_whole = change.apex in asked or name in effects.secrets
+        is_whole = is_whole or any(each.is_whole for each in change.overlays)
         zone = _OverlaidZone(
             snapshot, change, zone_keys, now, is_whole=is_whole, is_afresh=is_afresh
         )
@@ -140,11 +141,12 @@ class _OverlaidZone:
         for change in self._overlays:
             overlay, rows = change.overlay, dict[WireName, Node]()
             self._published_id = overlay.published_id
-            is_kept = stays(self._snapshot, overlay, change.edited)
+            is_kept = stays(self._snapshot, change)
             if self._is_whole or not is_kept:
                 rows = {owner: {} for owner, _ in self._snapshot.walk(overlay.published_id)}
             if is_kept:
-                own = self._find_own(change)
+                owners = (self.apex,) if self._is_whole else self._changed
+                own = edited_layers(self._snapshot, change, owners, is_whole=self._is_whole)
                 rows |= (
                     self._sign_pools(own)
                     if overlay.name == POOLS
@@ -160,15 +162,7 @@ class _OverlaidZone:
     def _reusable(self, owner: WireName) -> Node:
         return {} if self._is_afresh else self._published(owner)
 
-    def _find_own(self, change: OverlayChange) -> Nodes:
-        """Return the overlay's own unsigned records at the affected names."""
-        zone_id = change.overlay.zone_id
-        if self._is_whole:
-            return {self.apex: {}, **dict(self._snapshot.walk(zone_id)), **change.edited}
-        stored = {owner: self._snapshot.node(zone_id, owner) or {} for owner in self._changed}
-        return {**stored, **change.edited}
-
-    def _sign_view(self, overlay: Overlay, own: Nodes) -> Nodes:
+    def _sign_view(self, overlay: Overlay, own: Mapping[WireName, list[Node]]) -> Nodes:
         rows: SignedRows
         zone_id = self._zone_id
         if self._is_whole:
@@ -180,7 +174,9 @@ class _OverlaidZone:
             header = seen.zone(self.apex)
             assert header is not None
             zone_id = header.zone_id
-        changed = {owner: merge(without_signing(self._base(owner)), own[owner]) for owner in own}
+        changed = {
+            owner: merge_all(without_signing(self._base(owner)), own[owner]) for owner in own
+        }
         signals = {owner: signals_of(self._base(owner)) for owner in own if owner != self.apex}
         at_apex, domains = own_rrsets(self.apex, self._keys), self._keys.signal_domains
         zone = kind_of(self._keys)(rows, zone_id, self, changed, at_apex, domains, signals)
@@ -196,8 +192,8 @@ class _OverlaidZone:
         others = (node.get(rrset.rrtype) for node in (self._base(owner), self._reusable(owner)))
         return self._signer.sign(owner, rrset, _signatures_for(rrset, others))
 
-    def _sign_pools(self, own: Nodes) -> Nodes:
-        return {owner: self._sign_pool(owner, pool) for owner, pool in own.items()}
+    def _sign_pools(self, own: Mapping[WireName, list[Node]]) -> Nodes:
+        return {o: self._sign_pool(o, pools[0] if pools else {}) for o, pools in own.items()}
 
     def _sign_pool(self, owner: WireName, pool: Node) -> Node:
         def sign(rrset: RRset) -> RRset:

@@ -134,8 +134,13 @@ impl Core {
 
     /// The setting `views` in the store, and the zones that it lists.  All queries are handed up
     /// while the store has another one; `configure` forgets both.
-    fn configure_private(&mut self, stored: Option<&str>, apexes: Vec<Vec<u8>>) {
-        self.server.configure_private(stored.map(str::as_bytes), apexes);
+    fn configure_private(
+        &mut self,
+        stored: [Option<String>; 2],
+        apexes: Vec<Vec<u8>>,
+        shown: Vec<Vec<Vec<u8>>>,
+    ) {
+        self.server.configure_private(stored.map(|each| each.map(Vec::from)), apexes, shown);
     }
 
     /// Start an empty neighbour table for the hosts in the networks *connected*.

@@ -409,9 +409,15 @@ impl Server {
         self.secrets_version = u64::MAX; // there may be cookies now, or none any more
     }
 
-    /// The store has *stored* as the setting `views`, which lists the zones at *apexes*.
-    pub fn configure_private(&mut self, stored: Option<&[u8]>, apexes: Vec<Vec<u8>>) {
-        self.settings.config.views.hide(apexes);
+    /// The store's views and private zones have the versions *stored*.  The zones at *apexes* are
+    /// private, and each view gets those in its part of *shown*, which is sorted.
+    pub fn configure_private(
+        &mut self,
+        stored: [Option<Vec<u8>>; 2],
+        apexes: Vec<Vec<u8>>,
+        shown: Vec<Vec<Vec<u8>>>,
+    ) {
+        self.settings.config.views.hide(apexes, shown);
         self.stored_views = StoredViews::new(stored);
     }
 

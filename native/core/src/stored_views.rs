@@ -1,5 +1,5 @@
-//! Whether the core knows the setting `views` as the store has it.  If not, a zone may be private
-//! without the core knowing, so Python answers (`Answering._follow_private_zones`).
+//! Whether the core knows the views and the private zones as the store has them.  If not, a zone
+//! may be private without the core knowing, so Python answers (`Answering._follow_private_zones`).
 
 use crate::data_file::Damage;
 use crate::snapshot::Snapshot;
@@ -8,15 +8,15 @@ use crate::store::Store;
 /// The setting as Python has seen it last.
 #[derive(Default)]
 pub struct StoredViews {
-    value: Option<Vec<u8>>,
+    value: [Option<Vec<u8>>; 2],
     /// The transaction that was looked at last, and whether it has that value.
     checked: Option<(u64, bool)>,
 }
 
 impl StoredViews {
-    /// The setting has this *value*; None is its default.
-    pub fn new(value: Option<&[u8]>) -> Self {
-        StoredViews { value: value.map(<[u8]>::to_vec), checked: None }
+    /// The views and the private zones have the versions in *value*; None is their default.
+    pub fn new(value: [Option<Vec<u8>>; 2]) -> Self {
+        StoredViews { value, checked: None }
     }
 
     /// Look again: there is another store.
@@ -31,7 +31,8 @@ impl StoredViews {
             Some((number, is_current)) if number == store.number() => is_current,
             _ => {
                 let Some(snapshot) = store.snapshot() else { return true };
-                let is_current = read(&snapshot).is_ok_and(|found| found == self.value.as_deref());
+                let value = self.value.each_ref().map(Option::as_deref);
+                let is_current = read(&snapshot).is_ok_and(|found| found == value);
                 self.checked = Some((store.number(), is_current));
                 is_current
             }
@@ -39,6 +40,7 @@ impl StoredViews {
     }
 }
 
-fn read<'a>(snapshot: &Snapshot<'a>) -> Result<Option<&'a [u8]>, Damage> {
-    snapshot.get(&snapshot.table(b"kv")?, b"sviews")
+fn read<'a>(snapshot: &Snapshot<'a>) -> Result<[Option<&'a [u8]>; 2], Damage> {
+    let table = snapshot.table(b"kv")?;
+    Ok([snapshot.get(&table, b"sviews")?, snapshot.get(&table, b"pprivate")?])
 }

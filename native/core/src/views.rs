@@ -95,7 +95,9 @@ impl Views {
     }
 
     /// Hide the zones at *private*, and those that views list, from all views that don't list them.
-    pub fn hide(&mut self, mut private: Vec<Vec<u8>>) {
+    /// The parts of *shown* replace the lists of the views.
+    pub fn hide(&mut self, mut private: Vec<Vec<u8>>, shown: Vec<Vec<Vec<u8>>>) {
+        self.named.iter_mut().zip(shown).for_each(|(view, zones)| view.zones = zones);
         private.extend(self.named.iter().flat_map(|view| view.zones.iter().cloned()));
         private.sort_unstable();
         private.dedup();
@@ -257,7 +259,7 @@ impl TryFrom<Vec<Section>> for Views {
             });
         }
         views.others.number = nobody.into();
-        views.hide(Vec::new());
+        views.hide(Vec::new(), Vec::new());
         views.ipv4 = Ranges::of(ipv4, nobody);
         views.ipv6 = Ranges::of(ipv6, nobody);
         Ok(views)

@@ -19,6 +19,7 @@ import dns.rrset
 import msgspec
 import pytest
 
+from dns_node.config.private_zones import PRIVACY
 from dns_node.config.shared_settings import in_force
 from dns_node.config.worker_settings import Access, WorkerSettings
 from dns_node.dns.answer.respond import Client, answer_settings, respond
@@ -178,7 +179,9 @@ class Site:
             core.configure(msgspec.json.encode(self._config))
             core.renew()
             with self.node.store.snapshot() as snapshot:
-                core.configure_private(snapshot.setting("views" + MARK), [])
+                core.configure_private(
+                    (snapshot.setting("views" + MARK), snapshot.setting(PRIVACY)), [], []
+                )
         found, native_count = {}, 0
         for question, octets in QUERIES.items():
             reply = self._respond(octets, address)

@@ -11,6 +11,8 @@ const LISTS = ["networks", "countries", "continents", "keys", "devices", "zones"
 type ListKey = (typeof LISTS)[number];
 /** A view may have these of its own, also empty, or leave them to the cluster. */
 const OPTIONAL = ["block_lists", "upstreams", "routes"] as const;
+/** The choice that lets the node find the view that had the clients. No view has this name. */
+const BY_CLIENTS = "?";
 
 /** Return the view that *form* describes, without what is as usual. The keys that have no field come from *before*. */
 function readView(form: FormData, before: View | undefined): View {
@@ -22,6 +24,8 @@ function readView(form: FormData, before: View | undefined): View {
     const entries = isCodes ? wordsOf(text.toUpperCase()) : text.split("\n").map((line) => line.trim()).filter(Boolean);
     if (entries.length || form.has(`own ${key}`) || (key === "devices" && before?.devices)) view[key] = entries;
   }
+  const within = String(form.get("within"));
+  if (within !== BY_CLIENTS) view.within = within || false;
   if (form.get("recursion") !== "usual") view.recursion = form.get("recursion") === "yes";
   return view;
 }
@@ -33,6 +37,7 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
   const [routes, setRoutes] = useState(view?.routes ?? []);
   const [own, setOwn] = useState<string[]>(OPTIONAL.filter((key) => view?.[key]));
   const others = views.filter(({ name }) => name !== view?.name);
+  const isUnplaced = !LISTS.slice(0, LISTS.indexOf("zones")).some((key) => view?.[key]?.length);
   const next = view && views[views.findIndex(({ name }) => name === view.name) + 1]?.name;
 
   const save = (form: FormData) => {
@@ -72,6 +77,11 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
       <div class="pairs">
         <Field {...field("name")} value={view?.name} required />
         <Field {...field("next")} value={next ?? ""} options={[...others.map(({ name }): [string, string] => [name, t.views.before(name)]), ["", t.views.last]]} />
+        <Field
+          {...field("within")}
+          value={view?.within || (isUnplaced && view?.within !== false ? BY_CLIENTS : "")}
+          options={[...(isUnplaced ? [[BY_CLIENTS, t.views.byClients] as [string, string]] : []), ["", t.views.noView], ...others.map(({ name }): [string, string] => [name, name])]}
+        />
         {lines("networks")}
         {lines("devices")}
         {codes("countries")}

@@ -1,4 +1,4 @@
-// Suspends a zone or lowers its TTLs, and shows these states.
+// Publishes or suspends a zone or lowers its TTLs, and shows these states.
 import { ask, type Changed, may, type Zone } from "../api";
 import { nameOf } from "../reading";
 import { texts } from "../texts/zone_states";
@@ -29,6 +29,12 @@ export function ZoneStates({ zone, onChange }: { zone: Zone; onChange: () => voi
       await change("PUT", "suspension");
     }
   };
+  const publish = async () => {
+    const title = texts.publishSure(nameOf(zone));
+    if (await isConfirmed({ title, lines: [texts.publishHelp], yes: texts.publish })) {
+      await change("DELETE", "privacy");
+    }
+  };
   const resume = () => change("DELETE", "suspension");
   const lower = () => change("PUT", "lowered-ttls", {});
   const restore = () => change("DELETE", "lowered-ttls");
@@ -40,6 +46,14 @@ export function ZoneStates({ zone, onChange }: { zone: Zone; onChange: () => voi
           <p>{expiryMs ? texts.expiry(new Date(expiryMs).toLocaleString()) : texts.lowerHelp}</p>
           <button type="button" disabled={isBusy} onClick={expiryMs ? restore : lower}>
             {expiryMs ? texts.restore : texts.lower}
+          </button>
+        </div>
+      )}
+      {zone.private_to && may("settings") && (
+        <div class="card action">
+          <p>{texts.publishHelp}</p>
+          <button type="button" disabled={isBusy} onClick={publish}>
+            {texts.publish}
           </button>
         </div>
       )}

@@ -143,9 +143,9 @@ function withLocalEnd(entry: string): string {
 }
 
 /** What a view has set; the rest is as for everybody. */
-function Summary({ of: { name, recursion, routes, ...lists }, known }: { of: View; known: KnownView[] }) {
+function Summary({ of: { name, within, recursion, routes, ...lists }, known }: { of: View; known: KnownView[] }) {
   const resolves = typeof recursion === "boolean" ? [t.views.resolves[recursion ? "yes" : "no"]] : null;
-  const all = { ...lists, block_lists: lists.block_lists?.map(listTitle), allowed_names: lists.allowed_names?.map(withLocalEnd), recursion: resolves, routes: routes?.map(({ suffix }) => suffix) };
+  const all = { within: within ? [within] : null, ...lists, block_lists: lists.block_lists?.map(listTitle), allowed_names: lists.allowed_names?.map(withLocalEnd), recursion: resolves, routes: routes?.map(({ suffix }) => suffix) };
   const isSet = (key: string, entries?: string[] | null) => key in t.views.fields && entries && (entries.length > 0 || key in t.views.own);
   const zones = known.find((view) => view.name === name)?.zones ?? [];
   return (

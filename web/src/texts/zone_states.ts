@@ -3,6 +3,9 @@
 export const texts = {
   suspended: "suspended",
   suspend: "Suspend zone",
+  publishHelp: "Making this private zone public lets every client query it.",
+  publishSure: (zone: string) => `Make ${zone} public?`,
+  publish: "Make public",
   suspendHelp: "A suspended zone keeps its records and keys, but is not served.",
   suspendSure: (name: string) => `Stop serving ${name}?`,
   resume: "Resume zone",

@@ -113,8 +113,8 @@ def _switch_list(draft: Draft, entry: str, *, is_on: bool) -> None:
         raise ActionError.of(Code.CONFLICT, what, "Enable it without naming a view or a device.")
     view = draft.layers.view
     if view and has_list(view.disabled_lists, entry) and not has_list(disabled, entry):
-        what = f"{list_label(entry)} is switched off in the device's view."
-        raise ActionError.of(Code.CONFLICT, what, "Enable it there, or add it for the device.")
+        what = f"{list_label(entry)} is switched off in a view that applies here too."
+        raise ActionError.of(Code.CONFLICT, what, "Enable it there, or add it here.")
     draft.set(DISABLED, [each for each in disabled if not is_same_list(entry, each)] or None)
 
 

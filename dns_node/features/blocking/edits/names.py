@@ -201,9 +201,10 @@ def _drop_names(
         map(is_covered, current_entries(texts_for(getattr(section, key), names), draft.now_s))
     ):
         return False
-    kept = [text for text in draft.get(key, section) if not is_covered(parse_entry(text))]
+    own = draft.get(key, section) or ()  # A view may only have inherited the entries.
+    kept = [text for text in own if not is_covered(parse_entry(text))]
     draft.set(key, kept or None, section)
-    return True
+    return len(kept) < len(own)
 
 
 def _current_names(texts: tuple[str, ...], now_s: float) -> set[WireName]:

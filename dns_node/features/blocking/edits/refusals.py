@@ -79,12 +79,13 @@ def about_target(draft: Draft, start: str) -> str | Message:
 def _locate(draft: Draft, key: str, item: str) -> str | Hint:
     """Return a hint that says where *item* is, or which entry of *key* resembles it; or ''."""
     for kind in (key, _OPPOSITE[key]):
-        for section in (draft.target, draft.policy, *draft.settings.groups):
+        for section in (*draft.outer, draft.target, draft.policy, *draft.settings.groups):
             if has_list(_entries(section, kind), item):
                 line = _REMOVAL[kind].format(hide_password(item)) + _option_for(section)
                 where = f"It is among the {_MISSING[kind][0]} of {draft.label(section)}"
                 advice = f"{where}; {line} removes it there."
-                if kind == key and kind in _EXEMPTION and section in draft.layers.sections.values():
+                is_in_force = section in (*draft.outer, *draft.layers.sections.values())
+                if kind == key and kind in _EXEMPTION and is_in_force:
                     advice += f" To exempt {draft.label()}, use {_EXEMPTION[kind]}."
                 return Hint(advice, page=f"{where}.")
     entries = _entries(draft.target, key)

@@ -69,7 +69,7 @@ def _inherited(draft: Draft) -> dict[str, Section]:
     """Return the services that the layers below the target block for it, with their layers."""
     if draft.is_common:
         return {}
-    view = draft.layers.view if isinstance(draft.target, DeviceRules) else None
+    view = draft.layers.view if isinstance(draft.target, DeviceRules) else [None, *draft.outer][-1]
     lower = Layers(draft.policy, view, None, draft.now_s)
     rules = (rule for rule in lower.services if rule.state is not RuleState.OFF)
     return {rule.value: lower.sections[rule.layer] for rule in rules}
@@ -82,7 +82,7 @@ def _warn_still_blocked(draft: Draft, service: str, section: Section) -> None:
             "{service:word} is still blocked for {clients:public}",
             Hint("; repeat this command to make an exemption"),
             service=service,
-            clients="all clients" if section is draft.policy else "the device's view",
+            clients="all clients" if section is draft.policy else "the view that applies to it",
         )
     )
 

@@ -12,14 +12,13 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
-from dns_node.cluster.operations.settings import HasSettings
 from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.private_zones import Privacy
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file, read_shared
-from dns_node.config.stored_views import listed_zones
 from dns_node.config.views_section import ViewSection
 from dns_node.dns.answer.views import NO_VIEWS, Views
-from dns_node.dns.answer.visibility import effective_views
+from dns_node.dns.answer.visibility import HasPrivacy, effective_views, stored_privacy
 from dns_node.store import write_behind
 from dns_node.store.geo_copy import GeoCopy, Stamp, stamp_of
 from dns_node.system.world import World
@@ -27,9 +26,9 @@ from dns_node.system.world import World
 FILE: Final = "fixed-views.json"
 _KEYS: Final = ("name", "networks", "countries", "continents", "keys", "zones")
 
-_Source = tuple[Stamp | None, str | None]
-"""Identifies a version of the views: the metadata of the override file, and the value of the
-setting in the store. Either is None if absent."""
+_Source = tuple[Stamp | None, str | None, Privacy]
+"""Identifies a version of the views: the metadata of the override file and the value of the setting
+in the store, each None if absent, and the private names."""
 
 _log = logging.getLogger("dns_node.exchange")
 
@@ -65,21 +64,21 @@ class CurrentViews:
     def __init__(self, data_directory: Path):
         self._path, self._geo = data_directory / FILE, GeoCopy(data_directory)
         self._lock = threading.Lock()
-        self._source: _Source = None, None
+        self._source: _Source = None, None, Privacy()
         self._views = NO_VIEWS
 
-    def read(self, snapshot: HasSettings) -> Views:
+    def read(self, snapshot: HasPrivacy) -> Views:
         """Return the views in effect for *snapshot*.  The same object is returned until they
         change."""
         with self._lock:
-            stored = snapshot.setting(VIEWS)
-            source: _Source = None, stored
+            stored, privacy = snapshot.setting(VIEWS), stored_privacy(snapshot)
+            source: _Source = None, stored, privacy
             with suppress(FileNotFoundError):
-                source = stamp_of(self._path), stored
+                source = stamp_of(self._path), stored, privacy
                 if source != self._source:
                     self._take(source, self._path.read_text())
             if source != self._source:
-                self._take((None, stored), stored)
+                self._take((None, stored, privacy), stored)
             if any(each.countries or each.continents for each in self._views.sections):
                 try:
                     self._geo.follow()
@@ -89,16 +88,16 @@ class CurrentViews:
 
     def _take(self, source: _Source, text: str | None) -> None:
         views = Views(read_shared(VIEWS, text), self._geo.find_place)
-        self._source, self._views = source, views.hiding(listed_zones(source[1]))
+        self._source, self._views = source, views.hiding(source[2])
 
 
-def views_in_force(snapshot: HasSettings, settings: Settings) -> Views:
+def views_in_force(snapshot: HasPrivacy, settings: Settings) -> Views:
     """Return the views in effect for *snapshot*, even if the node's *settings* lag slightly behind
     it. The result has no geo database, so it can't assign clients to views by country."""
-    stored = snapshot.setting(VIEWS)
-    return _views_of(tuple(effective_views(stored, settings)), stored)
+    sections = effective_views(snapshot.setting(VIEWS), settings)
+    return _views_of(tuple(sections), stored_privacy(snapshot))
 
 
 @lru_cache(maxsize=1)
-def _views_of(sections: tuple[ViewSection, ...], stored: str | None) -> Views:
-    return Views(sections).hiding(listed_zones(stored))
+def _views_of(sections: tuple[ViewSection, ...], privacy: Privacy) -> Views:
+    return Views(sections).hiding(privacy)
