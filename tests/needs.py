@@ -22,6 +22,9 @@ from pathlib import Path
 PYTHONS = os.environ.get("TEST_PYTHONS", "").split(":")
 """The paths of the oldest and the newest supported Python."""
 
+PREVIOUS_COMMIT = "b11e826d82759e2f7c9d5af08e571ae87a07e7f1"
+"""The release from which tests/end_to_end/upgrade starts."""
+
 NGINX_STREAM_MODULE = Path("/usr/lib/nginx/modules/ngx_stream_module.so")
 
 PACKAGES = {
@@ -248,6 +251,11 @@ CONDITIONS = {
         lambda: _works(
             "unshare", "-rnm" if os.geteuid() else "-nm", "mount", "-ttmpfs", "x", "/mnt"
         ),
+    ),
+    "previous-release": Condition(
+        "use a clone with the whole history (git fetch --unshallow)",
+        lambda: _works("git", "-C", str(Path(__file__).parent), "cat-file", "-e", PREVIOUS_COMMIT),
+        ("git",),
     ),
     "root": Condition("run as root", lambda: os.geteuid() == 0),
     "samba": Condition(

@@ -130,6 +130,10 @@ class Cluster:
         """Write `config` to the configuration file."""
         self.config_file.write_text(json.dumps(self.config, indent=2))
 
+    def config_file_of(self, n: int) -> Path:
+        """Return the configuration file of node *n*, which is the same for all."""
+        return self.config_file
+
     def data_dir(self, n: int) -> Path:
         """Return the data directory of node *n*: the default, beside the configuration."""
         return self.folder / "data" / f"node-{n}"
@@ -152,7 +156,7 @@ class Cluster:
     def _spawn(self, n: int) -> NodeProcess:
         assert n not in self.processes, f"node {n} runs already"
         workers = [] if self.workers is None else ["--workers", str(self.workers)]
-        words = ["-n", str(n), "-c", str(self.config_file), *workers, *self.arguments[n]]
+        words = ["-n", str(n), "-c", str(self.config_file_of(n)), *workers, *self.arguments[n]]
         where = environment(
             **{"PYTHONPATH": str(self.releases.get(n, ROOT)), **self.variables.get(n, {})}
         )
@@ -271,7 +275,7 @@ class Cluster:
         self, n: int, command: str, *words: object, text: str = "", deadline_s: float = 60.0
     ) -> CtlAnswer:
         """Run a subcommand of `dns-node` for node *n*, with *text* as its input."""
-        options = "-n", n, "-c", self.config_file
+        options = "-n", n, "-c", self.config_file_of(n)
         words = (command, *options, *words) if command == "ctl" else (command, *words, *options)
         return run_program(words, self.folder, self.machines[n], text, deadline_s)
 

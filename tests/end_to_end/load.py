@@ -19,10 +19,12 @@ class Load:
 
     cluster: Cluster
     pause_s: float = 0.01
+    timeout_s: float = 0.5
     acknowledged: list[str] = field(default_factory=list)
     refused: int = 0
     unknown: int = 0
     answers: int = 0
+    refused_queries: int = 0
     failed: list[str] = field(default_factory=list)
 
     def begin(self) -> "Load":
@@ -64,10 +66,11 @@ class Load:
             for attempt in range(nodes):
                 port = self.cluster.ports[(client + attempt) % nodes]
                 try:
-                    reply = ask(port, "example.com", timeout_s=0.5)
+                    reply = ask(port, "example.com", timeout_s=self.timeout_s)
                 except NOT_YET:
                     continue
                 if rcode_text(reply) == "REFUSED":
+                    self.refused_queries += 1
                     continue  # It has no zones yet, and says so.
                 found = values(reply)
                 self.answers += 1

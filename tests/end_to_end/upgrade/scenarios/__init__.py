@@ -1,0 +1,1 @@
+"""One module for each migration. The docstring of the parent package describes their hooks."""
