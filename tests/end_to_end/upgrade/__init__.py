@@ -12,15 +12,19 @@ is an example. A scenario defines `check`, and any of the other names:
     tokens, in ``cluster.notes``, which is a dict of this scenario's own.
 ``check_mixed(cluster)``
     Runs under load in three states: node 0 is new and an old node leads; nodes 0 and 1 are new and
-    node 1 leads; node 0 has gone back. It never runs in a cluster of one node.
+    node 1 leads; node 0 has gone back. It never runs in a cluster of one node. Pass each change
+    that needs the new schema to ``cluster.expect_not_yet``.
 ``check(cluster)``
     Runs after the schema has risen. It also runs on a single new node that has the file of node 0,
     and was restored from a backup that the previous release made after `prepare`. So ask
     ``cluster.nodes``, and wait with `eventually` for a migration that runs in the background.
+``check_unverified(cluster)``
+    Runs on a node that was restored from that backup with ``--unverified``. Such a store has no
+    accounts, and begins at the new schema, so its schema never rises.
 ``OWN_CLUSTER = 1`` or ``3``
     Gives the scenario a cluster of its own with that many nodes. One node is much cheaper.
 ``IS_RESTORED = False``
-    Leaves out the check after the restore.
+    Leaves out `check` after the restore.
 
 The hooks get an `UpgradeCluster`. Its nodes forward to a mock upstream without validation, by
 settings of the cluster that a scenario with its own cluster may change.

@@ -14,6 +14,7 @@ import dns.message
 from tests.end_to_end import dns_client
 from tests.end_to_end.cluster import ROOT, Cluster, CtlAnswer, run_program
 from tests.end_to_end.http_client import connect
+from tests.end_to_end.load import REFUSED
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.processes import NodeProcess
 from tests.end_to_end.waiting import eventually
@@ -145,6 +146,13 @@ class UpgradeCluster(Cluster):
         except AssertionError as error:
             error.add_note(f"The nodes last answered {found}.")
             raise
+
+    def expect_not_yet(self, *words: str) -> None:
+        """Assert that the upgraded nodes refuse a change that needs the new schema."""
+        for n in self.nodes:
+            if not self.is_old(n):
+                answer = self.say(n, *words)
+                assert answer.status == REFUSED and "NOT YET" in answer.out, answer
 
     def http(
         self, n: int, method: str, target: str, body: Any = None, *, token: str

@@ -15,7 +15,7 @@ TOO_NEW = f"schema {STORE_SCHEMA}, and this release reads {OLD_SCHEMA}"
 
 
 def check_old_schema(cluster: UpgradeCluster) -> None:
-    """While a member is old, the schema stays, and new settings are refused with NOT YET."""
+    """While a member is old, the schema stays, and a new member shows the one that will come."""
     for n in cluster.nodes:
         assert cluster.status(n)["schema"].split()[0] == str(OLD_SCHEMA)
     new = next(n for n in cluster.nodes if not cluster.is_old(n))
@@ -23,7 +23,7 @@ def check_old_schema(cluster: UpgradeCluster) -> None:
 
 
 def check_load(cluster: UpgradeCluster, load: Load) -> None:
-    """Every query was answered, and all nodes have the same store with every acknowledged change."""
+    """Every query was answered, and the nodes have equal stores with every acknowledged change."""
     cluster.wait_equal(DEADLINE_S)
     check_nothing_lost(cluster, load)
     assert load.refused_queries == 0

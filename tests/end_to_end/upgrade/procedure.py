@@ -11,7 +11,7 @@ from tests.end_to_end.upgrade.cluster import DEADLINE_S, UpgradeCluster, Upstrea
 from tests.end_to_end.upgrade.scenario import SHARED, Outcomes, Scenario
 from tests.end_to_end.waiting import eventually
 
-UPGRADE, RESTORE = "upgrade", "restore"
+UPGRADE = "upgrade"
 
 
 def run(scenarios: list[Scenario], folder: Path, old_release: Path) -> Outcomes:
@@ -24,11 +24,16 @@ def run(scenarios: list[Scenario], folder: Path, old_release: Path) -> Outcomes:
         )
         with _running(old, outcomes, UPGRADE):
             _upgrade(old, outcomes, is_shared=scenarios[0].cluster_name == SHARED)
-        if any("restored" in each.stages for each in scenarios):
-            new = UpgradeCluster(folder / RESTORE, 1, old_release, configures, upstreams)
-            with _running(new, outcomes, RESTORE):
-                _restore(new, old.folder)
-                outcomes.run_hooks("restored", new)
+        restores = {
+            "restored": ["--key", old.folder / "cluster.key"],
+            "unverified": ["--unverified"],
+        }
+        for stage, options in restores.items():
+            if any(stage in each.stages for each in scenarios):
+                new = UpgradeCluster(folder / stage, 1, old_release, configures, upstreams)
+                with _running(new, outcomes, stage):
+                    _restore(new, old.folder / "before.backup", *options)
+                    outcomes.run_hooks(stage, new)
     return outcomes
 
 
@@ -104,7 +109,7 @@ def _roll(cluster: UpgradeCluster, outcomes: Outcomes) -> Load:
         _replace(cluster, load, 0, is_old=True)
         check_mixed(leader=1)
         _replace(cluster, load, 0, is_old=False)
-        _move_leader(cluster, 2)  # The last old node takes the lead with it when it stops.
+        _move_leader(cluster, 2)  # So that one of the restarts needs an election.
         _replace(cluster, load, 2, is_old=False)
         _wait_for_new_schema(cluster)
         _wait_for_load(load)
@@ -153,11 +158,10 @@ def _wait_for_new_schema(cluster: UpgradeCluster) -> None:
     )
 
 
-def _restore(cluster: UpgradeCluster, source: Path) -> None:
-    """Restore the backup in the folder *source* with this release, and put it into service."""
+def _restore(cluster: UpgradeCluster, backup: Path, *options: object) -> None:
+    """Restore *backup* with this release, and put it into service."""
     cluster.install(0, is_old=False)
-    files = source / "before.backup", "--key", source / "cluster.key"
-    done = cluster.command("restore", *files, *cluster.place(0), is_old=False)
+    done = cluster.command("restore", backup, *options, *cluster.place(0), is_old=False)
     assert done.status == 0, done
     _start(cluster, 0, is_old=False)
     _wait_for_new_schema(cluster)

@@ -15,6 +15,13 @@ from tests.end_to_end.upgrade.cluster import UpgradeCluster
 SHARED = "shared"
 """The name of the cluster of the scenarios that don't ask for their own."""
 
+_HOOKS = {
+    "before": "prepare",
+    "mixed": "check_mixed",
+    "after": "check",
+    "restored": "check",
+    "unverified": "check_unverified",
+}
 _FAILURES = Exception, pytest.fail.Exception, pytest.skip.Exception
 
 
@@ -38,7 +45,7 @@ class Scenario:
     @property
     def stages(self) -> dict[str, str]:
         """The name of the hook for each stage in which the scenario takes part."""
-        hooks = {"before": "prepare", "mixed": "check_mixed", "after": "check", "restored": "check"}
+        hooks = dict(_HOOKS)
         if self.size == 1:
             del hooks["mixed"]
         if not getattr(self.module, "IS_RESTORED", True):

@@ -7,7 +7,7 @@ import pytest
 
 from tests.end_to_end.upgrade import guarantees, procedure
 from tests.end_to_end.upgrade.cluster import unpack_previous_release
-from tests.end_to_end.upgrade.procedure import RESTORE, UPGRADE
+from tests.end_to_end.upgrade.procedure import UPGRADE
 from tests.end_to_end.upgrade.scenario import SHARED, Outcomes, Scenario, find_scenarios
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("previous-release")]
@@ -68,7 +68,7 @@ def test_the_new_schema_waits_for_the_last_member(outcomes_of: OutcomesOf, name:
 
 @each_cluster(lambda each: "restored" in each.stages)
 def test_a_backup_of_the_previous_release_is_restored(outcomes_of: OutcomesOf, name: str) -> None:
-    outcomes_of(name).report(RESTORE, RESTORE)
+    outcomes_of(name).report("restored", "restored")
 
 
 @shared_cluster
@@ -96,4 +96,9 @@ def test_after_the_upgrade(outcomes_of: OutcomesOf, scenario: Scenario) -> None:
 
 @each_scenario("restored")
 def test_after_a_restore(outcomes_of: OutcomesOf, scenario: Scenario) -> None:
-    outcomes_of(scenario.cluster_name).report(f"{scenario.name} restored", RESTORE)
+    outcomes_of(scenario.cluster_name).report(f"{scenario.name} restored", "restored")
+
+
+@each_scenario("unverified")
+def test_after_a_restore_without_the_key(outcomes_of: OutcomesOf, scenario: Scenario) -> None:
+    outcomes_of(scenario.cluster_name).report(f"{scenario.name} unverified", "unverified")
