@@ -27,8 +27,9 @@ jobs:
       image: rust:1.95-bookworm
       options: --privileged --init
     steps:
+      # The upgrade test takes the previous release from the history.
       - uses: actions/checkout@v5
-        with: {persist-credentials: false}
+        with: {persist-credentials: false, fetch-depth: 0}
       - uses: ./.github/actions/test
         with:
           part: ${{ matrix.part }}
