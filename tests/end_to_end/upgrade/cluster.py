@@ -91,7 +91,7 @@ class UpgradeCluster(Cluster):
         self.nodes = range(size)
         self.old_release, self.upstreams, self._configures = old_release, upstreams, configures
         self.notes: dict[str, Any] = {}
-        """What the running scenario keeps from one hook to the next."""
+        """Values that the running scenario keeps from one hook to the next."""
         del self.config["access"]
         self.config["recursion"] = {"root_hints": str(self.write("root.hints", ROOT_HINTS))}
 
