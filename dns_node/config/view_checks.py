@@ -43,8 +43,10 @@ def _find_mistakes(
         here = f"{path}.{number}"
         if taken.setdefault(("name", view.name), number) != number:
             yield Problem(f"{here}.name", f"two views are called {view.name}.", "Rename one.")
-        if view.within:
-            yield from _check_outer_view(views, view, f"{here}.within")
+        outermost = (*outer_views(views, view.name), view.name)[0] if view.within else ""
+        if any(each.name == outermost and each.within == view.name for each in views):
+            text, fallback = "the view {view} would lie within itself.", "views form a loop."
+            yield Problem(f"{here}.within", Message.quoting(text, fallback, view=view.name))
         # A view for devices may be empty for a while, as they are assigned one by one.
         is_for_devices = "devices" in written[number]
         if not (view.networks or view.countries or view.continents or view.keys or is_for_devices):
@@ -69,19 +71,6 @@ def _find_mistakes(
             owners = _owners_within(ranges, "any", number)
             if max(owners) < number:
                 yield _shadowed_problem(here, places[0], view, views[max(owners)])
-
-
-def _check_outer_view(
-    views: Sequence[ViewSection], view: ViewSection, where: str
-) -> Iterator[Problem]:
-    outermost = (*outer_views(views, view.name), view.name)[0]
-    if view.within and all(each.name != view.within for each in views):
-        text = "the view {view} lies within {outer}, and there would be no such view."
-        what = Message.quoting(text, "a view would be missing.", view=view.name, outer=view.within)
-        yield Problem(where, what, "Put it within another view, or within none.")
-    elif any(each.name == outermost and each.within == view.name for each in views):
-        what = Message.quoting("the view {view} would lie within itself.", view=view.name)
-        yield Problem(where, what)
 
 
 def find_place(views: Sequence[ViewSection], number: int) -> int:

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 PUBLIC = ""
 POOL_TTL_S = 30
 ADDRESS_TYPES = ("A", "AAAA")
+NOBODY = "(nobody)"
 
 
 class Key(NamedTuple):
@@ -22,6 +23,8 @@ class Key(NamedTuple):
     - grant: the address of a server that may transfer the zone, and is notified
     - managed: True, for the delegation of *name* in *zone*
     - view: its network; private: True, for the zone *name* in *view*
+    - closed: True, if the zone *name* was listed and not published since; inherits: True, if it was
+      created below a private zone
     - account: the domains whose names it may see
     """
 
@@ -88,8 +91,12 @@ def all_views(entered: Entered) -> list[str]:
 
 
 def private_to(entered: Entered, zone: str) -> list[str]:
-    """Return the views that list *zone*; none if it is public."""
-    return [key.view for key in keys_of(entered, "private") if key.name == zone]
+    """Return the views that get the private *zone*, or else `NOBODY`; none if it is public."""
+    closed = [key.name for key in keys_of(entered, "closed") if is_within(zone, key.name)]
+    if zone not in closed and Key("inherits", name=zone) not in entered:
+        return []
+    listed = max(closed, key=len, default=None)
+    return [key.view for key in keys_of(entered, "private") if key.name == listed] or [NOBODY]
 
 
 def is_visible(entered: Entered, zone: str, view: str) -> bool:
@@ -185,7 +192,9 @@ def pointer_choices(entered: Entered, seen: dict[str, Contents], view: str) -> d
             reverse = zone_of(entered, owner)
             if not reverse or not is_visible(entered, reverse, view):
                 continue
-            versions = [seen[each].get(place) for each in private_to(entered, reverse) or [PUBLIC]]
+            versions = [
+                seen.get(v, {}).get(place) for v in private_to(entered, reverse) or [PUBLIC]
+            ]
             if all(each and address in each.values for each in versions):
                 pointer = records(min(each.ttl_s for each in versions), f"{name}.")
                 options = choices.setdefault((reverse, owner, "PTR"), set())

@@ -218,6 +218,9 @@ def pointer(model, name, target, sender):
 
 
 def _note_zone(model, zone):
+    is_new = Key("zone", zone) not in model.entered and not oracle.private_to(model.entered, zone)
+    if is_new and Key("closed", name=PARENTS.get(zone)) in model.entered:
+        model.entered[Key("inherits", name=zone)] = True
     model.entered[Key("zone", zone)] = True
     model.entered[Key("records", zone, zone, "NS")] = NAME_SERVERS
 
@@ -355,6 +358,7 @@ def undo(model, age, sender):
     revision, *states = earlier(model, age)
     before, after = (_with_present_views(model, each) for each in states)
     changed = {key for key in before.keys() | after.keys() if before.get(key) != after.get(key)}
+    changed -= {key for key in changed if key.kind == "inherits" and key not in before}
     _either(model, sender, f"UNDO {revision}", f"POST /v1/history/{revision}/undo")
     last = model.pool_answers[model.site.revision() - 1]
     if len(views := [key for key in changed if key.kind == "view"]) == 2:
@@ -451,15 +455,28 @@ def hide(model, name, rrtype, view):
         model.entered[key] = True
 
 
+def _publish(model, zone):
+    model.say(f"ZONE publish {zone}")
+    listed = model.forget(lambda key: key.kind in ("private", "closed") and key.name == zone)
+    for child in (each for each, above in PARENTS.items() if above == zone):
+        is_following = Key("inherits", name=child) in model.entered
+        is_following &= Key("closed", name=child) not in model.entered
+        if is_following and Key("zone", child) in model.entered:
+            model.entered |= {key._replace(name=child): True for key in listed}
+
+
 @step(3, (CORP, CORP, SHOP, INNER_REVERSE), VIEWS)
 def toggle_private(model, zone, view):
     key = Key("private", name=zone, view=model.view(view))
+    if key in model.entered and oracle.private_to(model.entered, zone) == [key.view]:
+        _publish(model, zone)
+        return
     if key in model.entered:
-        model.say(f"VIEW set {key.view} zones remove {zone} force")
+        model.say(f"VIEW set {key.view} zones remove {zone}")
         del model.entered[key]
         return
     model.say(f"VIEW set {key.view} zones add {zone}")
-    model.entered[key] = True
+    model.entered |= {key: True, Key("closed", name=zone): True}
     for place, rrset in model.published(PUBLIC).items():
         is_derived = Key("records", *place) not in model.entered
         is_shown = place[0] == zone or (is_derived and zone in repr(rrset))

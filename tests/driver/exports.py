@@ -1,6 +1,5 @@
 """The rule about exports: they are complete, or they say what they lack."""
 
-import json
 import re
 from collections.abc import Iterator
 
@@ -75,16 +74,14 @@ def _read(snapshot) -> Iterator[tuple[str, object]]:
                 yield f"{kind} {key.split()[1]}", True
     yield from ((f"secret {name}", value) for name, value in snapshot.secrets())
     yield from ((f"account {name}", row) for name, row in snapshot.accounts())
-    private = {
-        z for view in json.loads(snapshot.setting("views") or "[]") for z in view.get("zones", ())
-    }
+    private = {*snapshot.privacy().own, *snapshot.privacy().inherited}
     for apex, header in snapshot.zones():
         name = name_text(apex)
         yield f"zone {name}", True
         yield from ((f"overlay {name} {each.name}", True) for each in header.overlays)
         if is_foreign(owner_of(header)):
             yield f"foreign {name}", True
-        if private & {name, name[:-1]}:
+        if apex in private:
             yield f"private {name}", True
 
 

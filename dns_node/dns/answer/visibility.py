@@ -26,7 +26,7 @@ from dns_node.config.stored_views import listed_zones
 from dns_node.config.views_section import ViewSection
 from dns_node.dns.zone.overlay import HiddenRuns, OverlayReader
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.wire.names import ancestors, parse_name
+from dns_node.wire.names import ROOT, ancestors, parse_name
 from dns_node.wire.rrset import WireName
 
 PUBLIC: Final = ""
@@ -90,6 +90,11 @@ class ZoneVisibility:
     def closest_private(self, name: WireName) -> WireName | None:
         """Return the closest private apex at or above *name*, whether or not the zone exists."""
         return next((each for each in ancestors(name) if each in self.private), None)
+
+    def audience_source(self, snapshot: ZoneSnapshot, apex: WireName) -> WireName:
+        """Return the name whose views get the zone at *apex*, or would get a new zone there."""
+        names = (each for each in ancestors(apex) if each != ROOT)
+        return next((each for each in names if each in self.private or snapshot.zone(each)), apex)
 
     def is_private_name(
         self, snapshot: ZoneSnapshot, name: WireName, routes: Container[WireName] = ()

@@ -100,7 +100,7 @@ def find_obstacle(
     visibility = find_visibility(snapshot, settings)
     child_views, parent_views = (
         (apex in visibility.private, visibility.views_listing(apex))
-        for apex in (cut.apex, cut.above)
+        for apex in (visibility.audience_source(snapshot, cut.apex), cut.above)
     )
     if child_views != parent_views:
         what = (

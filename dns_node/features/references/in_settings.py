@@ -123,11 +123,10 @@ def find_exposed_records(draft: ReferenceDraft, changed: ChangedNames) -> Iterat
     snapshot, written = draft.change.snapshot, changed_settings(draft.change.edits.operations)
     after = effective_visibility(snapshot, draft.change.settings, written)
     for move in changed.moves:
-        if move.is_split and not snapshot.zone(move.target) and move.target not in after.private:
-            continue  # A new zone inherits the privacy of its parent.
+        target = after.audience_source(snapshot, move.target)
         if move.has_records and any(
-            after.is_visible(move.target, name) and not before.is_visible(move.source, name)
-            for name in (PUBLIC, *after.views_listing(move.target))
+            after.is_visible(target, name) and not before.is_visible(move.source, name)
+            for name in (PUBLIC, *after.views_listing(target))
         ):
             what = (
                 f"the private records of {move.child} would move into a zone that others can see."

@@ -34,8 +34,8 @@ class View(Struct):
 
     *private_zones* exist only for the views that list them; *zones* are the zones in which the view
     has differences.  If *configured* is false, the setting `views` no longer lists the view, and no
-    client gets its records.  *within* is the view from which it inherits.  That, and the criteria that
-    match clients, are shown only to accounts that may read everything.
+    client gets its records.  *within* is the view from which it inherits.  That, and the criteria
+    that match clients, are shown only to accounts that may read everything.
     """
 
     name: str

@@ -40,7 +40,7 @@ from dns_node.service.requests.view_zones import search_view_zones
 @only_for(PutSetting)
 def place_new_views(change: PendingChange) -> Edits:
     """Return the edits, in which each view that inherits says so in its key `within`. Raises
-    InputError if the clients of a new view come from unrelated views."""
+    InputError if the clients of a new view come from unrelated views, or a view is missing."""
     operations, stored = list(change.edits.operations), change.snapshot.setting(VIEWS)
     for index, put in enumerate(operations):
         if isinstance(put, PutSetting) and put.name == VIEWS and put.value:
@@ -74,8 +74,10 @@ def _place(change: PendingChange, put: PutSetting, views: list[dict[str, Any]]) 
             outer = None if view["name"] in restored else _find_outer(change, view["name"], renamed)
         if outer is False and has_clients:
             outer = None  # The choice has to be remembered only until the first client arrives.
-        if outer and outer not in old:
-            outer = renamed.get(outer, outer)
+        if outer and (outer := renamed.get(outer, outer)) not in (each["name"] for each in views):
+            text = "the view {view} lies within {outer}, and there would be no such view."
+            what = Message.quoting(text, "a view is missing.", view=view["name"], outer=outer)
+            raise InputError([Problem(VIEWS, what, "Put it within another view, or within none.")])
         if outer != view.get("within"):
             has_changed = True
             view.pop("within", None)

@@ -47,13 +47,9 @@ def test_a_new_view_for_a_device_keeps_what_the_device_had(home: Home) -> None:
     before = home.stored()
     assert not home.do("BLOCK add games.example device=10.2.0.5 view=zoes-ipad")
     own = {"devices": ["Zoë's iPad"], "blocked_names": ["games.example"]}
-    assert views(home)["zoes-ipad"] == own | {"block_lists": ["guests.rpz"]}
+    assert views(home)["zoes-ipad"] == own | {"within": "guests"}
     assert home.names("guests") == ([], [])
     assert "10.2.0.9" in str(ask(home.console, "SHOW nas.example.com view=zoes-ipad").lines)
-    assert [each["view"] for each in json.loads(home.stored()["local_names"])] == [
-        "guests",
-        "zoes-ipad",
-    ]
     home.do(f"UNDO {home.node.store.shared_snapshot().meta().revision}")
     assert home.stored() == before
 

@@ -119,15 +119,12 @@ def test_the_addresses_of_a_view_move_and_stay_private(node):
     for line in f"DELEGATE {CHILD}", f"UNDO {node.revision() + 1}":
         node.do(line)
         assert (node.pointers(WIDE), node.pointers(inner)) == (BEFORE, {"2": f"app.{CHILD}."})
-    assert node.refuses(f"DELEGATE 0.{inner}")
 
 
 def test_a_private_zone_is_split_without_a_public_ptr_record(node):
     node.create(inner := "10.in-addr.arpa")
     node.views(office=[inner, PARENT])
     node.do(f"REVERSE {PARENT} on", f"ADD: {DB} A 10.0.0.7")
-    assert node.refuses(f"DELEGATE {CHILD}")
-    node.views(office=[inner, f"0.{inner}", PARENT, CHILD])
     node.do(f"DELEGATE {CHILD}", f"DELEGATE 0.{inner}")
     assert node.pointers(WIDE) == node.pointers(inner) == {}
     assert node.pointers(f"0.{inner}") == {"7": DB} and node.is_settled()

@@ -47,12 +47,6 @@ def test_a_view_is_created_changed_renamed_and_removed(node):
     assert stored(node, "views") == [OFFICE]
 
 
-def test_removing_the_view_of_a_private_zone_needs_force(node):
-    do(node, "VIEW add lab 10.9.0.0/16 zone=lab.example", "ADD: lab.example A 10.9.0.1 force")
-    assert ask(session_at(node), "VIEW remove lab").exit_status == 1
-    do(node, "VIEW remove lab force")
-
-
 def test_a_route_is_found_in_any_spelling(node):
     do(node, "ROUTE set CORP.example. 192.0.2.2, 192.0.2.3", "ROUTE set corp.example kind=stub")
     do(node, "ROUTE rename corp.example fd00:0::/16")

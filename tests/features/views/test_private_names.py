@@ -118,7 +118,7 @@ def test_listing_a_zone_afterwards_names_what_stays_public(node):
 
 @pytest.mark.parametrize(
     ("zone", "listed", "warnings"),
-    [("a.corp.example", "corp.example", 1), ("corp.example", "db.corp.example", 1),
+    [("a.corp.example", "corp.example", 0), ("corp.example", "db.corp.example", 1),
      ("corp.example", "corp.example", 0), ("corp.example", "int.corp.example", 0)],
 )  # fmt: skip
 def test_loading_a_public_zone_with_private_names_gives_a_warning(node, zone, listed, warnings):

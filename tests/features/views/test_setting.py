@@ -11,6 +11,7 @@ from dns_node.cluster.operations.command import Rejected
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import parse_setting
+from dns_node.config.private_zones import Privacy
 from dns_node.config.shared_settings import LIVE
 from dns_node.config.stored_views import listed_zones
 from dns_node.diagnostics.errors import InputError
@@ -65,7 +66,9 @@ def test_the_zones_of_a_view_that_can_not_be_read_stay_private():
 
 
 def test_such_a_zone_is_hidden_from_transfers_too(tmp_path):
-    store = SimpleNamespace(setting=lambda name: json.dumps([OFFICE | {"networks": ["?"]}]))
+    store = SimpleNamespace(
+        setting=lambda name: json.dumps([OFFICE | {"networks": ["?"]}]), privacy=Privacy
+    )
     views = CurrentViews(tmp_path).read(store)
     assert parse_name("corp.example") in views.hidden_from(views.name_of("192.0.2.1"))
 
@@ -101,14 +104,7 @@ def test_views_wait_until_no_member_runs_a_release_that_would_ignore_them(tmp_pa
 
 
 @pytest.mark.parametrize(
-    "line",
-    [
-        "SETTINGS views default",
-        f"SETTINGS views {json.dumps([view('office', '10.0.0.0/8')])}",
-        f"SETTINGS views {json.dumps([OFFICE | {'networks': ['any']}])}",
-        f"SETTINGS views remove {json.dumps(OFFICE)}",
-        "UNDO 3",
-    ],
+    "line", [f"SETTINGS views {json.dumps([OFFICE | {'networks': ['any']}])}", "UNDO 3"]
 )
 def test_a_change_that_makes_a_private_zone_public_needs_force(node, line):
     say(node, "ADD: db.corp.example A 10.0.0.5")
@@ -218,8 +214,9 @@ def test_other_data_is_not_taken_for_a_view(node, data):
 
 
 @pytest.mark.parametrize(("words", "is_lost"), [
-    ("10.1.0.0/16", True), ("10.1.0.0/16 dry-run", True), ("device=10.1.0.7", True),
-    ("192.0.2.0/24", False), ("10.1.0.0/16 zone=corp.example", False),
+    ("10.1.0.0/16 within=none", True), ("10.1.0.0/16 within=none dry-run", True),
+    ("device=10.1.0.7 within=none", True), ("10.1.0.0/16", False), ("192.0.2.0/24", False),
+    ("10.1.0.0/16 within=none zone=corp.example", False),
 ])  # fmt: skip
 def test_a_new_view_warns_if_its_clients_lose_a_private_zone(node, words, is_lost):
     say(node, "ADD: db.corp.example A 10.0.0.5")
