@@ -456,7 +456,8 @@ def hide(model, name, rrtype, view):
 
 
 def _publish(model, zone):
-    model.say(f"ZONE publish {zone}")
+    sender = ADMIN if zone == CORP else "console"
+    _either(model, sender, f"ZONE publish {zone}", f"DELETE /v1/zones/{zone}/privacy")
     listed = model.forget(lambda key: key.kind in ("private", "closed") and key.name == zone)
     for child in (each for each, above in PARENTS.items() if above == zone):
         is_following = Key("inherits", name=child) in model.entered
