@@ -27,7 +27,7 @@ class Code(Enum):
     ALREADY_EXISTS = auto()
     """The request would create something that exists."""
     PRECONDITION_FAILED = auto()
-    """The request was marked as create-only, but would change something that exists."""
+    """The request's header `If-Match` or `If-None-Match` does not fit what is stored."""
     CONFLICT = auto()
     """The request can't be applied to the current state, and no more specific code fits."""
     NEEDS_FORCE = auto()

@@ -14,11 +14,17 @@ from random import Random
 
 from msgspec.structs import replace
 
-from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.conditions import AccountIs
-from dns_node.cluster.operations.secrets import ACCOUNT_OCTETS_MAX, PutAccount
+from dns_node.cluster.operations.conditions import AccountIs, Precondition, SecretIs
+from dns_node.cluster.operations.secrets import (
+    ACCOUNT_OCTETS_MAX,
+    TSIG_SECRETS,
+    PutAccount,
+    PutSecret,
+)
+from dns_node.cluster.operations.well_formed import is_id
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.accounts.versions import VersionCheck, compute_version
 from dns_node.service.access.rule_warnings import check_new_rules
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.changes.replicated_store import ReplicatedStore
@@ -102,6 +108,7 @@ async def make_account(
     *,
     rng: Random,
     is_new: bool = False,
+    versions: VersionCheck | None = None,
 ) -> NewAccount | Answer:
     """Create the account *name*, or replace its *rules*. With *is_new*, it must not exist yet.
 
@@ -128,7 +135,9 @@ async def make_account(
         )
         return row if password is None else replace(row, password=password, sessions=(), links=())
 
-    answer = await change_account(store, actor, name, edit, options=options, is_new=is_new)
+    answer = await change_account(
+        store, actor, name, edit, options=options, is_new=is_new, versions=versions
+    )
     if not isinstance(answer, Done):
         return answer
     if options.is_dry_run:
@@ -140,30 +149,36 @@ async def make_account(
     return NewAccount(name, token, answer)
 
 
-async def delete_account(
-    store: ReplicatedStore, actor: Actor, name: str, options: Options = NO_OPTIONS
-) -> Answer:
-    """Delete the account *name*, which invalidates its token and its sessions."""
-    edits = Edits((PutAccount(name, None),))
-    return await store.change(actor, edits, options)
-
-
 async def change_account(
     store: ReplicatedStore,
     actor: Actor,
     name: str,
-    edit: Callable[[AccountRow | None], AccountRow],
-    *others: Operation,
+    edit: Callable[[AccountRow | None], AccountRow | None],
+    *secrets: PutSecret,
     options: Options = NO_OPTIONS,
     is_new: bool = False,
+    versions: VersionCheck | None = None,
 ) -> Answer:
-    """Replace the account *name* with the result of *edit*, atomically with the operations
-    *others*. *edit* receives None if the account does not exist. With *is_new*, an existing account
-    is not changed."""
+    """Replace the account *name* with the result of *edit*, atomically with its *secrets*. For
+    *edit*, None stands for an account that does not exist. With *is_new*, an existing account is
+    not changed. Raises ActionError if the account does not have a version that *versions* expects.
+    """
+    key_name = TSIG_SECRETS + name
 
     async def plan() -> Edits:
-        before = None if is_new else store.shared_snapshot().account(name)
-        return Edits((*others, PutAccount(name, edit(before))), (AccountIs(name, before),))
+        snapshot = store.shared_snapshot()
+        if versions is not None:
+            versions.require(snapshot, name)
+        before, key = None if is_new else snapshot.account(name), snapshot.secret(key_name)
+        after = edit(before)
+        if versions is not None and after is not None:
+            new_key = next((each.sealed for each in secrets if each.name == key_name), key)
+            versions.saved = compute_version(after, new_key)
+        conditions: tuple[Precondition, ...] = (AccountIs(name, before),)
+        # A precondition can't name the key of an account whose name is of the greatest length.
+        if versions is not None and versions.if_match is not None and is_id(key_name):
+            conditions += (SecretIs(key_name, key),)
+        return Edits((*secrets, PutAccount(name, after)), conditions)
 
     return await store.change_as_planned(actor, (Resource.account(name),), plan, options)
 

@@ -16,6 +16,7 @@ from dns_node.features.accounts import accounts
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.missing_zones import warn_of_missing_zones
 from dns_node.features.accounts.tsig_keys import MD5, make_tsig_key, new_secret, parse_secret
+from dns_node.features.accounts.versions import VersionCheck, compute_version
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import action
@@ -32,7 +33,8 @@ from dns_node.wire.account_names import account_name, display_name
 
 class Account(Struct):
     """A program or person that may use this API, with its access rules. *display_name* is *name*
-    without escapes; paths and logins accept both."""
+    without escapes; paths and logins accept both. To change the account only if nobody else has,
+    send *version* in the header `If-Match`."""
 
     name: str
     rules: list[str]
@@ -43,6 +45,7 @@ class Account(Struct):
     has_tsig: bool = False
     has_provider: bool = False
     display_name: str = ""
+    version: str = ""
 
 
 class Accounts(Struct):
@@ -111,6 +114,7 @@ async def list_accounts(call: Call) -> Accounts:
                 snapshot.secret(f"{TSIG_SECRETS}{name}") is not None,
                 accounts.is_provider_account(row),
                 display_name(name),
+                compute_version(row, snapshot.secret(f"{TSIG_SECRETS}{name}")),
             )
             for name, row in snapshot.accounts()
             if call.path.get("name", name) == name
@@ -136,6 +140,7 @@ class AccountActions:
         right=Need("accounts"),
         body=NewAccount,
         may_create=True,
+        is_versioned=True,
     )
     async def put_account(self, call: Call[object, NewAccount]) -> AccountSaved:
         """Create an account, or give it new rules, a new token or a new password."""
@@ -185,10 +190,11 @@ class AccountActions:
         wants_token = before is None and is_usable if asked.token is None else asked.token
         secret = call.api.rng.randbytes(accounts.SECRET_OCTETS) if wants_token else None
         password = None if asked.password is None else await self._logins.hash(asked.password)
+        versions = version_check(call)
         try:
             made = await accounts.make_account(
                 call.api.store, call.actor, name, rules, secret, password, asked.reset_totp,
-                options_of(call), rng=call.api.rng, is_new=is_new,
+                options_of(call), rng=call.api.rng, is_new=is_new, versions=versions,
             )  # fmt: skip
         except InputError as error:
             raise ActionError(Code.INVALID, *error.problems, pointer="/rules") from error
@@ -199,10 +205,17 @@ class AccountActions:
         had_token = before is not None and bool(before.token_hash)
         if wants_token:
             effects += tuple(_describe_secret(call, "token", is_replaced=had_token))
-        credentials = messages.Credentials(made.name, made.token or None, rules)
+        credentials = messages.Credentials(
+            made.name, made.token or None, rules, version=versions.saved
+        )
         _add_warnings(credentials, "no_such_zone", warn_of_missing_zones(call, rules))
         keeps_token = had_token and not wants_token
         return AccountSaved(credentials, made.done, effects, keeps_token=keeps_token)
+
+
+def version_check(call: Call) -> VersionCheck:
+    """Return the check of the header `If-Match` of *call*."""
+    return VersionCheck(call.headers.get("if-match"))
 
 
 def refuse_own_session(call: Call, name: str) -> None:
@@ -245,6 +258,7 @@ async def _share_key(
 ) -> AccountSaved:
     # A retry with the same operation id would show a new secret without storing it.
     options = structs.replace(options_of(call), operation=None)
+    versions = version_check(call)
     with call.api.store.snapshot() as snapshot:
         before = snapshot.account(name)
         had_key = before is not None and snapshot.secret(f"{TSIG_SECRETS}{name}") is not None
@@ -254,7 +268,7 @@ async def _share_key(
         else:
             shared = parse_secret(text) if text else new_secret(call.api.rng)
         made = await make_tsig_key(
-            call.api, call.actor, name, rules, shared, options, is_new=is_new
+            call.api, call.actor, name, rules, shared, options, is_new=is_new, versions=versions
         )
     except InputError as error:
         raise ActionError(Code.INVALID, *error.problems, pointer="/rules") from error
@@ -264,7 +278,7 @@ async def _share_key(
         *_describe_rules(call, name, before, rules),
         *_describe_secret(call, "TSIG key", is_replaced=had_key),
     )
-    credentials = messages.Credentials(name, None, rules)
+    credentials = messages.Credentials(name, None, rules, version=versions.saved)
     _add_warnings(credentials, "weak_key", shared.warnings)
     _add_warnings(credentials, "no_such_zone", warn_of_missing_zones(call, rules))
     if options.is_dry_run:
@@ -273,11 +287,14 @@ async def _share_key(
     return AccountSaved(credentials, made, effects, shared.clause(name))
 
 
-@action("DELETE /v1/accounts/{name}", Changed, right=Need("accounts"))
+@action("DELETE /v1/accounts/{name}", Changed, right=Need("accounts"), is_versioned=True)
 async def delete_account(call: Call) -> AccountDeleted:
     """Delete an account; its token is refused from now on."""
     name, row = existing_account(call)
-    answer = await accounts.delete_account(call.api.store, call.actor, name, options_of(call))
+    answer = await accounts.change_account(
+        call.api.store, call.actor, name, lambda _: None,
+        options=options_of(call), versions=version_check(call),
+    )  # fmt: skip
     if not isinstance(answer, Done):
         raise from_answer(answer)
     return AccountDeleted(answer, row.rules)

@@ -7,7 +7,7 @@ from typing import Final
 from dns_node.config.secret_input import SecretSpec, find_secret
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError
-from dns_node.features.accounts.accounts import change_account
+from dns_node.features.accounts.accounts import IDENTITY_OCTETS, change_account
 from dns_node.features.accounts.logins import Logins
 from dns_node.service.access.rules import TEMPLATES
 from dns_node.service.alarms import AlarmKind, Place, refusal_text
@@ -43,7 +43,8 @@ class FirstAdministrator:
                 return
             hashed = await self._logins.hash(password)
             actor = Actor("environment", NAME)
-            new = AccountRow("", TEMPLATES["administrator"], str(actor), hashed)
+            identity = api.rng.randbytes(IDENTITY_OCTETS).hex()
+            new = AccountRow("", TEMPLATES["administrator"], str(actor), hashed, identity=identity)
             answer = await change_account(api.store, actor, NAME, lambda row: row or new)
             if isinstance(answer, Refused):
                 problem = refusal_text(answer)

@@ -21,7 +21,7 @@ from dns_node.features.accounts.accounts import (
     hash_of,
     require_local,
 )
-from dns_node.features.accounts.actions import existing_account, refuse_own_session
+from dns_node.features.accounts.actions import existing_account, refuse_own_session, version_check
 from dns_node.features.accounts.logins import (
     SKEW_S,
     AccountVersion,
@@ -84,7 +84,11 @@ class Links:
         """The expiry (monotonic) and the account version of each plain login link, by its hash."""
 
     @action(
-        "POST /v1/accounts/{name}/login-link", LoginLink, right=Need("accounts"), query=LinkOptions
+        "POST /v1/accounts/{name}/login-link",
+        LoginLink,
+        right=Need("accounts"),
+        query=LinkOptions,
+        is_versioned=True,
     )
     async def make_link(self, call: Call[LinkOptions]) -> LoginLink:
         """Create a single-use link with which somebody can log in to the given account.
@@ -95,11 +99,15 @@ class Links:
         wanted = call.query
         if wanted.reset_totp and not wanted.reset_password:
             raise ActionError.of(Code.INVALID, "reset_totp needs reset_password.")
+        versions = version_check(call)
+        if versions.if_match is not None and (behind := await call.api.store.refuse_if_behind()):
+            raise from_answer(behind)
         name, row = existing_account(call)
         require_local(name, row)
         secret, valid_s = call.api.rng.randbytes(SECRET_OCTETS), wanted.valid_s or LINK_S
         hashed = hash_of(compose_token(name, secret))
         if wanted == LinkOptions():
+            versions.require(call.api.store.shared_snapshot(), name)
             self._local = dict(list(self._local.items())[1 - LOCAL_LINKS_MAX :])
             self._local[hashed] = call.api.clock.monotonic() + valid_s, version_of(row)
         else:
@@ -161,6 +169,8 @@ async def _store_link(call: Call, name: str, identity: str, link: StoredLink) ->
         others = (each for each in row.links if each.resets_password != link.resets_password)
         return replace(row, links=(*others, link))
 
-    answer = await change_account(call.api.store, call.actor, name, edit)
+    answer = await change_account(
+        call.api.store, call.actor, name, edit, versions=version_check(call)
+    )
     if not isinstance(answer, Done):
         raise from_answer(answer)

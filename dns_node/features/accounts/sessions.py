@@ -49,7 +49,7 @@ class Me(Struct):
     *reads_all*: it may read everything, not only some zones.  *key* is returned when a session
     begins; send it in the `X-Session-Key` header of every request, along with the cookie.
     *has_provider*: the account logs in through the identity provider.  *display_name* is *name*
-    without escapes.
+    without escapes.  *identity* distinguishes the account from others that had the same name.
     """
 
     name: str
@@ -60,6 +60,7 @@ class Me(Struct):
     reads_all: bool = False
     has_provider: bool = False
     display_name: str = ""
+    identity: str = ""
 
 
 class ChangePassword(Struct, forbid_unknown_fields=True):
@@ -121,6 +122,7 @@ def _me(call: Call, name: str) -> Me:
     return Me(
         name, list(row.rules), bool(row.password), row.has_totp,
         reads_all=reads_all, has_provider=is_provider_account(row), display_name=display_name(name),
+        identity=row.identity,
     )  # fmt: skip
 
 
@@ -166,9 +168,7 @@ class SessionActions:
         """End the session."""
         if not await self._logins.log_out(call.session):
             what = "You are logged out at this node, but the others can't be told at the moment."
-            raise ActionError.of(
-                Code.UNAVAILABLE, what, "Log out again later, or change your password."
-            )
+            raise ActionError.of(Code.UNAVAILABLE, what, "A new password ends all your sessions.")
         with call.api.store.snapshot() as snapshot:
             return WithHeaders(
                 _me(call, call.actor.name), (compose_cookie(snapshot, "", call.is_secure),)

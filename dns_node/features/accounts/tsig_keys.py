@@ -25,6 +25,7 @@ from dns_node.features.accounts.accounts import (
     check_account,
     require_local,
 )
+from dns_node.features.accounts.versions import VersionCheck
 from dns_node.service.access.rule_warnings import check_new_rules
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer
@@ -107,6 +108,7 @@ async def make_tsig_key(
     *,
     is_new: bool = False,
     made_by: str = "",
+    versions: VersionCheck | None = None,
 ) -> Answer:
     """Set the TSIG key *shared* and the *rules* of the account *name*, creating the account if
     needed. Empty *rules* keep the current ones. With *is_new*, an existing account is not changed.
@@ -132,7 +134,9 @@ async def make_tsig_key(
         return replace(row, rules=texts or row.rules, identity=identity)
 
     secret = PutSecret(TSIG_SECRETS + name, sealed)
-    return await change_account(store, actor, name, edit, secret, options=options, is_new=is_new)
+    return await change_account(
+        store, actor, name, edit, secret, options=options, is_new=is_new, versions=versions
+    )
 
 
 def tsig_accounts(snapshot: LmdbReader) -> Iterator[tuple[str, str]]:

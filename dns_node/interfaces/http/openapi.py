@@ -34,6 +34,14 @@ IF_NONE_MATCH = {
     "exists already.",
     "schema": {"type": "string", "enum": ["*"]},
 }
+IF_MATCH = {
+    "name": "If-Match",
+    "in": "header",
+    "required": False,
+    "description": "The `version` that was read, in double quotes. If the object has another "
+    "version by now, the request is refused with status 412.",
+    "schema": {"type": "string"},
+}
 STALE_HEADER = "DNS-Node-Stale"
 STALE = {
     "description": "Present if the node can't confirm that it has all acknowledged changes, for "
@@ -109,6 +117,8 @@ def _operation(
         parameters.append(IDEMPOTENCY_KEY)
     if endpoint.may_create:
         parameters.append(IF_NONE_MATCH)
+    if endpoint.is_versioned:
+        parameters.append(IF_MATCH)
     text = " ".join((endpoint.run.__doc__ or "").split())
     operation: dict[str, Any] = {
         "operationId": endpoint.run.__name__,

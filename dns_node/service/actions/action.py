@@ -49,6 +49,7 @@ class RouteOptions(TypedDict, total=False):
     on_request: str
     is_long: bool
     may_create: bool
+    is_versioned: bool
     may_lag: bool
     is_optimistic: bool
 

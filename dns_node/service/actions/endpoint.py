@@ -202,6 +202,7 @@ class Endpoint:
     - *is_survey*: the request queries all workers or all nodes.
     - *is_long*: the request runs as a background job if the client prefers that.
     - *may_create*: the endpoint supports `If-None-Match: *` for create-only requests.
+    - *is_versioned*: the endpoint supports `If-Match` with the version of its object.
     - *may_lag*: the request does not wait for the store to catch up, because it only describes this
       node or leaves all decisions that depend on the store to the write path.
     - *is_optimistic*: the request first runs without catching up, and again if it has read outdated
@@ -222,6 +223,7 @@ class Endpoint:
     on_request: str = ""
     is_long: bool = False
     may_create: bool = False
+    is_versioned: bool = False
     may_lag: bool = False
     is_optimistic: bool = False
     parts: tuple[str, ...] = field(init=False)

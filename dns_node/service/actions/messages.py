@@ -459,7 +459,7 @@ class JoinToken(Struct):
 
 class Credentials(Struct):
     """An account, with its new token or TSIG key (`ALGORITHM:NAME:BASE64`) if one was created.
-    These secrets cannot be retrieved later."""
+    These secrets cannot be retrieved later. *version* is the account's version after the change."""
 
     name: str
     token: str | None
@@ -467,6 +467,7 @@ class Credentials(Struct):
     tsig: str | None = None
     warnings: list[str] = []
     messages: list[MessageItem] | UnsetType = UNSET
+    version: str = ""
 
 
 class ProblemItem(Struct):
