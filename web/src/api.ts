@@ -1,6 +1,7 @@
 // Requests to the node, and its problems (RFC 9457).
 import { signal } from "@preact/signals";
 import type { components } from "./openapi";
+import { goToStart } from "./route";
 
 type Schemas = components["schemas"];
 export type Me = Schemas["Me"];
@@ -90,7 +91,22 @@ export const me = signal<Me | null | undefined>(undefined);
 /** Whether a reply has said that it may be out of date; parts/notices.tsx finds out when that ends. */
 export const isStale = signal(false);
 
+/** The account whose data this tab holds, even if its session has ended. Undefined: none yet. Null:
+ * the account has logged out or was replaced, and nothing of it may be shown or sent any more. */
+export const tabAccount = signal<Me | null | undefined>(undefined);
+
+export type Identity = Pick<Me, "name" | "identity">;
+
+/** A node of an older release does not tell the identity. */
+export const isSameAccount = (one: Identity, other: Identity): boolean =>
+  one.name === other.name && (one.identity ?? other.identity) === (other.identity ?? one.identity);
+
+/** The key of the browser's latest session, for all tabs. It is empty after a logout. */
 const KEY = "dns-node-session-key";
+export const hasLoggedOut = (): boolean => localStorage.getItem(KEY) === "";
+
+/** The key that this tab sends. It always belongs to `tabAccount`, whatever other tabs do. */
+let tabKey = "";
 
 /** Settles when the last request for a new session has ended, and its key is stored. */
 let beginning: Promise<unknown> = Promise.resolve();
@@ -98,34 +114,71 @@ let beginning: Promise<unknown> = Promise.resolve();
 /** Send a request as the person who has logged in. Programs on other ports of this host get the
  * cookie too, but not the key, which is stored for this port alone. */
 export async function send(method: string, path: string, body?: unknown, more: Record<string, string> = {}): Promise<Response> {
-  const key = localStorage.getItem(KEY);
-  const account = me.peek()?.name;
+  const key = tabKey;
   const reply = await sendOnce(method, path, body, more);
   if (reply.status !== 401) return reply;
   // A new password ends the old session before the key of the new one arrives.
   await beginning;
-  const isRenewed = key !== localStorage.getItem(KEY) && (method === "GET" || account === me.peek()?.name);
-  return isRenewed ? sendOnce(method, path, body, more) : reply;
+  if (tabKey && tabKey !== localStorage.getItem(KEY)) await findMe();
+  return key && tabKey && key !== tabKey ? sendOnce(method, path, body, more) : reply;
 }
 
 async function sendOnce(method: string, path: string, body: unknown, more: Record<string, string> = {}): Promise<Response> {
   const isFile = body instanceof Blob;
-  const headers = { "X-Session-Key": localStorage.getItem(KEY) ?? "", ...(isFile ? { "Content-Type": "text/dns" } : {}), ...more };
+  const headers = { "X-Session-Key": tabKey, ...(isFile ? { "Content-Type": "text/dns" } : {}), ...more };
   try {
     const reply = await fetch(path, { method, headers, body: isFile || body === undefined ? (body as Blob | undefined) : JSON.stringify(body) });
     if (reply.headers.has("DNS-Node-Stale")) isStale.value = true;
     return reply;
   } catch {
-    throw new ApiError(0, [{ detail: "The node does not answer.", cure: "Try again in a moment." }]);
+    throw noAnswer();
   }
+}
+
+const noAnswer = () => new ApiError(0, [{ detail: "The node does not answer.", cure: "Try again in a moment." }]);
+
+/** Work as *account* from now on. If this tab has served another, load the page again instead: that
+ * clears everything that the screens keep in memory. */
+function enter(account: Me, key: string): void {
+  const former = tabAccount.peek();
+  if (former === undefined || (former && isSameAccount(former, account))) {
+    tabKey = key;
+    me.value = tabAccount.value = account;
+    return;
+  }
+  leave();
+  me.value = undefined;
+  // The caller may still have to take a used link out of the address.
+  setTimeout(() => location.reload());
+}
+
+/** Stop working as this tab's account, which discards its drafts. */
+function leave(): void {
+  if (!tabAccount.peek()) return;
+  tabKey = "";
+  tabAccount.value = null;
+  me.value = null;
+  goToStart(); // The next person has another first screen.
+}
+
+const LOGOUT_TIMEOUT_MS = 15_000;
+
+/** Log this browser out at once, by deleting the key. Then end the session in the cluster, or throw. */
+export async function endSession(): Promise<void> {
+  const key = localStorage.getItem(KEY) || tabKey;
+  localStorage.setItem(KEY, "");
+  leave();
+  const timeout = new Promise<never>((_, reject) => setTimeout(() => reject(noAnswer()), LOGOUT_TIMEOUT_MS));
+  const reply = await Promise.race([sendOnce("DELETE", "/v1/session", undefined, { "X-Session-Key": key }), timeout]);
+  if (reply.status !== 401) await read(reply);
 }
 
 /** Begin a session, and keep its key. */
 export async function begin(method: string, path: string, body: unknown): Promise<void> {
   const begun = sendOnce(method, path, body).then(async (reply) => {
     const found = await read<Me>(reply);
-    if (found.key) localStorage.setItem(KEY, found.key);
-    me.value = found;
+    localStorage.setItem(KEY, found.key ?? "");
+    enter(found, found.key ?? "");
   });
   beginning = begun.catch(() => undefined);
   await begun;
@@ -137,6 +190,10 @@ export async function ask<T>(method: string, path: string, body?: unknown, heade
 
 /** Headers of a request that creates something, and replaces nothing: that gets status 412. */
 export const ONLY_NEW = { "If-None-Match": "*" };
+
+/** Headers of a request about an account that must still have the *version* that was read; otherwise
+ * it gets status 412. A node of an older release tells no version. */
+export const ifUnchanged = ({ version }: Pick<Account, "version">) => ({ "If-Match": version ? `"${version}"` : "*" });
 
 const ASK_AGAIN_MS = 400;
 
@@ -187,13 +244,16 @@ export const get = <T>(path: string, query: Record<string, string | number | und
 /** Why a link did not let anybody in. */
 export const linkProblems = signal<Problem[]>([]);
 
+/** Find out who is logged in at this browser; another tab may have changed that. */
 export async function findMe(): Promise<void> {
-  try {
-    me.value = await get<Me>("/v1/session");
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 401) me.value = null;
-    else throw error;
-  }
+  if (hasLoggedOut()) leave();
+  const key = localStorage.getItem(KEY);
+  const reply = await sendOnce("GET", "/v1/session", undefined, { "X-Session-Key": key ?? "" });
+  const found = reply.status === 401 ? null : await read<Me>(reply);
+  if (!found) await beginning;
+  if (key !== localStorage.getItem(KEY)) return findMe();
+  if (found) enter(found, key ?? "");
+  else me.value = null;
 }
 
 const PARTS = ["on", "names", "types", "from", "until", "through"];

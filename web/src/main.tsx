@@ -1,18 +1,19 @@
 import { computed, effect } from "@preact/signals";
 import { render } from "preact";
-import { ApiError, ask, begin, findMe, linkProblems, may, me, readsAll } from "./api";
+import { ApiError, begin, findMe, linkProblems, may, me, readsAll, tabAccount } from "./api";
 import { follow, stop } from "./live";
 import { Problems, problemsOf } from "./parts/loading";
-import { hadSession, Login } from "./parts/login";
+import { isLoggingOut, Login, logOut } from "./parts/login";
 import { GuideLink, Health, Navigation, SkipLink } from "./parts/navigation";
-import { isOfferingPassword, Notices } from "./parts/notices";
+import { Notices, offerPassword } from "./parts/notices";
 import { OpenQuestion, isConfirmed } from "./parts/question";
 import { accountOf, ResetPassword } from "./parts/reset_password";
 import { Search, isSearching } from "./parts/search";
+import { hasUnpublished } from "./drafts";
 import { Tray } from "./drafts/tray";
 import { knownPools } from "./pools";
 import { returnFromProvider } from "./provider";
-import { link, route } from "./route";
+import { goToStart, link, route } from "./route";
 import { Access } from "./screens/access";
 import { Activity } from "./screens/activity";
 import { Blocking } from "./screens/blocking";
@@ -71,6 +72,7 @@ function isUseful(name: Name): boolean {
 const maySearch = () => may("read") || may("resolver");
 
 function App() {
+  if (isLoggingOut.value) return <main class="login"><p role="status">{t.login.loggingOut}</p></main>;
   // What index.html shows already.
   if (me.value === undefined) return <header class="bar"><a href="#/" class="brand">dns-node</a></header>;
   if (route.value[0] === "reset" && route.value[1]) return <ResetPassword key={route.value[1]} code={route.value[1]} />;
@@ -106,17 +108,7 @@ function App() {
           <a href={link("access", "mine")} onClick={() => document.getElementById("me")?.hidePopover()}>
             {t.access.mine}
           </a>
-          <button
-            onClick={async () => {
-              await ask("DELETE", "/v1/session").catch(() => undefined);
-              stop();
-              me.value = null;
-              hadSession.value = isOfferingPassword.value = false;
-              location.hash = ""; // The next person has another first screen.
-            }}
-          >
-            {t.login.logOut}
-          </button>
+          <button onClick={logOut}>{t.login.logOut}</button>
         </div>
       </header>
       <Notices />
@@ -147,15 +139,15 @@ render(<App />, document.body);
 async function followLink(): Promise<boolean> {
   const [name, code] = route.value;
   if (name !== "login" || !code) return false;
-  history.replaceState(null, "", "/");
-  route.value = [];
+  goToStart();
   await findMe().catch(() => (me.value ??= null));
   // A link from somebody else must not decide silently in whose name you work.
   const account = accountOf(code);
-  const question = { title: t.login.title, lines: [t.login.follow(account, me.value?.display_name)], yes: t.login.as(account), isHarmless: true };
+  const loss = hasUnpublished.value && tabAccount.value?.display_name !== account ? [t.login.discardsOthers] : [];
+  const question = { title: t.login.title, lines: [t.login.follow(account, me.value?.display_name), ...loss], yes: t.login.as(account), isHarmless: true };
   if (me.value?.display_name !== account && !(await isConfirmed(question))) return true;
   await begin("POST", "/v1/session/link", { link: encodeURIComponent(code) }).then(
-    () => (isOfferingPassword.value = true),
+    offerPassword,
     (error) => (linkProblems.value = problemsOf(error)),
   );
   return true;
@@ -175,11 +167,16 @@ async function start(): Promise<void> {
   if (me.value) void follow();
 }
 
-// Another tab has logged in or out.
-addEventListener("storage", () => {
+/** Follow another tab that has logged in or out. */
+function checkSession(): void {
   const wasLoggedOut = !me.value;
   void findMe().then(() => void (wasLoggedOut && follow()), () => undefined);
-});
+}
+
+tabAccount.subscribe((account) => account === null && stop());
+addEventListener("storage", checkSession);
+// A page in the browser's back/forward cache has missed these events.
+addEventListener("pageshow", (event) => event.persisted && checkSession());
 addEventListener("hashchange", () => {
   linkProblems.value = [];
   void followLink().then((isNew) => void (isNew && follow()));

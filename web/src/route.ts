@@ -33,6 +33,13 @@ export function queriesLink(filters: Record<string, string | undefined>): string
 /** Return the address of the settings, filtered for one *name*. */
 export const settingLink = (name: string): string => link("settings") + (name && `?${new URLSearchParams({ name })}`);
 
+/** Go to the first screen, and take the current address out of the browser's history. */
+export function goToStart(): void {
+  history.replaceState(null, "", "/");
+  route.value = [];
+  parameters.value = {};
+}
+
 export function open(...parts: string[]): void {
   location.hash = link(...parts);
 }

@@ -60,6 +60,9 @@ export const t = {
     with: (label: string) => `Log in with ${label}`, local: "Or with an account of this cluster:",
     refused: (why: string) => `The identity provider did not log you in: ${why}`,
     account: "YOUR-ACCOUNT", logOut: "Log out", as: (name: string) => `Log in as ${name}`,
+    logOutSure: "Log out without publishing?", discardAndLogOut: "Discard and log out", loggingOut: "Logging out…",
+    discards: "This discards the unpublished changes in this tab.", discardsOthers: "If they were made with another account, the unpublished changes in this tab are discarded.",
+    notEnded: "This browser is logged out, but the cluster has not confirmed the logout. A stolen copy of the session could work for up to 12 hours, unless you change your password.",
     follow: (then: string, now?: string) =>
       now ? `You are logged in as ${now}. Log in as ${then} instead?` : `You are about to log in as ${then}.`,
   },
@@ -265,7 +268,7 @@ export const t = {
     certbotHelp: "Copy the key now: it is shown only once. For certbot, save these lines as /etc/letsencrypt/rfc2136.ini, readable only by root. Check that certbot can reach this address and port.",
     password: "Password", newPassword: "New password", current: "Current password", mine: "My account", hasPassword: "password", hasToken: "token", hasTotp: "one-time password", hasTsig: "TSIG key",
     deleteSure: (name: string) => `Delete the account ${name}?`, deleteMeans: "Its token, its TSIG key and its logins end at once.",
-    editExisting: (name: string) => `Edit ${name}`,
+    editExisting: (name: string) => `Edit ${name}`, loadAgain: "Load the account again", savesRules: "Each of these buttons saves the new rights.",
     newTokenSure: (name: string) => `Give ${name} a new token?`, newTokenMeans: "The present token stops working at once.",
     newKeySure: (name: string) => `Give ${name} a new TSIG key?`, newKeyMeans: "The present key stops working at once.",
     zone: "Zone", changed: "Changed.", hasProvider: "identity provider", noGroup: "in no group with rights",

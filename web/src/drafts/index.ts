@@ -29,6 +29,7 @@ export {
   edit,
   end,
   forgetPublished,
+  hasUnpublished,
   inputAt,
   inputs,
   justPublished,

@@ -1,5 +1,7 @@
-// Holds the state of the drafts for this browser tab, and keeps it across reloads and logins.
-import { computed, signal } from "@preact/signals";
+// Holds the state of the drafts for this browser tab, and keeps it across reloads and ended
+// sessions. The drafts belong to one account: a logout or another account's login discards them.
+import { computed, effect, signal } from "@preact/signals";
+import { hasLoggedOut, type Identity, isSameAccount, me, tabAccount } from "../api";
 import { type Content, contentOf, EMPTY, isSame, keyOf, type Place } from "./content";
 import {
   type Draft,
@@ -23,10 +25,18 @@ type OldChange = Place &
     comment?: { before: string; after: string };
   };
 
+/** The account that has written the drafts. Earlier releases did not store it. */
+const author = signal<Identity | undefined>(undefined);
+
 function restore(): State {
   try {
+    if (hasLoggedOut()) return INITIAL;
     const stored = sessionStorage.getItem(STORAGE_KEY);
-    if (stored) return step(JSON.parse(stored), { is: "reloaded" });
+    if (stored) {
+      const { account, ...rest } = JSON.parse(stored);
+      author.value = account;
+      return step(rest, { is: "reloaded" });
+    }
     const old: OldChange[] = Object.values(JSON.parse(sessionStorage[OLD_STORAGE_KEY] ?? "{}"));
     return step(INITIAL, { is: "edited", edits: old.map(convertOldChange) });
   } catch {
@@ -44,6 +54,21 @@ function convertOldChange({ zone, view, name, type, before, after, comment }: Ol
 
 export const state = signal(restore());
 
+me.subscribe((account) => {
+  if (account === undefined) return;
+  const known = author.peek();
+  // Drafts without an author are kept only for a session that was open already, and so has no key.
+  const mayStay = known ? !account || isSameAccount(known, account) : account && !account.key;
+  if (!mayStay) state.value = INITIAL;
+  if (account) author.value = { name: account.name, identity: account.identity };
+});
+
+tabAccount.subscribe((account) => {
+  if (account !== null) return;
+  state.value = INITIAL;
+  author.value = undefined;
+});
+
 /** False if the browser has no room for the state, so that a reload would lose some of it. */
 export const isSaved = signal(true);
 
@@ -52,7 +77,7 @@ function trySave(value: State): boolean {
   try {
     sessionStorage.setItem(
       STORAGE_KEY,
-      JSON.stringify({ ...value, inputs: Object.fromEntries(storable) }),
+      JSON.stringify({ ...value, inputs: Object.fromEntries(storable), account: author.value }),
     );
     sessionStorage.removeItem(OLD_STORAGE_KEY);
     return true;
@@ -61,14 +86,16 @@ function trySave(value: State): boolean {
   }
 }
 
-state.subscribe((value) => {
+effect(() => {
+  const { value } = state;
   isSaved.value = trySave(value);
   // The text of a large zone may not fit. In any case, an outdated state must not come back.
   if (!isSaved.peek() && !trySave({ ...value, inputs: {} })) trySave(INITIAL);
 });
 
 export function dispatch(event: Event): void {
-  state.value = step(state.peek(), event);
+  // A late reply must not bring discarded drafts back.
+  if (tabAccount.peek() !== null) state.value = step(state.peek(), event);
 }
 
 /** The drafts that change something. */

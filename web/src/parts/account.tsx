@@ -1,6 +1,6 @@
 // Makes an account or changes one; its token or login link is shown once.
 import { useState } from "preact/hooks";
-import { ApiError, ask, get, me, ONLY_NEW, readsAll, type Account, type Status } from "../api";
+import { ApiError, ask, get, ifUnchanged, me, ONLY_NEW, readsAll, type Account, type Status } from "../api";
 import { certbotCredentials } from "../dns_address";
 import { t } from "../texts";
 import { Dialog } from "./dialog";
@@ -35,6 +35,8 @@ const SHORTEST_S = "600";
 
 type Secret = { title: string; help: string; text: string };
 
+type Saved = Pick<Account, "version"> & { warnings: string[] };
+
 type Props = { of?: Account; onClose: () => void; onEdit: (account: Account) => void };
 
 export function AccountDialog({ of: account, onClose, onEdit }: Props) {
@@ -43,8 +45,8 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
   const [rules, setRules] = useState(account?.rules.join("\n") ?? "");
   const [typed, setTyped] = useState(account?.display_name ?? "");
   const name = typed.trim().toLowerCase();
-  // Somebody else's account of this name must not be replaced; the one that was made here may be.
-  const [own, setOwn] = useState(account?.display_name);
+  // Somebody else's account of this name must not be replaced; the one that was loaded or saved here may be.
+  const [own, setOwn] = useState(account && { name, version: account.version });
   const [existing, setExisting] = useState<Account>();
   const [zone, setZone] = useState(firstZone);
   const [secret, setSecret] = useState<Secret>();
@@ -54,16 +56,23 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
   const isMine = account?.name === me.value?.name;
   const { problems, isBusy, run } = useAction();
   const wanted = RULES[role] || rules;
+  const hasZone = role !== roles.custom && wanted.includes("ZONE");
+  const shownRules = (hasZone ? wanted.replace("ZONE", () => zone.trim()) : wanted).split("\n").filter(Boolean);
+  const isEdited = shownRules.join("\n") !== account?.rules.join("\n");
   const path = `/v1/accounts/${encodeURIComponent(name)}`;
 
-  const put = async <T,>(more: object): Promise<T> => {
-    const body = { rules: wanted.replaceAll("ZONE", zone.trim()).split("\n").filter(Boolean), ...more };
+  /** Save the rules that the dialog shows. */
+  const put = async <T,>(more: object): Promise<T & Saved> => {
+    const made = await ask<T & Saved>("PUT", path, { rules: shownRules, ...more }, own?.name === name ? ifUnchanged(own) : ONLY_NEW);
+    setOwn({ name, version: made.version });
+    setWarnings(made.warnings);
+    return made;
+  };
+  /** Run *action*. If somebody else's account or change is in the way, offer to open that. */
+  const attempt = async (action: () => Promise<void>) => {
     setExisting(undefined);
     try {
-      const made = await ask<T & { warnings: string[] }>("PUT", path, body, own === name ? {} : ONLY_NEW);
-      setOwn(name);
-      setWarnings(made.warnings);
-      return made;
+      await action();
     } catch (error) {
       if (error instanceof ApiError && error.status === 412) {
         const { accounts } = await get<{ accounts: Account[] }>("/v1/accounts");
@@ -92,7 +101,8 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
     setSecret({ title: t.access.tsig, help: t.access.tsigHelp, text: `key "${key}" { algorithm ${algorithm}; secret "${text}"; };` });
   };
   const linkTo = async (screen: string, query: string) => {
-    const { link } = await ask<{ link: string }>("POST", `${path}/login-link${query}`);
+    const saved = account && !isEdited && own?.version === account.version ? account : await put({ token: false });
+    const { link } = await ask<{ link: string }>("POST", `${path}/login-link${query}`, undefined, ifUnchanged(saved));
     return `${location.origin}/#/${screen}/${link}`;
   };
   const lasts = t.access.lifetimes[lifetime] ?? "";
@@ -105,18 +115,16 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
     const text = await linkTo("reset", `?valid_s=${lifetime}&reset_password=true&reset_totp=${resetsTotp}`);
     setSecret({ title: t.access.reset, help: t.access.resetHelp(name, lasts), text });
   };
+  const finish = async () => {
+    // Saving the rules of another nameserver must not replace its key.
+    if (role === roles.server && !(account?.has_tsig && firstRole === role)) return share();
+    await save(!account);
+    if (account) onClose();
+  };
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    const isForPerson = event.submitter?.id === "person";
-    const isWithKey = event.submitter?.id === "with-key";
-    void run(async () => {
-      if (isWithKey) return share();
-      // Saving the rules of another nameserver must not replace its key.
-      if (role === roles.server && !(account?.has_tsig && firstRole === role)) return share();
-      await save(!account && !isForPerson);
-      if (isForPerson) await invite();
-      else if (account) onClose();
-    });
+    const chosen = { person: invite, reset, token: renew, "with-key": share }[event.submitter?.id ?? ""];
+    void run(() => attempt(chosen ?? finish));
   };
 
   if (secret) return <SecretDialog {...secret} warnings={warnings} onClose={onClose} />;
@@ -137,7 +145,7 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
             ))}
           </select>
         </label>
-        {wanted.includes("ZONE") && (
+        {hasZone && (
           <label>
             {t.access.zone}
             <input value={zone} placeholder="example.com" required onInput={(event) => setZone(event.currentTarget.value)} />
@@ -149,7 +157,7 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
             <textarea rows={4} required value={rules} placeholder="allow read" onInput={(event) => setRules(event.currentTarget.value)} />
           </label>
         )}
-        {!isMine && role !== roles.server && (
+        {!isMine && (account || role !== roles.server) && (
           <label>
             {t.access.lifetime}
             <select value={lifetime} onChange={(event) => setLifetime(event.currentTarget.value)}>
@@ -166,10 +174,11 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
           </label>
         )}
         {!account && role === roles.certificates && <small>{t.access.whichSecret}</small>}
+        {account && isEdited && <small>{t.access.savesRules}</small>}
         <Problems of={problems} />
         {existing && (
           <button type="button" onClick={() => onEdit(existing)}>
-            {t.access.editExisting(name)}
+            {account ? t.access.loadAgain : t.access.editExisting(name)}
           </button>
         )}
         {account ? (
@@ -177,16 +186,16 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
             <button class="main" disabled={isBusy}>
               {t.save}
             </button>
-            <button type="button" disabled={isBusy} onClick={() => run(invite)}>
+            <button id="person" disabled={isBusy}>
               {t.access.link}
             </button>
             {!isMine && (account.has_password || account.has_totp) && (
-              <button type="button" disabled={isBusy} onClick={() => run(reset)}>{t.access.reset}</button>
+              <button id="reset" disabled={isBusy}>{t.access.reset}</button>
             )}
-            <button type="button" disabled={isBusy} onClick={() => run(renew)}>
+            <button id="token" disabled={isBusy}>
               {t.access.newToken}
             </button>
-            {(account.has_tsig || WITH_KEYS.includes(role)) && <button type="button" disabled={isBusy} onClick={() => run(share)}>{t.access.newKey}</button>}
+            {(account.has_tsig || WITH_KEYS.includes(role)) && <button id="with-key" disabled={isBusy}>{t.access.newKey}</button>}
           </div>
         ) : (
           <div class="tools">

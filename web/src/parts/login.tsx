@@ -1,18 +1,27 @@
-import { effect, signal } from "@preact/signals";
+import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
-import { begin, get, linkProblems, me, type Problem } from "../api";
+import { begin, endSession, get, linkProblems, tabAccount, type Problem } from "../api";
+import { hasUnpublished } from "../drafts";
 import { follow } from "../live";
 import { PROVIDER, visitProvider } from "../provider";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { Problems, problemsOf, useLoad } from "./loading";
 import { GuideLink } from "./navigation";
+import { isConfirmed } from "./question";
 
-/** Whether somebody was logged in on this page, and has not logged out. */
-export const hadSession = signal(false);
-effect(() => {
-  if (me.value) hadSession.value = true;
-});
+/** Whether the node's reply to a logout is still awaited. */
+export const isLoggingOut = signal(false);
+
+/** Log out, and say so on the login form if the cluster has not confirmed it. */
+export async function logOut(): Promise<void> {
+  const question = { title: t.login.logOutSure, lines: [t.login.discards], yes: t.login.discardAndLogOut };
+  if (hasUnpublished.value && !(await isConfirmed(question))) return;
+  isLoggingOut.value = true;
+  linkProblems.value = [];
+  await endSession().catch(() => (linkProblems.value = [{ detail: t.login.notEnded }]));
+  isLoggingOut.value = false;
+}
 
 /** Asks who is there. Pending changes stay where they are. */
 export function Login() {
@@ -35,7 +44,7 @@ export function Login() {
     <main class="login">
       <form onSubmit={submit}>
         <h1>dns-node</h1>
-        {hadSession.value && !linkProblems.value.length && <p role="status">{texts.notices.sessionEnded}</p>}
+        {tabAccount.value && !linkProblems.value.length && <p role="status">{texts.notices.sessionEnded}</p>}
         <Problems of={linkProblems.value.length ? linkProblems.value : problems} />
         {label && (
           <>

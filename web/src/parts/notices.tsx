@@ -11,11 +11,19 @@ import { Problems, useAction } from "./loading";
 
 const CHECK_AGAIN_MS = 3000;
 const PASSWORD_LENGTH_MIN = 10;
+const OFFER_KEY = "dns-node-offer-password";
 
 const words = texts.notices;
 
 /** Whether the session began with a one-time link, and the user has not put off setting a password. */
-export const isOfferingPassword = signal(false);
+const isOfferingPassword = signal(sessionStorage.getItem(OFFER_KEY) !== null);
+sessionStorage.removeItem(OFFER_KEY);
+
+/** Offer to set a password: now, or after the reload that follows a change of accounts. */
+export function offerPassword(): void {
+  if (me.value) isOfferingPassword.value = true;
+  else sessionStorage.setItem(OFFER_KEY, "");
+}
 
 export function Notices() {
   return (

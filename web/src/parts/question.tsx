@@ -1,5 +1,6 @@
 // Asks before something with a large effect is done, and says what goes.
 import { signal } from "@preact/signals";
+import { me } from "../api";
 import { t } from "../texts";
 import { readable } from "../wording";
 import { Dialog } from "./dialog";
@@ -8,6 +9,9 @@ import { RecordLines } from "./record_lines";
 export type Question = { title: string; lines: string[]; yes: string; isHarmless?: boolean };
 
 const asked = signal<(Question & { answer: (isMeant: boolean) => void }) | null>(null);
+
+// A question must not stay on the login form, where the next person could read and answer it.
+me.subscribe((account) => account || asked.peek()?.answer(false));
 
 /** Return whether the user confirms it; anything but a click at *yes* means no. */
 export function isConfirmed(question: Question): Promise<boolean> {

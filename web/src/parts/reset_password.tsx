@@ -1,7 +1,7 @@
 // The form to which a reset link leads. The link is used up only when the password is saved.
 import { begin } from "../api";
 import { follow } from "../live";
-import { route } from "../route";
+import { goToStart } from "../route";
 import { t } from "../texts";
 import { Problems, useAction } from "./loading";
 
@@ -15,8 +15,7 @@ export function ResetPassword({ code }: { code: string }) {
     const given = Object.fromEntries(new FormData(event.target as HTMLFormElement));
     void run(async () => {
       await begin("POST", "/v1/session/link", { ...given, link: encodeURIComponent(code) });
-      history.replaceState(null, "", "/");
-      route.value = [];
+      goToStart();
       void follow();
     });
   };

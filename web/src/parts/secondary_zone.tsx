@@ -1,7 +1,7 @@
 // Sets up a secondary zone, and shows how its first transfer went.
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { type Account, ApiError, ask, get, may, ONLY_NEW, type Problem } from "../api";
+import { type Account, ApiError, ask, get, ifUnchanged, may, ONLY_NEW, type Problem } from "../api";
 import type { components } from "../openapi";
 import { link } from "../route";
 import { changeList } from "../settings";
@@ -32,22 +32,20 @@ export async function listKeys(): Promise<string[]> {
   return accounts.filter((account) => account.has_tsig).map((account) => account.name);
 }
 
-/** Store the key in *fields* as an account that may notify *zone*; return its name. */
-async function storeKey(
-  fields: FormData,
-  zone: string,
-  isOwn: (name: string) => boolean,
-): Promise<string> {
+type StoredKey = Pick<Account, "name" | "version">;
+
+/** Store the key in *fields* as an account that may notify *zone*. It may replace only *own*. */
+async function storeKey(fields: FormData, zone: string, own?: StoredKey): Promise<StoredKey> {
   const name = String(fields.get("keyName")).trim().toLowerCase().replace(/\.$/, "");
   const tsig = `${fields.get("algorithm")}:${String(fields.get("secret")).trim()}`;
   const account = { rules: [`allow notify on ${zone}`], token: false, tsig };
-  await ask(
+  const { version } = await ask<StoredKey>(
     "PUT",
     `/v1/accounts/${encodeURIComponent(name)}`,
     account,
-    isOwn(name) ? {} : ONLY_NEW,
+    name === own?.name ? ifUnchanged(own) : ONLY_NEW,
   );
-  return name;
+  return { name, version };
 }
 
 type Props = {
@@ -61,7 +59,7 @@ export function SecondaryZoneForm({ children, readName }: Props) {
   const [key, setKey] = useState("");
   // What this form has made: a second attempt replaces it.
   const [made, setMade] = useState<Entry>();
-  const [madeKey, setMadeKey] = useState<string>();
+  const [madeKey, setMadeKey] = useState<StoredKey>();
   const [nameWarnings, setNameWarnings] = useState<string[]>([]);
   const [serial, setSerial] = useState<number>();
   const { problems, isBusy, run } = useAction();
@@ -72,9 +70,9 @@ export function SecondaryZoneForm({ children, readName }: Props) {
     void run(async () => {
       const { zone, warnings } = await readName(made?.zone);
       setNameWarnings(warnings);
-      const keyName =
-        key === NEW_KEY ? await storeKey(fields, zone, (name) => name === madeKey) : key.trim();
-      if (key === NEW_KEY) setMadeKey(keyName);
+      const stored = key === NEW_KEY ? await storeKey(fields, zone, madeKey) : undefined;
+      if (stored) setMadeKey(stored);
+      const keyName = stored?.name ?? key.trim();
       const primaries = String(fields.get("primaries"))
         .split(/[\s,;]+/)
         .filter(Boolean);

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
-import { ask, begin, findMe, get, may, me, readsAll, type Account, type Problem } from "../api";
+import { ask, begin, findMe, get, ifUnchanged, may, me, readsAll, type Account, type Problem } from "../api";
+import { changes } from "../live";
 import { AccountDialog } from "../parts/account";
 import { Kerberos } from "../parts/kerberos";
 import { Contents, Problems, problemsOf, useAction, useLoad } from "../parts/loading";
@@ -23,15 +24,15 @@ export function Access() {
 }
 
 function Accounts() {
-  const found = useLoad(() => get<{ accounts: Account[] }>("/v1/accounts"), []);
+  const lastChange = changes.value.find(({ text }) => text.some((line) => line.startsWith("account ")));
+  const found = useLoad(() => get<{ accounts: Account[] }>("/v1/accounts"), [lastChange, me.value]);
   const [opened, setOpened] = useState<Account | "new">();
   const { problems, run } = useAction();
-  const remove = ({ name, display_name, has_provider }: Account) =>
+  const remove = ({ name, display_name, has_provider, version }: Account) =>
     run(async () => {
       const own = name === me.value?.name ? [t.access.deleteOwn] : [];
       if (!(await isConfirmed({ title: t.access.deleteSure(display_name || name), lines: [...own, has_provider ? t.access.deletePerson : t.access.deleteMeans], yes: t.remove }))) return;
-      await ask("DELETE", `/v1/accounts/${encodeURIComponent(name)}`);
-      found.reload();
+      await ask("DELETE", `/v1/accounts/${encodeURIComponent(name)}`, undefined, ifUnchanged({ version })).finally(found.reload);
     });
   const close = () => {
     setOpened(undefined);
@@ -85,7 +86,7 @@ function Accounts() {
       </Contents>
       <Kerberos onAccount={found.reload} />
       {opened && (
-        <AccountDialog key={opened === "new" ? "" : opened.name} {...(opened === "new" ? {} : { of: opened })} onClose={close} onEdit={setOpened} />
+        <AccountDialog key={opened === "new" ? "" : `${opened.name} ${opened.version}`} {...(opened === "new" ? {} : { of: opened })} onClose={close} onEdit={setOpened} />
       )}
     </>
   );

@@ -51,7 +51,7 @@ export const texts = {
   notSaved: "These changes are too large for the browser to keep. Don’t reload before publishing.",
   loggedOut:
     "Your session has ended. Your unpublished changes are kept in this tab: " +
-    "log in again to publish them.",
+    "log in with the same account to publish them.",
   publishAgain: "Your session had ended. Click Publish again.",
 
   conflict: "Somebody else has changed these records since you opened them. Choose what to keep.",
