@@ -72,7 +72,7 @@ function isUseful(name: Name): boolean {
 const maySearch = () => may("read") || may("resolver");
 
 function App() {
-  if (isLoggingOut.value) return <main class="login"><p role="status">{t.login.loggingOut}</p></main>;
+  if (isLoggingOut.value) return <main class="login"><h1>{t.login.loggingOut}</h1></main>;
   // What index.html shows already.
   if (me.value === undefined) return <header class="bar"><a href="#/" class="brand">dns-node</a></header>;
   if (route.value[0] === "reset" && route.value[1]) return <ResetPassword key={route.value[1]} code={route.value[1]} />;

@@ -61,7 +61,7 @@ export const t = {
     refused: (why: string) => `The identity provider did not log you in: ${why}`,
     account: "YOUR-ACCOUNT", logOut: "Log out", as: (name: string) => `Log in as ${name}`,
     logOutSure: "Log out without publishing?", discardAndLogOut: "Discard and log out", loggingOut: "Logging out…",
-    discards: "This discards the unpublished changes in this tab.", discardsOthers: "If they were made with another account, the unpublished changes in this tab are discarded.",
+    discards: "This discards the unpublished changes in this tab.", discardsOthers: "This discards any unpublished changes that another account has made in this tab.",
     notEnded: "This browser is logged out, but the cluster has not confirmed the logout. A stolen copy of the session could work for up to 12 hours, unless you change your password.",
     follow: (then: string, now?: string) =>
       now ? `You are logged in as ${now}. Log in as ${then} instead?` : `You are about to log in as ${then}.`,
