@@ -155,11 +155,18 @@ class UpgradeCluster(Cluster):
                 assert answer.status == REFUSED and "NOT YET" in answer.out, answer
 
     def http(
-        self, n: int, method: str, target: str, body: Any = None, *, token: str
+        self,
+        n: int,
+        method: str,
+        target: str,
+        body: Any = None,
+        *,
+        token: str,
+        headers: dict[str, str] | None = None,
     ) -> tuple[int, Any]:
         """Send node *n* a request with *body* as JSON. Return the status, and the JSON or text."""
         with closing(connect(self.http_ports[n], timeout_s=60)) as connection:
-            headers = {"Authorization": f"Bearer {token}"}
+            headers = {"Authorization": f"Bearer {token}", **(headers or {})}
             connection.request(method, target, None if body is None else json.dumps(body), headers)
             reply = connection.getresponse()
             text, kind = reply.read().decode(), reply.headers.get("Content-Type", "")
