@@ -97,7 +97,6 @@ def test_after_a_session_has_ended_only_its_account_gets_the_drafts(
     person: Person, api: Ask, is_reloaded: bool
 ) -> None:
     page = person.page
-    page.on("dialog", accept := lambda dialog: dialog.accept())
     create(api, "carl")
     log_in(person, "carl")
     write_draft(person)
@@ -110,7 +109,6 @@ def test_after_a_session_has_ended_only_its_account_gets_the_drafts(
             page.reload()
         log_in(person, "carl")
         assert has_draft(page) == is_same
-    page.remove_listener("dialog", accept)
 
 
 def test_a_tab_never_acts_as_the_account_of_another_tab(person: Person, api: Ask) -> None:
@@ -138,7 +136,6 @@ def test_a_login_at_the_provider_gets_no_drafts_of_another(person: Person, api: 
         route.fulfill(response=route.fetch(url=url, method="POST", post_data={"link": code}))
 
     page.route("**/v1/session/openid", admit)
-    page.once("dialog", lambda dialog: dialog.accept())
     page.goto(f"{person.base}/openid?state=1&code=2")
     wait_account(page, "emil")
     assert not has_draft(page)
