@@ -181,6 +181,7 @@ data:
     TIMEOUT_S = 600
     YEARS = 30
     SETTINGS_NOTE, CLUSTER_NOTE = "dns-node/settings", "dns-node/cluster"
+    RECURSION = "access.recursion"
     AUTOMATION = "dns-node-automation"
     LOGIN_AT = (6, 14, 60, 300)
     """After so many rejections of the token, a second apart, the password is tried."""
@@ -302,10 +303,24 @@ data:
         node.headers["X-Session-Key"] = me["key"]
     
     
+    def remaining_clients(node: Server, withdrawn: Any) -> list[str] | None:
+        """Return the value of `access.recursion` without the *withdrawn* networks that a Job has set.
+        Networks that people have added stay, and so does a list that they have narrowed."""
+        found = node.ask("GET", "/v1/settings")["settings"]
+        (setting,) = (each for each in found if each["name"] == RECURSION)
+        present, default = setting["value"], setting["default"]
+        if not isinstance(withdrawn, list) or present == withdrawn:
+            return None
+        others = set(withdrawn) - set(default)
+        return [each for each in present if each not in others] if others <= set(present) else present
+    
+    
     def change_settings(node: Server, wanted: dict[str, Any], before: dict[str, Any]) -> None:
         """Set what is *wanted* and was not so *before*; what is no longer wanted gets its default."""
         gone = dict.fromkeys(before.keys() - wanted.keys())
         changed = {name: value for name, value in wanted.items() if before.get(name) != value}
+        if RECURSION in gone:
+            changed[RECURSION] = remaining_clients(node, before[RECURSION])
         if changes := [
             {"do": "set-setting", "name": name, "value": value}
             for name, value in sorted({**gone, **changed}.items())
@@ -756,7 +771,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-24461752
+  name: dns-node-setup-ba138a80
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node
@@ -793,7 +808,7 @@ spec:
           command: [/opt/dns-node/bin/python, -u, /setup/cluster_secrets.py]
           env:
             - {name: NAME, value: dns-node}
-            - {name: SETTINGS, value: '{"access.recursion":["127.0.0.0/8","::1","10.0.0.0/8","100.64.0.0/10","172.16.0.0/12","192.168.0.0/16","fc00::/7"]}'}
+            - {name: SETTINGS, value: '{}'}
           volumeMounts:
             - {name: setup, mountPath: /setup}
       volumes:

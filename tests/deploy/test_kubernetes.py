@@ -5,13 +5,14 @@ import json
 import re
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from ruamel.yaml import YAML
 
 from dns_node.config.environment import read_environment
 from dns_node.config.load import parse_settings
-from tests.deploy.pods import read_manifests, read_pods
+from tests.deploy.pods import load_script, read_manifests, read_pods
 from tests.needs import need
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -109,6 +110,54 @@ def test_the_job_gets_settings_as_they_are_written():
     (text,) = (each["value"] for each in pod["containers"][0]["env"] if each["name"] == "SETTINGS")
     assert "$" not in text
     assert json.loads(text)["text"] == "it's $(NAME)"
+
+
+FORMER_DEFAULT = [
+    "127.0.0.0/8", "::1", "10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16",
+    "fc00::/7",
+]  # fmt: skip
+
+
+def clients_of(job):
+    """Return the value of access.recursion that *job* sets, or None."""
+    variables = job["spec"]["template"]["spec"]["containers"][0]["env"]
+    (text,) = (each["value"] for each in variables if each["name"] == "SETTINGS")
+    return json.loads(text).get("access.recursion")
+
+
+@pytest.mark.parametrize("kind", ["LoadBalancer", "NodePort", "ClusterIP"])
+def test_only_a_service_inside_kubernetes_resolves_for_private_addresses(kind):
+    def clients(*networks):
+        values = [rf"settings.access\.recursion={{{','.join(networks)}}}"] if networks else []
+        return clients_of(render(f"service.type={kind}", *values)["Job"])
+
+    expected = FORMER_DEFAULT if kind == "ClusterIP" else None
+    assert clients() == clients(*FORMER_DEFAULT) == expected
+    assert clients("192.168.1.0/24") == ["192.168.1.0/24"]
+
+
+@pytest.mark.parametrize("path", FILES, ids=lambda path: path.name)
+def test_plain_manifests_resolve_for_nobody(path):
+    (job,) = (each for (kind, _), each in read_manifests(path).items() if kind == "Job")
+    assert clients_of(job) is None
+
+
+@pytest.mark.parametrize(("present", "left"), [
+    (FORMER_DEFAULT, None),
+    ([*FORMER_DEFAULT, "192.0.2.0/24"], ["127.0.0.0/8", "::1", "192.0.2.0/24"]),
+    (["192.168.0.0/16"], ["192.168.0.0/16"]),
+])  # fmt: skip
+def test_the_job_withdraws_its_networks_and_keeps_those_of_people(present, left):
+    setting = {"name": "access.recursion", "value": present, "default": FORMER_DEFAULT[:2]}
+
+    def ask(method, _path, body=None):
+        if method == "POST":
+            (setting["value"],) = (each["value"] for each in body["changes"])
+        return {"settings": [setting]}
+
+    before = {"access.recursion": FORMER_DEFAULT}
+    load_script().change_settings(SimpleNamespace(ask=ask), {}, before)
+    assert setting["value"] == left
 
 
 def test_the_network_policy_never_locks_out_the_job():

@@ -14,7 +14,7 @@ from ruamel.yaml import YAML
 from dns_node.cluster.members.edge_names import make_edge_name
 from dns_node.config.environment import read_environment
 from dns_node.config.load import parse_settings
-from tests.deploy.test_kubernetes import check
+from tests.deploy.test_kubernetes import FORMER_DEFAULT, check, clients_of
 
 OPERATOR = Path(__file__).resolve().parents[2] / "deploy" / "operator"
 sys.path.insert(0, str(OPERATOR))
@@ -99,6 +99,14 @@ def test_a_service_inside_the_cluster_has_no_policy_for_others():
 
     assert "externalTrafficPolicy" not in find_service("ClusterIP")
     assert find_service("NodePort")["externalTrafficPolicy"] == "Local"
+
+
+@pytest.mark.parametrize("kind", [None, "LoadBalancer", "NodePort", "ClusterIP"])
+def test_only_a_service_inside_the_cluster_resolves_for_private_addresses(kind):
+    meta, spec = {"name": "a", "namespace": "b"}, {"workers": {"serviceType": kind}}
+    objects = cluster.compose({"metadata": meta, "spec": spec}, TEMPLATE)
+    (job,) = (each for key, each in objects.items() if key[0] == "Job")
+    assert clients_of(job) == (FORMER_DEFAULT if kind == "ClusterIP" else None)
 
 
 def test_what_the_pods_decide_themselves_is_no_setting_in_force():

@@ -54,9 +54,11 @@ service:
 
 # Settings of the whole cluster; docs/reference/configuration.md lists them.  A value is set when it is new or
 # has changed here, so what is changed on the web page stays.  A refused value fails the upgrade.
-settings:
-  access.recursion:
-    [127.0.0.0/8, "::1", 10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7"]
+#
+# Names outside your zones are resolved only for the clients in access.recursion, such as [192.168.1.0/24].
+# If the Service is a ClusterIP, the default is all private addresses.  Otherwise it is nobody, because
+# load balancers and Kubernetes nodes can give their own addresses to clients from the Internet.
+settings: {}
 
 # More keys for the configuration file of the voters, such as recursion.shared_cache.
 configuration: {}

@@ -18,6 +18,12 @@ NAME, NAMESPACE = "cluster-name", "cluster-namespace"
 
 Objects = dict[tuple[str, str], dict[str, Any]]
 
+CLUSTER_CLIENTS = (
+    "127.0.0.0/8", "::1", "10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16",
+    "fc00::/7",
+)  # fmt: skip
+"""As in the chart, these may use the resolver while nothing outside Kubernetes reaches it."""
+
 KINDS = {"redis": "single", "redis-sentinel": "sentinel", "redis-cluster": "cluster"}
 
 INSTEAD = {
@@ -115,6 +121,7 @@ def compose(
     service["type"] = find(spec, "workers.serviceType") or service["type"]
     if service["type"] == "ClusterIP":
         del service["externalTrafficPolicy"]  # it is only valid for Services that others reach
+        _admit_pods(objects)
     for port in service["ports"]:
         port["port"] = find(spec, "workers.dnsPort") or port["port"]
     for each in list(objects.values()):
@@ -181,6 +188,14 @@ def _set_pod(template: dict[str, Any], wanted: Mapping[str, Any]) -> None:
     for key in ("nodeSelector", "tolerations"):
         if wanted.get(key):
             template["spec"][key] = wanted[key]
+
+
+def _admit_pods(objects: Objects) -> None:
+    """Let the Job give the resolver to the `CLUSTER_CLIENTS`."""
+    (job,) = (each for key, each in objects.items() if key[0] == "Job")
+    for variable in job["spec"]["template"]["spec"]["containers"][0]["env"]:
+        if variable["name"] == "SETTINGS":
+            variable["value"] = json.dumps({"access.recursion": CLUSTER_CLIENTS})
 
 
 def _rename_job(objects: Objects, name: str) -> None:

@@ -31,6 +31,7 @@ ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 TIMEOUT_S = 600
 YEARS = 30
 SETTINGS_NOTE, CLUSTER_NOTE = "dns-node/settings", "dns-node/cluster"
+RECURSION = "access.recursion"
 AUTOMATION = "dns-node-automation"
 LOGIN_AT = (6, 14, 60, 300)
 """After so many rejections of the token, a second apart, the password is tried."""
@@ -152,10 +153,24 @@ def log_in(node: Server, password: str) -> None:
     node.headers["X-Session-Key"] = me["key"]
 
 
+def remaining_clients(node: Server, withdrawn: Any) -> list[str] | None:
+    """Return the value of `access.recursion` without the *withdrawn* networks that a Job has set.
+    Networks that people have added stay, and so does a list that they have narrowed."""
+    found = node.ask("GET", "/v1/settings")["settings"]
+    (setting,) = (each for each in found if each["name"] == RECURSION)
+    present, default = setting["value"], setting["default"]
+    if not isinstance(withdrawn, list) or present == withdrawn:
+        return None
+    others = set(withdrawn) - set(default)
+    return [each for each in present if each not in others] if others <= set(present) else present
+
+
 def change_settings(node: Server, wanted: dict[str, Any], before: dict[str, Any]) -> None:
     """Set what is *wanted* and was not so *before*; what is no longer wanted gets its default."""
     gone = dict.fromkeys(before.keys() - wanted.keys())
     changed = {name: value for name, value in wanted.items() if before.get(name) != value}
+    if RECURSION in gone:
+        changed[RECURSION] = remaining_clients(node, before[RECURSION])
     if changes := [
         {"do": "set-setting", "name": name, "value": value}
         for name, value in sorted({**gone, **changed}.items())

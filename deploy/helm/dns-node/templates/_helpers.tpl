@@ -75,6 +75,23 @@ readinessProbe:
 lifecycle: {preStop: {exec: {command: [sleep, {{ .Values.service.drainSeconds | quote }}]}}}
 {{- end }}
 
+{{/*
+The settings of the cluster, as JSON.  The private addresses may use the resolver only while nothing
+outside Kubernetes reaches the Service.  Charts before 2.0 had them in values.yaml, from where
+`helm upgrade --reuse-values` copies them.
+*/}}
+{{- define "dns-node.settings" -}}
+{{- $private := list "127.0.0.0/8" "::1" "10.0.0.0/8" "100.64.0.0/10" "172.16.0.0/12" "192.168.0.0/16" "fc00::/7" }}
+{{- $settings := deepCopy (.Values.settings | default dict) }}
+{{- if eq (toJson (get $settings "access.recursion")) (toJson $private) }}
+{{- $_ := unset $settings "access.recursion" }}
+{{- end }}
+{{- if and (eq .Values.service.type "ClusterIP") (not (hasKey $settings "access.recursion")) }}
+{{- $_ := set $settings "access.recursion" $private }}
+{{- end }}
+{{- toJson $settings }}
+{{- end }}
+
 {{/* The spec of a Job that runs files/cluster_secrets.py. */}}
 {{- define "dns-node.setup" -}}
 {{- $name := include "dns-node.fullname" . -}}
@@ -97,7 +114,7 @@ template:
         env:
           - {name: NAME, value: {{ $name }}}
           {{- /* Kubernetes would expand $(NAME) and $$. */}}
-          - {name: SETTINGS, value: {{ .Values.settings | default dict | toJson | replace "$" "\\u0024" | replace "'" "''" | squote }}}
+          - {name: SETTINGS, value: {{ include "dns-node.settings" . | replace "$" "\\u0024" | replace "'" "''" | squote }}}
         volumeMounts:
           - {name: setup, mountPath: /setup}
     volumes:
