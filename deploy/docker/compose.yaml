@@ -21,6 +21,10 @@ networks:
 # Only one service of each profile builds the image: parallel builds of one name can fail.
 x-build: &build {context: ../.., dockerfile: deploy/docker/Dockerfile, target: dns-node}
 
+# While only this machine reaches the ports, the nodes resolve names for it without being told to.
+x-published: &published
+  DNS_NODE_PUBLISHED_AT: "${ADDRESS:-127.0.0.1}"
+
 x-node: &node
   image: dns-node
   pull_policy: never
@@ -60,12 +64,13 @@ x-worker: &worker
   networks: {default: {}, balancing: {aliases: [edges]}}
   volumes: ["edge-token:/run/edge-token:ro"]
   environment: &worker-environment
+    <<: *published
     # The path of the data directory depends on these two being empty.
     DNS_NODE_ID: ""
     DNS_NODE_CONFIG: ""
     DNS_NODE_JOIN_FILE: /run/edge-token/join
     DNS_NODE_QUERY_LOC: 0.0.0.0:53
-    DNS_NODE_ACCESS_RECURSION_DEFAULT: 127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,fc00::/7
+    DNS_NODE_ACCESS_RECURSION_DEFAULT: 127.0.0.0/8,::1
     DNS_NODE_ACCESS_PROXY: *balancer-address
     DNS_NODE_WORKERS: "1"
     DNS_NODE_LEAVE_ON_STOP: "true"
@@ -77,18 +82,19 @@ services:
     profiles: [standalone]
     ports: *ports
     volumes: ["standalone:/var/lib/dns-node"]
+    environment: *published
 
   voter-0:
     <<: *voter
     build: *build
     ports: ["${ADDRESS:-127.0.0.1}:8080:8080"]
-    environment: {DNS_NODE_ID: "0"}
+    environment: {<<: *published, DNS_NODE_ID: "0"}
   voter-1:
     <<: *voter
-    environment: {DNS_NODE_ID: "1"}
+    environment: {<<: *published, DNS_NODE_ID: "1"}
   voter-2:
     <<: *voter
-    environment: {DNS_NODE_ID: "2"}
+    environment: {<<: *published, DNS_NODE_ID: "2"}
 
   # Has port 53, and spreads queries over all edges that there are.
   balancer:
@@ -149,14 +155,14 @@ services:
     <<: *site
     build: *build
     ports: *ports
-    environment: {DNS_NODE_ID: paris}
+    environment: {<<: *published, DNS_NODE_ID: paris}
   rome:
     <<: *site
     ports: ["${ADDRESS:-127.0.0.1}:1053:53/udp", "${ADDRESS:-127.0.0.1}:1053:53/tcp"]
-    environment: {DNS_NODE_ID: rome}
+    environment: {<<: *published, DNS_NODE_ID: rome}
   witness:
     <<: *site
-    environment: {DNS_NODE_ID: witness}
+    environment: {<<: *published, DNS_NODE_ID: witness}
 
 # Compose can give a read-only container only those configs that are files.
 configs:

@@ -15,3 +15,9 @@ def image_name() -> str:
 def is_in_docker() -> bool:
     """Return whether people manage this node with `docker` or a compatible command."""
     return bool(image_name()) and "KUBERNETES_SERVICE_HOST" not in os.environ
+
+
+def is_published_locally() -> bool:
+    """Return whether the container's DNS ports are published only at the host's loopback address.
+    A container can't see that, so the command that starts it has to say it."""
+    return os.environ.get("DNS_NODE_PUBLISHED_AT") in ("127.0.0.1", "::1", "[::1]")

@@ -10,6 +10,7 @@ from dns_node.config.budget import Budget, read_budget
 from dns_node.config.cached_settings import read_cached_settings
 from dns_node.config.environment import FromEnvironment, read_environment
 from dns_node.config.image import image_name
+from dns_node.config.image_clients import with_private_clients
 from dns_node.config.load import STANDALONE_DATA_DIR, embedded, is_node_id, load, parse_settings
 from dns_node.config.nodes import NodeEntry, NodeSettings, ZoneFile, member_role
 from dns_node.config.schema import Settings
@@ -124,6 +125,7 @@ def prepare(arguments: Arguments) -> Launch:
     if why := describe_invalid_utf8(node.data_dir):
         raise _refusal(f"data directory {node.data_dir}", f"{why}.", "Use another one.")
     join = JoinOptions(arguments.join) if arguments.join is not None else None
+    settings = with_private_clients(settings, node.data_dir, arguments.environment)
     launch = Launch(settings, node, join, arguments)
     shared = read_cached_settings(node.data_dir)
     return with_shared(launch, shared) if shared else launch

@@ -12,6 +12,9 @@ from typing import Final
 CONNECTED: Final = "connected"
 """The item of an access list that stands for the networks that a node reaches without a router."""
 
+PRIVATE: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7")
+"""The private (RFC 1918) and unique local (RFC 4193) addresses."""
+
 BITS: Final = {4: 32, 16: 128}
 """Address length in bits, by address length in octets."""
 

@@ -11,7 +11,7 @@ CONTAINER: Final = "CONTAINER"
 EXEC: Final = f"docker exec -it {CONTAINER} dns-node"
 
 _DNS_PORTS: Final = "-p 0.0.0.0:53:53/udp -p 0.0.0.0:53:53/tcp"
-"""Without an address, Docker's proxy would pass on IPv6 clients from a private address."""
+"""Without an address, Docker's proxy would hide the addresses of IPv6 clients."""
 
 
 def on_stopped_node(*options: str) -> str:

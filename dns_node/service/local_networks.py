@@ -6,18 +6,20 @@ from ipaddress import ip_network
 from typing import Any, Final
 
 from dns_node.config.image import image_name
-from dns_node.config.network_ranges import CONNECTED
+from dns_node.config.network_ranges import CONNECTED, PRIVATE
 from dns_node.dns.answer.access import Networks
 from dns_node.system.lan import ConnectedNetwork, read_connected_networks
+from dns_node.system.proxied_networks import (
+    ENGINE_KINDS,
+    LINK_LOCAL,
+    engine_networks,
+    proxied_networks,
+    recursion_clients,
+)
 from dns_node.system.threads import run_in_pool
 
-LINK_LOCAL: Final = "fe80::/64"
-_PRIVATE: Final = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7")
 _VIRTUAL: Final = ("docker", "br-", "virbr", "podman", "cni", "lxc", "lxd", "wg", "tun", "tails")
 """Prefixes of the interfaces of containers and tunnels, which a router can't reach."""
-_ENGINE_KINDS: Final = ("veth", "netkit")
-"""The kinds of interfaces that connect a container to a network of its engine."""
-_CONTAINER_KINDS: Final = (*_ENGINE_KINDS, "tun", "macvlan", "ipvlan")
 
 
 def is_within(network: str, others: Collection[str]) -> bool:
@@ -29,7 +31,7 @@ def is_within(network: str, others: Collection[str]) -> bool:
 
 def is_private(network: str) -> bool:
     """Return whether *network* is private (RFC 1918), unique local, or IPv6 link-local."""
-    return is_within(network, (*_PRIVATE, LINK_LOCAL))
+    return is_within(network, (*PRIVATE, LINK_LOCAL))
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +43,7 @@ class Lan:
     @property
     def private(self) -> list[ConnectedNetwork]:
         """The private networks without link-local ones: physical interfaces and IPv4 first."""
-        found = (each for each in self.connected if is_within(each.network, _PRIVATE))
+        found = (each for each in self.connected if is_within(each.network, PRIVATE))
         return sorted(found, key=lambda n: (n.interface.startswith(_VIRTUAL), ":" in n.network))
 
     @property
@@ -69,18 +71,14 @@ class Lan:
     @property
     def is_behind_host(self) -> bool:
         """Whether these are the inner networks of a container, and not those of its clients."""
-        is_virtual = all(each.kind in (*_ENGINE_KINDS, "tun") for each in self.connected)
+        is_virtual = all(each.kind in (*ENGINE_KINDS, "tun") for each in self.connected)
         return is_virtual and bool(image_name())
 
     @property
     def proxied(self) -> list[str]:
-        """The networks that connect this container to its engine. If the engine forwards a
-        published port with a proxy or with NAT, any client can appear to be in them. Docker does so
-        for all IPv6 clients, unless the network has IPv6."""
-        if not image_name() or any(each.kind not in _CONTAINER_KINDS for each in self.connected):
-            return []
-        found = (each.network for each in self.connected if each.kind in _ENGINE_KINDS)
-        return [each for each in dict.fromkeys(found) if each != LINK_LOCAL]
+        """The networks and addresses from which this container's engine may pass on any client."""
+        own = (each.network for each in engine_networks(self.connected))
+        return list(dict.fromkeys((*own, *proxied_networks(self.connected))))
 
     def is_own(self, address: str) -> bool:
         """Return whether *address* belongs to the machine itself."""
@@ -91,6 +89,16 @@ class Lan:
         """Return the access list *items*, with the networks in place of the word `connected`."""
         more = [each.network for each in self.connected] if CONNECTED in items else []
         return Networks([*(each for each in items if each != CONNECTED), *more])
+
+    def recursion_clients(self, items: Sequence[str]) -> Networks:
+        """Return the clients that workers admit if `access.recursion` has the *items*."""
+        return Networks(recursion_clients(items, self.connected))
+
+    def resolves_for(self, items: Sequence[str], item: str) -> bool:
+        """Return whether adding *item* to the *items* of `access.recursion` would admit nobody."""
+        if item == CONNECTED or not is_within(item, self.proxied):
+            return self.includes(items, item)
+        return item in items or is_within(item, self.recursion_clients(items).texts)
 
     def includes(self, items: Collection[str], item: str) -> bool:
         """Return whether the access list *items* includes all clients of *item*."""

@@ -2,7 +2,10 @@
 
 import os
 
-_PUBLIC = ("DNS_NODE_DATA_PATH", "DNS_NODE_HOME", "DNS_NODE_IMAGE", "DNS_NODE_INHERITED")
+_PUBLIC = (
+    "DNS_NODE_DATA_PATH", "DNS_NODE_HOME", "DNS_NODE_IMAGE", "DNS_NODE_INHERITED",
+    "DNS_NODE_PUBLISHED_AT",
+)  # fmt: skip
 
 
 def private_variables() -> dict[str, str]:

@@ -11,11 +11,13 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from dns_node.config.devices_section import parse_address
+from dns_node.config.image import is_in_docker
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.neighbours import Neighbours
 from dns_node.system.lan import ConnectedNetwork, LanEvents, Neighbour, solicit
+from dns_node.system.proxied_networks import recursion_clients
 from dns_node.transports.answering import Answering, HeldQuery
 from dns_node.transports.clients import LOOPBACK
 
@@ -63,16 +65,17 @@ class LanWatcher:
         self._resolutions: dict[str, _Resolution] = {}
 
     def prepare(self, settings: WorkerSettings) -> WorkerSettings:
-        """Watch what *settings* depend on, and return them with networks in place of `connected`.
-        Call `activate` once they are in force."""
+        """Watch what *settings* depend on, and return them with networks in place of `connected`,
+        and without the proxies of a container engine. Call `activate` once they are in force."""
         access = settings.access
-        needs = settings.has_macs, CONNECTED in (*access.query, *access.recursion)
+        needs = settings.has_macs, is_in_docker() or CONNECTED in (*access.query, *access.recursion)
         if self._error or needs != (self._needs_macs, self._needs_networks):
             self._needs_macs, self._needs_networks = needs
             self._close()
             if any(needs):
                 self._open()
-        query, recursion = self._expand(access.query), self._expand(access.recursion)
+        query = self._expand(access.query)
+        recursion = recursion_clients(access.recursion, self._connected)
         return replace(settings, access=replace(access, query=query, recursion=recursion))
 
     def activate(self) -> None:

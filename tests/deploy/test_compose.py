@@ -10,6 +10,7 @@ import dns.message
 import dns.query
 import dns.rcode
 import pytest
+from ruamel.yaml import YAML
 
 from dns_node.config.environment import read_environment
 from dns_node.config.load import parse_settings
@@ -41,6 +42,13 @@ def test_no_two_services_of_a_profile_publish_the_same_port():
         ports = [p for s in services if profile in s["profiles"] for p in s.get("ports", ())]
         assert len(ports) == len(set(ports))
         assert any(port.endswith("53:53/udp") for port in ports)
+
+
+def test_nodes_are_told_the_address_at_which_their_ports_are_published():
+    text = FILE.read_text(encoding="utf-8").replace("${ADDRESS:-127.0.0.1}", "0.0.0.0")
+    services = YAML(typ="safe").load(text)["services"].values()
+    nodes = [each for each in services if each["image"] == "dns-node" and "command" not in each]
+    assert {each["environment"]["DNS_NODE_PUBLISHED_AT"] for each in nodes} == {"0.0.0.0"}
 
 
 def test_configurations_and_variables_are_good():

@@ -1,6 +1,7 @@
 """The manual's containers under real Docker, Docker Compose and Podman, in a virtual machine."""
 
 import os
+import re
 from contextlib import ExitStack, nullcontext
 from pathlib import Path
 
@@ -19,6 +20,7 @@ pytestmark = [
 ]
 
 ADD = "ADD: www.example.com A 192.0.2.7"
+LAN = "192.168.1.0/24"
 REMOVE_CONTAINERS = """
     for each in $(docker ps -aq); do docker logs -t $each; done
     docker ps -aq | xargs -r docker rm -fv
@@ -101,7 +103,8 @@ def test_the_printed_commands_join_containers_on_three_machines(hosts, client):
     run, invite = manual("A cluster in containers")
     first, *others = hosts
     first.shell(run.replace("192.0.2.1", first.address))
-    expect(client, first.address, "news.example.net", RESOLVED)
+    expect(client, first.address, "news.example.net", "REFUSED")
+    wait_for(lambda: ctl(first, f"SETUP allow {LAN}"), "the first change")
     for host in others:
         command = printed_command(first.shell(invite), host)
         host.shell(command)
@@ -225,6 +228,7 @@ def test_rootless_podman_serves_the_lan_and_keeps_its_data(anna, client):
         "--sysctl net.ipv4.ip_unprivileged_port_start=53 dns-node"
     )
     anna.shell(run)
+    wait_for(lambda: anna.shell(f"podman exec dns dns-node ctl SETUP allow {LAN}"), "the node")
     expect(client, anna.address, "news.example.net -p 1053", RESOLVED)
     anna.shell(f"podman exec dns dns-node ctl {ADD}; podman healthcheck run dns; podman stop dns")
     assert anna.shell("podman wait dns").strip() == "0"
@@ -233,13 +237,28 @@ def test_rootless_podman_serves_the_lan_and_keeps_its_data(anna, client):
     expect(anna, "127.0.0.1", "www.example.com -p 1053", "192.0.2.7")
 
 
+def test_the_first_container_of_the_manual_resolves_for_its_host_alone(host, client):
+    _, run, _, _ = manual("In a container")
+    host.shell(run)
+    expect(host, "127.0.0.1", "news.example.net", RESOLVED)
+    for server in host.address, "2001:db8::2":
+        assert ask(client, server, "news.example.net") == ""
+
+
 def test_clients_behind_dockers_proxy_are_refused_and_not_recommended(host, client):
-    host.shell(
-        "docker run -d --name dns -p 53:53/udp -p 53:53/tcp "
-        "-e DNS_NODE_ACCESS_RECURSION_DEFAULT=127.0.0.1,192.168.1.0/24 dns-node"
+    host.shell("docker run -d --name dns -p 53:53/udp -p 53:53/tcp dns-node")
+    for server in host.address, "2001:db8::2":
+        expect(client, server, "news.example.net", "REFUSED")
+    advice = wait_for(lambda: ctl(host, "SETUP | grep refuses"), "the refused networks")
+    assert "172.17.0.0/16" in advice
+    assert re.findall(r"SETUP allow (\S+)", advice) == [LAN]
+
+    ctl(host, f"SETUP allow {LAN} 172.16.0.0/12")
+    assert "172.17.0.1" in host.shell(
+        "! docker exec dns dns-node ctl SETUP allow 172.17.0.0/16 2>&1"
     )
-    expect(client, host.address, "news.example.net", RESOLVED)
-    assert "REFUSED" in client.shell("dig @2001:db8::2 news.example.net")
-    advice = wait_for(lambda: ctl(host, "SETUP | grep 172.17.0.0/16"), "the refused network")
-    assert "SETUP allow" not in advice
-    assert "172.17.0.1" in ctl(host, "SETUP allow 172.17.0.0/16")
+    for machine in client, host:
+        expect(machine, host.address, "news.example.net", RESOLVED)
+    expect(client, "2001:db8::2", "news.example.net", "REFUSED")
+    ctl(host, "SETUP allow 172.17.0.0/16 force")
+    expect(client, "2001:db8::2", "news.example.net", RESOLVED)

@@ -89,7 +89,9 @@ def test_a_home_resolver_recognizes_its_clients_and_is_told_who_may_ask(images, 
     run, setup = manual(HOME)
     host = lan.add_host(1, images.from_wheel())
     start(host, run)
+    expect(lan.client, PRIVATE, "news.example.net", "REFUSED")
     assert "192.168.1." in host.shell(setup)
+    ctl(host, "SETUP allow 192.168.1.0/24")
     assert host.shell("docker exec dns grep Uid /proc/1/status").split()[1:] == ["65532"] * 4
     block_for_the_client(host, "00:00:5e:00:53:09")
     assert_only_the_client_is_blocked(lan, host)
@@ -155,6 +157,7 @@ def test_the_printed_commands_form_a_cluster_whose_containers_can_be_recreated(i
         start(host, command)
 
     add(first, run)
+    ctl(first, "SETUP allow 192.168.1.0/24")
     ctl(first, "ADD: www.example.com A 192.0.2.7")
     add(second, on_host_network(printed_command(first.shell(invite), second)))
     add(behind_nat, printed_command(first.shell(invite), behind_nat))

@@ -38,6 +38,7 @@ class _Wire(msgspec.Struct, frozen=True):
     later_members: tuple[Member, ...] = ()
     """Replaces *members* for a node that began alone: every release takes other nodes in *members*
     to mean that this node has joined them."""
+    is_since_2: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +48,7 @@ class NodeIdentity:
     *node* is the id for which the data directory was created, and *cluster_uuid* its cluster (''
     until it joins one). *members* is the member list that was recorded last; it is used while
     the store has no member table. *has_begun_alone* is false if the first list had other nodes.
+    *is_since_2* is false for data from a release before 2.0 (see `config.image_clients`).
     Peers authenticate a node by its key (`node_key`), not by this file.
     """
 
@@ -54,6 +56,7 @@ class NodeIdentity:
     node: str = ""
     members: tuple[Member, ...] = ()
     has_begun_alone: bool = field(default=True, compare=False)
+    is_since_2: bool = field(default=True, compare=False)
 
 
 def open_identity(data_directory: Path, node: str = "") -> NodeIdentity:
@@ -80,7 +83,9 @@ def open_identity(data_directory: Path, node: str = "") -> NodeIdentity:
             raise
         identity = stored
     if node and not _is_verified(octets) and (stored := stored or _from_store(data_directory)):
-        identity = replace(stored, has_begun_alone=identity.has_begun_alone)
+        identity = replace(
+            stored, has_begun_alone=identity.has_begun_alone, is_since_2=identity.is_since_2
+        )
         with suppress(InputError):  # The running node tries again, and reports a failure.
             _rewrite(path, octets, identity)
     if node and identity.node not in ("", node):
@@ -200,11 +205,14 @@ def _parse(path: Path, octets: bytes | None) -> NodeIdentity:
         what = f"has format {wire.format}; this release reads {FORMAT}."
         raise InputError([Problem(str(path), what, "Run a newer release.")])
     members = wire.later_members or wire.members
-    return NodeIdentity(wire.cluster_uuid, wire.node, members, _is_alone(wire.node, wire.members))
+    is_alone = _is_alone(wire.node, wire.members)
+    return NodeIdentity(wire.cluster_uuid, wire.node, members, is_alone, wire.is_since_2)
 
 
 def _compose(identity: NodeIdentity) -> bytes:
-    wire = _Wire(FORMAT, identity.cluster_uuid, identity.node, identity.members)
+    wire = _Wire(
+        FORMAT, identity.cluster_uuid, identity.node, identity.members, (), identity.is_since_2
+    )
     if identity.has_begun_alone and not _is_alone(identity.node, identity.members):
         wire = msgspec.structs.replace(wire, members=(), later_members=identity.members)
     return add_checksum(msgspec.json.encode(wire) + b"\n")

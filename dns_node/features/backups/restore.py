@@ -36,6 +36,7 @@ from dns_node.cluster.replication.recovery_journal import (
 from dns_node.config.cached_settings import CHANGES_NAME, compose_cached_settings
 from dns_node.config.cached_settings import FILE_NAME as SETTINGS_COPY
 from dns_node.config.cluster_settings import QUIET
+from dns_node.config.image_clients import predates_release_2
 from dns_node.config.shared_settings import LIVE
 from dns_node.diagnostics.errors import DamageError, InputError, Problem, StoreError, user_name
 from dns_node.diagnostics.printable import counted, to_copy
@@ -63,6 +64,7 @@ from dns_node.system.privileges import acting_as, service_user
 from dns_node.system.world import Clock, World
 
 BUT_SIGNED = "but secondary zones and zones that were signed elsewhere keep theirs"
+_SCHEMA_OF_RELEASE_2 = 19
 NOT_CONFIRMED = "Nothing was done. Repeat the command with --yes to proceed."
 ACCOUNTS_RESTORED = (
     "ACCOUNTS, passwords, tokens and TSIG keys are back as in the backup, even those that were "
@@ -163,7 +165,8 @@ def _restore(
         done = take_rows(world.rng, path, manifest, directory, as_of, seed)
     else:
         done = restore_authenticated(world, path, manifest, directory, as_of, seed, keys)
-    replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node))
+    is_since_2 = manifest.store_schema >= _SCHEMA_OF_RELEASE_2
+    replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node, is_since_2=is_since_2))
     sync_directory(generation_path(directory, 1))
     point_at(directory, 1)
     _copy_settings(directory)
@@ -296,7 +299,8 @@ def _recover(
     if store.salvaged:
         notes += (f"the damaged store is kept in {install(store, directory)}",)
         _copy_settings(directory)
-    replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node))
+    is_since_2 = not predates_release_2(place.data_dir)
+    replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node, is_since_2=is_since_2))
     begin_journal(directory, place.node, index, term, world.rng)
     return [
         f"node {place.node} is the only member of the new cluster {seed.cluster_uuid}, at revision "

@@ -97,7 +97,7 @@ class SetupActions:
         question = Question("1h", api.store.now_ms() // 1000)
         report = (await self._traffic.ask([api.node_id], question))[api.node_id]
         assert isinstance(report, Report), "a node always has its own report"
-        lists = lan.expand(access.query), lan.expand(access.recursion)
+        lists = lan.expand(access.query), lan.recursion_clients(access.recursion)
         return [
             key
             for key in report.top.clients
@@ -106,7 +106,7 @@ class SetupActions:
 
     @action("GET /v1/setup/refused", RefusedNetworks, right=Need("read"), may_lag=True)
     async def show_refused(self, call: Call) -> RefusedNetworks:
-        """List the connected private networks whose clients are being refused, on all nodes.
+        """List the private networks whose clients are being refused, on all nodes.
         Their addresses are shown to accounts with the right `resolver`."""
         found = await self._refusals.of_cluster()
         if not call.may(Need("resolver")):

@@ -18,7 +18,8 @@ from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.setup.instructions import describe_override
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.settings_draft import SettingsDraft
-from dns_node.service.local_networks import LINK_LOCAL, Lan, is_private
+from dns_node.service.local_networks import Lan, is_private
+from dns_node.system.proxied_networks import LINK_LOCAL
 
 QUERY, RECURSION, IGNORED = "access.query", "access.recursion", "alarms.ignored_networks"
 MODE, UPSTREAMS = "recursion.mode", "recursion.upstreams"
@@ -152,7 +153,8 @@ class SetupEditor:
         return [value] if isinstance(value, str) else value or []
 
     def _add_networks(self, name: str, items: list[str]) -> None:
-        self._add(name, [each for each in items if not self._lan.includes(self._items(name), each)])
+        includes = self._lan.resolves_for if name == RECURSION else self._lan.includes
+        self._add(name, [each for each in items if not includes(self._items(name), each)])
 
     def _add(self, name: str, items: list[str]) -> None:
         if added := list(dict.fromkeys(items)):

@@ -14,8 +14,9 @@ from dns_node.config.image import image_name
 from dns_node.config.launch import Launch
 from dns_node.config.setting_origin import config_path, find_override
 from dns_node.config.shared_settings import find_setting
-from dns_node.service.local_networks import LINK_LOCAL, Lan
+from dns_node.service.local_networks import Lan
 from dns_node.service.node import NodeApi
+from dns_node.system.proxied_networks import LINK_LOCAL
 
 DNS_PORT: Final = 53
 LAN_PAGE_PORT: Final = 8443

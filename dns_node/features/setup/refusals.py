@@ -7,6 +7,7 @@ health checks must say so.
 import logging
 from collections.abc import Iterable
 from functools import partial
+from ipaddress import ip_network
 from typing import Annotated, Any, Final
 
 import msgspec
@@ -15,7 +16,8 @@ from twisted.internet.defer import DeferredLock
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.devices_section import Devices
-from dns_node.config.network_ranges import CONNECTED
+from dns_node.config.image import is_in_docker
+from dns_node.config.network_ranges import CONNECTED, PRIVATE
 from dns_node.control.worker_requests import TakeRefused
 from dns_node.dns.answer.views import Views, unknown_place
 from dns_node.features.setup.instructions import describe_override
@@ -23,7 +25,7 @@ from dns_node.features.setup.proxied_networks import PROXIED_ADVICE
 from dns_node.features.statistics.cluster_statistics import MemberStatistics
 from dns_node.features.statistics.messages import parse_message
 from dns_node.query_log.ignored_queries import Ignored
-from dns_node.service.local_networks import Lan, NetworkReader, is_private
+from dns_node.service.local_networks import Lan, NetworkReader, is_private, is_within
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
@@ -32,7 +34,13 @@ from dns_node.service.workers import Workers
 REMEMBERED_S: Final = 3600
 CLIENTS_MAX: Final = 256
 CLIENTS_SHOWN: Final = 5
+ROUTED_NETWORKS_MAX: Final = 5
+"""Maximum number of reported networks that a container reaches only through its host."""
 
+_IF_NO_PROXY: Final = (
+    "Allow them only if they are your own devices, and not a proxy or load balancer that passes on "
+    "clients from the Internet."
+)
 _Word = Annotated[str, Meta(pattern=r"^[\w.:/-]{1,64}$")]
 _log = logging.getLogger("dns_node")
 
@@ -68,6 +76,10 @@ class RefusedNetworks(Struct):
     """The local networks with clients that were refused within the last hour, and still are."""
 
     networks: list[RefusedNetwork]
+
+
+def _sees_no_lan(lan: Lan) -> bool:
+    return is_in_docker() and bool(lan.proxied)
 
 
 class RefusalWatch:
@@ -109,12 +121,14 @@ class RefusalWatch:
         if not addresses:
             return
         lan = self._lan = await self._reader.read()
-        for address in self._unintended(filter(lan.expand(lan.local).lists, addresses)):
+        # A container can't see which networks its host is connected to.
+        local = lan.expand((*lan.local, *PRIVATE) if _sees_no_lan(lan) else lan.local)
+        for address in self._unintended(filter(local.lists, addresses)):
             self._seen_s.pop(address, None)
             self._seen_s[address] = self._reactor.seconds()
         self._seen_s = dict(list(self._seen_s.items())[-CLIENTS_MAX:])
         for found in self.own(shows_clients=False):
-            if found.network not in self._logged:
+            if found.network not in self._logged and len(self._logged) < CLIENTS_MAX:
                 self._logged.add(found.network)
                 _log.warning("%s", found.describe())
 
@@ -127,7 +141,8 @@ class RefusalWatch:
         if not found:
             return []
         views = Views(settings.views, unknown_place, Devices(settings.devices))
-        query, recursion = lan.expand(settings.access.query), lan.expand(settings.access.recursion)
+        query = lan.expand(settings.access.query)
+        recursion = lan.recursion_clients(settings.access.recursion)
 
         def is_refused(address: str) -> bool:
             is_up_to_view = views.recursion.get(views.name_of(address)) is not None
@@ -139,18 +154,32 @@ class RefusalWatch:
         """Return the networks whose clients this node refuses."""
         since_s = self._reactor.seconds() - REMEMBERED_S
         refused = self._unintended(each for each, at_s in self._seen_s.items() if at_s > since_s)
+        clients: dict[str, list[str]] = {}
+        for address in refused:
+            if network := self._network_of(address):
+                clients.setdefault(network, []).append(address)
+        routed = [each for each in clients if each not in self._lan.local][-ROUTED_NETWORKS_MAX:]
         return [
-            self._describe(network, clients, shows_clients)
-            for network in self._lan.local
-            if (clients := list(filter(self._lan.expand([network]).lists, refused)))
+            self._describe(network, clients[network], shows_clients)
+            for network in (*self._lan.local, *routed)
+            if network in clients
         ]
+
+    def _network_of(self, address: str) -> str:
+        """Return the network under which the client at *address* is reported, or ''."""
+        lan = self._lan
+        for network in (*lan.local, *lan.proxied):
+            if lan.expand([network]).lists(address):
+                return network
+        usual = str(ip_network((address, 64 if ":" in address else 24), strict=False))
+        return usual if _sees_no_lan(lan) and is_private(usual) else ""
 
     def _describe(self, network: str, clients: list[str], shows_clients: bool) -> RefusedNetwork:
         api, settings = self._api, self._api.settings
         ignored = Ignored(settings.logging, settings.devices)
         shown = [each for each in clients if not ignored.has_client(each)][-CLIENTS_SHOWN:]
         shown = shown if shows_clients and settings.logging.top_lists else []
-        if network in self._lan.proxied:
+        if is_within(network, self._lan.proxied):
             return RefusedNetwork(api.node_id, network, shown, "", PROXIED_ADVICE)
         # A global IPv6 prefix changes, and then belongs to somebody else.
         item = network if is_private(network) else CONNECTED
@@ -159,7 +188,10 @@ class RefusalWatch:
             for key in ("query", "recursion")
             if not self._lan.includes(getattr(settings.access, key), network)
         )
-        return RefusedNetwork(api.node_id, network, shown, item, " ".join(overrides).strip())
+        advice = " ".join(overrides).strip()
+        if network not in self._lan.local:
+            advice = f"{_IF_NO_PROXY} {advice or f'Run dns-node ctl SETUP allow {item}'}"
+        return RefusedNetwork(api.node_id, network, shown, item, advice)
 
     def _answer(self, node: str, _question: bytes) -> bytes:
         # An edge may run at an untrusted site, so it learns nothing about other nodes' networks.

@@ -17,6 +17,7 @@ from dns_node.service.actions.replies import VerbReply, reply_to
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.reports.answer import Answer, Done
+from dns_node.service.requests.request import FORCE
 
 Network = Annotated[str, Kind("NETWORK", str.lower)]
 Upstream = Annotated[str, Kind("SERVER", complete=lambda _: (*PROVIDERS, NO_UPSTREAM))]
@@ -49,7 +50,7 @@ def show_setup() -> Invocation:
 
 @form(
     SETUP, "ads [NETWORK...]", "block ads for a network",
-    example="SETUP ads 192.168.1.0/24 query-log", writes=NAMES,
+    example="SETUP ads 192.168.1.0/24 query-log", writes=(*NAMES, FORCE),
 )  # fmt: skip
 def block_ads(
     network: Sequence[Network] = (), *,
@@ -83,7 +84,7 @@ def open_page() -> Invocation:
 
 @form(
     SETUP, "allow NETWORK...", "resolve names for the clients of a network",
-    example="SETUP allow 192.168.1.0/24", writes=NAMES,
+    example="SETUP allow 192.168.1.0/24", writes=(*NAMES, FORCE),
 )  # fmt: skip
 def allow_clients(network: Sequence[Network]) -> Invocation:
     return Invocation(SetupActions.allow_clients, body=ClientNetworks(list(network)))

@@ -7,14 +7,14 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from dns_node.config.image import image_name
-from dns_node.service.local_networks import Lan
-from dns_node.system.lan import read_connected_networks
+from dns_node.system.proxied_networks import read_proxied_networks
 
 
 @dataclass(frozen=True, slots=True)
 class Host:
     """A machine's host *name*, fully qualified if possible. The name is empty for a container,
-    whose host name means nothing to other machines. *proxied_networks* is `Lan.proxied`."""
+    whose host name means nothing to other machines. Its engine passes on clients from the
+    *proxied_networks*."""
 
     name: str = ""
     is_container: bool = False
@@ -25,9 +25,7 @@ def read_host() -> Host:
     """Return the `Host` for this machine. Does not use DNS, because the system's resolver could be
     this node, which is still starting."""
     if image_name():
-        with suppress(OSError):  # A sandbox may hide the networks.
-            proxied = Lan(read_connected_networks()).proxied
-            return Host(is_container=True, proxied_networks=tuple(proxied))
+        return Host(is_container=True, proxied_networks=read_proxied_networks())
     if os.environ.get("container"):  # noqa: SIM112 - Podman and systemd spell it so.
         return Host(is_container=True)
     hosts = ""

@@ -1,25 +1,33 @@
 """The console and the API of a node in the container image."""
 
 import asyncio
+import json
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
+from dns_node.cluster.members.identity import open_identity, record_cluster
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cached_settings import FILE_NAME
 from dns_node.config.ineffective import find_ineffective
 from dns_node.config.launch import prepare, with_shared
 from dns_node.dns.answer.access import Networks
 from dns_node.features.settings.cache_writer import CacheWriter
+from dns_node.service.actions.replies import REFUSED
+from dns_node.service.local_networks import Lan
 from dns_node.service.requests.host import Host
 from dns_node.system.lan import ConnectedNetwork
+from dns_node.system.proxied_networks import proxied_networks
 from tests.features.setup.conftest import DEPLOY, start_with, state, stored
 from tests.features.setup.test_setup import refuse
+from tests.interfaces.fake_node import ask
 from tests.worlds import WORLD
 
 CONFIG = str(DEPLOY / "docker/dns-config.json")
 FAMILY, GUEST, VPN = "192.168.1.20", "10.9.0.5", "100.64.0.5"
 BRIDGE = ConnectedNetwork("172.18.0.0/24", "172.18.0.2", "eth0", 2, True, "veth")
+GATEWAY, NEIGHBOUR = "172.18.0.1", "172.18.0.5"
 LAN = ConnectedNetwork("192.168.1.0/24", "192.168.1.2", "eth0", 2, True)
 
 
@@ -27,9 +35,25 @@ LAN = ConnectedNetwork("192.168.1.0/24", "192.168.1.2", "eth0", 2, True)
 def in_image(node, monkeypatch):
     monkeypatch.setenv("DNS_NODE_IMAGE", "dns-node")
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
-    node.store.host = Host(is_container=True, proxied_networks=(BRIDGE.network,))
+    node.store.host = Host(is_container=True, proxied_networks=proxied_networks([BRIDGE]))
     node.networks = [BRIDGE]
+    identity_file(node).write_text(json.dumps({"format": 1, "node": "0"}))  # Of release 1.4.
     start_with(node, config=CONFIG)
+
+
+def identity_file(node):
+    return Path(node.launch.node.data_dir, "node.json")
+
+
+@pytest.fixture
+def new_volume(node):
+    identity_file(node).unlink()
+    open_identity(identity_file(node).parent, "0")
+    start_with(node, config=CONFIG)
+
+
+def resolves_for(node, address):
+    return Lan(node.networks).recursion_clients(node.settings.access.recursion).lists(address)
 
 
 def admitted(launch):
@@ -60,6 +84,49 @@ def test_the_clusters_setting_replaces_the_default_of_the_image(node, run, line,
     assert admitted(node.launch) == admitted(restarted(node)) == clients
     run(back)
     assert admitted(node.launch) == admitted(restarted(node)) == {FAMILY, GUEST}
+
+
+@pytest.mark.usefixtures("new_volume")
+def test_a_new_container_admits_only_loopback_also_after_a_restart(node):
+    assert admitted(node.launch) == admitted(restarted(node)) == set()
+    assert resolves_for(node, "127.0.0.1") and not resolves_for(node, GATEWAY)
+
+
+def test_an_old_volume_keeps_its_lan_but_not_the_gateway(node):
+    folder = identity_file(node).parent
+    record_cluster(folder, open_identity(folder, "0"), "cluster")
+    node.launch = restarted(node)
+    assert resolves_for(node, FAMILY) and not resolves_for(node, GATEWAY)
+
+
+def test_an_old_volume_keeps_a_default_that_its_user_chose(node):
+    variables = {"DNS_NODE_ACCESS_RECURSION_DEFAULT": "127.0.0.0/8,::1"}
+    start_with(node, config=CONFIG, environment=variables)
+    assert admitted(node.launch) == set()
+
+
+@pytest.mark.usefixtures("new_volume")
+@pytest.mark.parametrize("address", ["127.0.0.1", "0.0.0.0", "192.168.1.2", "::", ""])
+def test_the_gateway_is_admitted_only_while_the_ports_are_local(node, monkeypatch, address):
+    monkeypatch.setenv("DNS_NODE_PUBLISHED_AT", address)
+    start_with(node, config=CONFIG)
+    assert resolves_for(node, GATEWAY) == (address == "127.0.0.1")
+
+
+@pytest.mark.usefixtures("new_volume")
+def test_a_refused_client_behind_the_host_gets_advice_that_works(node, client, run):
+    refuse(node, FAMILY, GATEWAY, "192.168.65.1", "198.51.100.7")
+    assert [each["allow"] for each in state(client)["refused"] if each["allow"]] == [LAN.network]
+    assert f"SETUP allow {LAN.network}" in run("STATUS")
+    run(f"SETUP allow {LAN.network}")
+    assert resolves_for(node, FAMILY) and "SETUP allow" not in run("STATUS")
+
+
+@pytest.mark.usefixtures("new_volume")
+def test_in_kubernetes_nothing_advises_allowing_a_node_or_a_balancer(node, run, monkeypatch):
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "10.96.0.1")
+    refuse(node, GUEST, GATEWAY)
+    assert "SETUP allow" not in run("SETUP") + run("STATUS")
 
 
 def test_a_variable_overrides_the_clusters_setting(node, run):
@@ -131,18 +198,29 @@ def test_on_the_hosts_network_its_containers_can_be_allowed(node, client, run):
     assert state(client)["refused"][0]["allow"] == BRIDGE.network
 
 
-@pytest.mark.parametrize(("line", "is_warned"), [
-    (f"SETUP allow {BRIDGE.network}", True),
-    ("SETUP allow connected", True),
-    ("SETTINGS access.recursion add 172.16.0.0/12", True),
-    ("SETTINGS access.recursion 172.18.0.1", True),
-    ("SETUP allow 172.18.0.5", False),
-    ("SETUP allow 10.0.0.0/8", False),
+@pytest.mark.parametrize("line", [
+    f"SETUP allow {BRIDGE.network}",
+    f"SETUP ads {BRIDGE.network}",
+    f"SETUP allow {BRIDGE.address}",
+    f"SETTINGS access.recursion {GATEWAY}",
+    "SETTINGS access.recursion add 172.18.0.0/28",
+    "SETUP allow 192.168.65.1",
 ])  # fmt: skip
-def test_allowing_the_gateway_of_the_container_gets_a_warning(run, line, is_warned):
-    run("SETTINGS access.recursion 192.168.1.0/24")
-    warnings = [each for each in run(line).splitlines() if each.startswith("warning")]
-    assert any("172.18.0.1" in each for each in warnings) == is_warned
+def test_allowing_a_proxy_of_the_engine_needs_force(node, console, run, line):
+    assert ask(console, line).exit_status == REFUSED and stored(node) == {}
+    proxy = line.split()[-1] if "/" not in line else GATEWAY
+    assert not resolves_for(node, proxy)
+    run(f"{line} force")
+    assert resolves_for(node, proxy)
+    run("UNDO")
+    assert not resolves_for(node, proxy)
+
+
+@pytest.mark.parametrize("item", ["connected", "172.0.0.0/8", NEIGHBOUR])
+def test_other_networks_can_be_allowed_and_leave_the_gateway_out(node, run, item):
+    run(f"SETUP allow {item}")
+    assert not resolves_for(node, GATEWAY)
+    assert resolves_for(node, NEIGHBOUR) == (item == NEIGHBOUR)
 
 
 def test_on_the_hosts_network_setup_and_login_name_the_host(node, run):
