@@ -15,6 +15,7 @@ def link(network, address, kind="veth", name="eth0"):
 
 
 DOCKER = link("172.17.0.0/16", "172.17.0.2")
+HOST_BRIDGE = link("172.17.0.0/16", "172.17.0.1", "bridge")
 LAN = "192.168.1.0/24", "192.168.1.2"
 PROXIES = {
     "Docker": ([DOCKER], "172.17.0.1"),
@@ -57,7 +58,7 @@ def test_the_containers_network_admits_other_containers_but_not_the_gateway():
     [
         [link(*LAN, "tun")],
         [link(*LAN, "macvlan")],
-        [link(*LAN), link("172.17.0.0/16", "", "bridge")],
+        [link(*LAN), HOST_BRIDGE],
     ],
     ids=["pasta", "macvlan", "the host's network"],
 )

@@ -12,7 +12,14 @@ from typing import Annotated, Final
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.settings import PutSetting
-from dns_node.config.cluster_settings import DEFAULT, PRIVATE, VIEWS, parse_setting, shown_value
+from dns_node.config.cluster_settings import (
+    DEFAULT,
+    PRIVATE,
+    RECURSION,
+    VIEWS,
+    parse_setting,
+    shown_value,
+)
 from dns_node.config.setting_origin import config_path, find_override
 from dns_node.config.shared_settings import ALL, is_in_file
 from dns_node.config.typed_values import read_loosely
@@ -47,7 +54,8 @@ from dns_node.service.reports.answer import Answer
 from dns_node.service.requests.request import FORCE
 
 GUARDED: Final = (*NAMES, FORCE)
-"""The options of a change of `views`. In the value of another setting, ``force`` is a word."""
+"""The options of a change of `_GUARDED_SETTINGS`. In other values, ``force`` is a word."""
+_GUARDED_SETTINGS: Final = (VIEWS, RECURSION)
 _ASSIGNMENT: Final = re.compile(r"([^\s=]+)=\s*(.+)", re.DOTALL)
 _LIST_EDIT: Final = re.compile(r"(add|remove)(?:\s+(.+))?", re.DOTALL | re.IGNORECASE)
 _ECHO_CHARACTERS_MAX: Final = 200
@@ -71,14 +79,15 @@ def _read_name_before_keyword(text: str) -> str:
 
 
 def _read_name(text: str, *, is_guarded: bool = False) -> str:
-    if (read_key(text) == VIEWS) != is_guarded:
+    if (read_key(text) in _GUARDED_SETTINGS) != is_guarded:
         raise bad_line(f"{text[:80]} belongs to another form of SETTINGS.")
     return text
 
 
 def _read_assignment(words: Sequence[Word], *, is_guarded: bool = False) -> tuple[str, str]:
     match = _ASSIGNMENT.fullmatch(raw_text(words))
-    if match is None or is_within(match[1].lower(), VIEWS) != is_guarded:
+    name = match[1].lower() if match else ""
+    if match is None or any(is_within(name, each) for each in _GUARDED_SETTINGS) != is_guarded:
         raise bad_line(f'"{words[0].text[:80]}" is not a setting.', "SETTINGS all lists them.")
     return match[1], match[2]
 
