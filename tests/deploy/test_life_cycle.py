@@ -25,6 +25,7 @@ pytestmark = [
 
 CONTROLLERS = "deployment,replicaset,statefulset,job,garbagecollector,pvc-protection"
 RELEASE_1_0 = "19379bcd"
+RELEASE_1_4 = "b11e826d"
 PASSWORD = "the administrator's own password"
 FIRST, SECOND, THIRD = "10.1.0.0/16", "10.2.0.0/16", "10.3.0.0/16"
 
@@ -188,6 +189,22 @@ def test_the_chart_runs_the_image_of_release_1_0(site):
     site.change_password(PASSWORD)
     assert site.helm("upgrade", *values, clients(FIRST)) == ""
     assert site.setting("access.recursion") == [FIRST]
+
+
+@pytest.mark.soak
+@pytest.mark.needs("git", "previous-release")
+def test_an_upgrade_from_the_chart_of_1_4_stops_resolving_for_private_addresses(site, tmp_path):
+    archive = subprocess.check_output(["git", "archive", RELEASE_1_4, "deploy"], cwd=ROOT)
+    subprocess.run(["tar", "-x"], input=archive, cwd=tmp_path, check=True)
+    values = "service.type=NodePort", "voters.replicas=1", "workers.replicas=0"
+    chart = tmp_path / "deploy" / "helm" / "dns-node"
+    assert site.helm("install --wait --wait-for-jobs", *values, chart=chart) == ""
+    site.log_in()
+    before = site.setting("access.recursion")
+    assert "10.0.0.0/8" in before
+    site.ask("PUT", "/v1/settings/access.recursion", {"value": [*before, "192.0.2.0/24"]})
+    assert site.helm("upgrade --reuse-values", *values) == ""
+    assert site.setting("access.recursion") == ["127.0.0.0/8", "::1", "192.0.2.0/24"]
 
 
 @pytest.mark.soak
