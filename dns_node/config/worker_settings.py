@@ -83,7 +83,7 @@ class Access:
     recursion_default: Networks | None = setting(
         optional(list_of(_client())),
         "This node's default for `access.recursion`. Unlike that key in a file, it yields to the "
-        "cluster's setting. The container image lists the private networks here.",
+        "cluster's setting. The container image lists the loopback addresses here.",
         None,
         is_live=True,
     )

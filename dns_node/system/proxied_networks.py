@@ -47,7 +47,7 @@ def proxied_networks(connected: Sequence[ConnectedNetwork]) -> tuple[str, ...]:
     own = engine_networks(connected) if is_in_docker() else []
     if not own:
         return ()
-    gateways = (next(iter(ip_network(each.network).hosts())) for each in own)
+    gateways = (str(next(iter(ip_network(each.network).hosts()))) for each in own)
     addresses = (*gateways, *(each.address for each in own if each.address))
     found = (*(each.network for each in own), *(str(ip_network(each)) for each in addresses))
     return tuple(dict.fromkeys((*found, *_MACHINE_GATEWAYS)))

@@ -71,7 +71,7 @@ pub struct Access {
     /// REFUSED. `127.0.0.1` includes the node's own addresses in `query_loc`.
     pub recursion: Networks,
     /// This node's default for `access.recursion`. Unlike that key in a file, it yields to the
-    /// cluster's setting. The container image lists the private networks here.
+    /// cluster's setting. The container image lists the loopback addresses here.
     pub recursion_default: Option<Networks>,
     /// Proxies that may name the client in a PROXY header, version 1 or 2; others are refused.
     pub proxy: Networks,
