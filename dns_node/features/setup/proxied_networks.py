@@ -11,7 +11,7 @@ from dns_node.config.cluster_settings import RECURSION, parse_setting
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.recursion_default import stored_or_own_default
 from dns_node.config.shared_settings import LIVE, read_shared
-from dns_node.diagnostics.messages import Message
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.changes.validation import PendingChange, Stage, guard, only_for, rewrite
 from dns_node.service.local_networks import is_within
@@ -51,6 +51,10 @@ def refuse_proxied_clients(change: PendingChange) -> Refused | None:
         "proxied_clients",
         "The container engine's proxy passes on clients from {address:public}, even those on the "
         "Internet. Allowing this address may let everybody use the resolver.",
+        Hint(
+            "If the Internet can't reach the container's ports, repeat the command with force.",
+            page="Allow it only if the Internet can't reach the container's ports.",
+        ),
         address=proxies[0].partition("/")[0],
     )
     return Refused.because(Code.NEEDS_FORCE, reason)

@@ -207,7 +207,8 @@ def test_on_the_hosts_network_its_containers_can_be_allowed(node, client, run):
     "SETUP allow 192.168.65.1",
 ])  # fmt: skip
 def test_allowing_a_proxy_of_the_engine_needs_force(node, console, run, line):
-    assert ask(console, line).exit_status == REFUSED and stored(node) == {}
+    reply = ask(console, line)
+    assert reply.exit_status == REFUSED and "force" in str(reply.lines) and stored(node) == {}
     proxy = line.split()[-1] if "/" not in line else GATEWAY
     assert not resolves_for(node, proxy)
     run(f"{line} force")
