@@ -7,12 +7,13 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.config.address import places
+from dns_node.config.internal_zones import list_internal_zones
 from dns_node.config.launch import Arguments, Launch, prepare, with_secondaries
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.worker_settings import WorkerSettings
 
 LOOPBACK: Final = ipaddress.ip_address("127.0.0.1")
-_DERIVED: Final = ("http_proxies", "ports")
+_DERIVED: Final = ("internal_zones", "http_proxies", "ports")
 _SECTIONS: Final = [each.name for each in fields(WorkerSettings) if each.name not in _DERIVED]
 
 
@@ -58,6 +59,7 @@ def settings_for_workers(launch: Launch) -> WorkerSettings:
         settings.encrypted_dns, certificate=named.certificate, key=named.key
     )
     ports = {name: places(found) for name, found in node.encrypted.items()}
+    sections["internal_zones"] = list_internal_zones(settings)
     return WorkerSettings(**sections, http_proxies=settings.http.proxies, ports=ports)
 
 

@@ -243,7 +243,7 @@ class WorkerSettings:
 
     These are the configuration sections with node-specific values filled in: the node's
     `server_id`, its own addresses in `access.recursion`, and its certificate. *ports* holds its
-    addresses for encrypted DNS, by transport.
+    addresses for encrypted DNS, by transport. *internal_zones* is as in `list_internal_zones`.
     """
 
     access: Access = field(default_factory=Access)
@@ -261,6 +261,7 @@ class WorkerSettings:
     round_robin: bool = False
     geo_database: str | None = None
     http_proxies: tuple[str, ...] = ()
+    internal_zones: tuple[str, ...] = ()
     ports: dict[str, tuple[tuple[str, int], ...]] = field(default_factory=dict)
 
     @property

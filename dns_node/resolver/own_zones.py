@@ -4,13 +4,15 @@ from collections.abc import Callable, Container
 
 import msgspec
 
-from dns_node.dns.answer.closest_zone import closest_zone, holding_name, is_public_copy
+from dns_node.dns.answer.closest_zone import closest_zone, holding_name, is_public_copy, served_zone
+from dns_node.dns.answer.internal_zones import InternalApexes
 from dns_node.dns.answer.lookup import look_up_in
 from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient
 from dns_node.dns.answer.sections import AUTHORITY, Sections
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.resolver.question import Question
+from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import DS
 
@@ -39,11 +41,15 @@ def find_own_data(
     question: Question,
     asker: PoolClient = ANYBODY,
     expired: Container[WireName] = (),
+    internal: InternalApexes = (),
 ) -> OwnData | None:
     """Return what the closest zone of *snapshot* has for *question*, or None if there is no such
-    zone or it is an *expired* copy. Pools select their members for *asker*."""
+    zone or it is an *expired* copy. Pools select their members for *asker*, and *internal* zones
+    refuse."""
     qname, qtype = question.qname, question.qtype
     zone = closest_zone(snapshot, holding_name(qname, qtype))
+    if zone is None and (root := served_zone(snapshot, ROOT)):
+        zone = ROOT, root  # A copy of the root zone, which `closest_zone` leaves out.
     if zone is None:
         return None
     apex, header = zone
@@ -52,7 +58,7 @@ def find_own_data(
             return None
         # The public zone does not know about our zone at that name.
         snapshot = OverlayReader(snapshot, "", {qname})
-    sections = look_up_in(snapshot, zone, qname, qtype, asker)
+    sections = look_up_in(snapshot, zone, qname, qtype, asker, internal)
     if sections.is_authoritative:
         return OwnData(apex, sections, is_copy)
     cut = sections.entries[AUTHORITY][0].owner

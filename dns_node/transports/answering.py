@@ -51,7 +51,7 @@ from dns_node.transports.native import (
     configure_neighbours,
 )
 from dns_node.transports.refused_clients import RefusedClients
-from dns_node.transports.relaying import SIZE_OCTETS, Relaying, RelayLink
+from dns_node.transports.relaying import MAY_TRANSFER, MAY_UPDATE, SIZE_OCTETS, Relaying, RelayLink
 from dns_node.transports.reply_counts import count_block, count_reply
 from dns_node.wire.codes import FORMERR, NOTAUTH, NOTIFY, REFUSED, SERVFAIL, UPDATE
 from dns_node.wire.rrset import WireName
@@ -377,10 +377,13 @@ class Answering:
         def finish(message: bytes | None) -> None:
             if message and len(message) <= SIZE_OCTETS + 1:
                 size = int.from_bytes(message[:SIZE_OCTETS], "big")
-                key_name = find_tsig(octets).account_key
-                may_update = any(message[SIZE_OCTETS:])
+                rights = int.from_bytes(message[SIZE_OCTETS:], "big")
                 checked = msgspec.structs.replace(
-                    client, signature_octets=size, key_name=key_name, may_update=may_update
+                    client,
+                    signature_octets=size,
+                    key_name=find_tsig(octets).account_key if size else None,
+                    may_update=bool(rights & MAY_UPDATE),
+                    may_transfer=bool(rights & MAY_TRANSFER),
                 )
                 self._answer_signed(checked, octets, local, send)
             else:
@@ -390,16 +393,16 @@ class Answering:
         self.signing.check(client, octets, finish)
 
     def _answer_signed(self, client: Client, octets: bytes, local: Local, send: Send) -> None:
-        """Answer a request whose TSIG signature has been verified, in a batch of its own, and have
-        the reply signed."""
+        """Answer a request that has passed `_verify_tsig`, in a batch of its own. If the request is
+        signed, have the reply signed."""
 
         def finish(signed: bytes | None) -> None:
             failure = None if signed else self.servfail(octets, client)
             send(signed if failure is None else failure.octets)
 
         def sign(reply: bytes | None) -> None:
-            if reply is None:
-                send(None)
+            if reply is None or not client.signature_octets:
+                send(reply)
             else:
                 self.signing.sign(client, octets, reply, finish)
 

@@ -71,10 +71,10 @@ def configure_log(core: "Core", ignored: Ignored, node: str, worker: int) -> Non
 
 
 def configure_exchange(core: "Core", settings: AnswerSettings) -> None:
-    """Tell the native core which zones have expired, and to leave transfers and updates to Python.
+    """Tell the native core to leave expired and internal zones, transfers and updates to Python.
     Even without an exchange process, an update may be refused only after a catch-up."""
     core.configure_relay(True)
-    core.configure_expired(list(settings.expired))
+    core.configure_expired(list(settings.expired | settings.internal))
 
 
 class NativeReader(LmdbSnapshot):

@@ -31,6 +31,8 @@ CaughtUp = Callable[[bool], None]
 """Callback after a catch-up; its argument says whether the store has all acknowledged changes."""
 
 SIZE_OCTETS: Final = 2
+MAY_UPDATE: Final = 1
+MAY_TRANSFER: Final = 2
 
 
 class RelayedReply(Protocol):
@@ -123,11 +125,11 @@ class Relaying:
             finish(None)
 
     def check(self, client: Client, octets: bytes, finish: Done) -> None:
-        """Have the signature of the request *octets* verified.
+        """Have the signature of the request *octets* verified, if it has one.
 
         On failure, *finish* gets the error reply. On success, it gets the size of the reply's
-        signature, encoded in `SIZE_OCTETS` octets, followed by one octet that says whether the key
-        may update the zone.
+        signature, encoded in `SIZE_OCTETS` octets, followed by one octet with the client's rights
+        in the queried zone: `MAY_UPDATE` and `MAY_TRANSFER`.
         """
         if self.begin(client, octets, *_gather(finish), b"") is None:
             finish(None)

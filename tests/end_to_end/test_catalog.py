@@ -3,10 +3,13 @@
 import json
 from pathlib import Path
 
+import dns.message
+import dns.tsig
 import pytest
 
 from dns_node.integrations.backends.served_serials import ask_serials
 from tests.end_to_end.conftest import ClusterOf
+from tests.end_to_end.dns_client import exchange, rcode_text
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.primaries import CATALOG, KEY, SECRET, KnotPrimary, zone_text
 from tests.end_to_end.waiting import eventually
@@ -50,14 +53,41 @@ class Follower(Server):
             return False
 
 
-def test_another_server_follows_the_catalog(cluster_of: ClusterOf, tmp_path: Path) -> None:
+class BindFollower(Follower):
+    """A BIND that does the same without a key."""
+
+    def __init__(self, folder: Path, primary: int):
+        super().__init__(folder, primary)
+        primaries = f"{{ 127.0.0.1 port {primary}; }}"
+        (folder / "named.conf").write_text(
+            f'options {{ directory "{folder}"; pid-file none; session-keyfile none;\n'
+            f"  listen-on port {self.port} {{ 127.0.0.1; }}; listen-on-v6 {{ none; }};\n"
+            "  recursion no; dnssec-validation no; notify no; min-refresh-time 1;\n"
+            f'  catalog-zones {{ zone "{CATALOG}" default-primaries {primaries}\n'
+            "    in-memory yes min-update-interval 1; }; };\ncontrols { };\n"
+            f'zone "{CATALOG}" {{ type secondary; primaries {primaries}; }};\n'
+        )
+
+    def command(self) -> list[str]:
+        """Return how it is started."""
+        return ["named", "-g", "-n", "1", "-c", str(self.folder / "named.conf")]
+
+
+@pytest.mark.parametrize(
+    "kind", [Follower, pytest.param(BindFollower, marks=pytest.mark.needs("named"))]
+)
+def test_another_server_follows_the_catalog(
+    kind: type[Follower], cluster_of: ClusterOf, tmp_path: Path
+) -> None:
     cluster = cluster_of(nodes=1, settings={"auto_zones": {"refresh_s": 1, "retry_s": 1}})
     cluster.start_all(zones=False)
     cluster.done_with_keys(0, "ACCOUNT", KEY, "tsig", f"hmac-sha256:{SECRET}", "allow transfer")
+    if kind is BindFollower:
+        cluster.done(0, "SETTINGS transfers.rules add allow transfer from 127.0.0.1")
     cluster.done(0, "ADD:", "www.one.example.", "A", "192.0.2.1")
     cluster.done(0, "SETTINGS", "transfers.catalog", CATALOG)
     eventually(lambda: CATALOG in cluster.done(0, "ZONES").out, 20, "the catalog")
-    follower = Follower(tmp_path / "knot", cluster.ports[0])
+    follower = kind(tmp_path / "follower", cluster.ports[0])
     follower.start()
     try:
         cluster.done(0, "ADD:", "www.two.example.", "A", "192.0.2.1")
@@ -66,6 +96,25 @@ def test_another_server_follows_the_catalog(cluster_of: ClusterOf, tmp_path: Pat
         eventually(lambda: not follower.has("one.example."), 30, "the first zone to go")
     finally:
         follower.stop()
+    # BIND transfers a zone even if its SOA query is refused.
+    lines = (follower.folder / "log").read_text().splitlines()
+    assert not [line for line in lines if CATALOG.rstrip(".") in line and "REFUSED" in line]
+
+
+def test_the_catalog_answers_only_keys_that_may_transfer_it(cluster_of: ClusterOf) -> None:
+    cluster = cluster_of(nodes=1, settings={"transfers": {"catalog": CATALOG}})
+    cluster.start_all(zones=False)
+    for name, rule in (KEY, "allow transfer"), ("other", "allow transfer on one.example"):
+        cluster.done_with_keys(0, "ACCOUNT", name, "tsig", f"hmac-sha256:{SECRET}", rule)
+
+    def ask(key: str | None) -> str:
+        query = dns.message.make_query(f"version.{CATALOG}", "TXT")
+        if key:
+            query.use_tsig(dns.tsig.Key(key, SECRET))
+        return rcode_text(exchange(cluster.ports[0], query, timeout_s=10))
+
+    eventually(lambda: ask(KEY) == "NOERROR", 20, "the catalog")
+    assert [ask("other"), ask(None)] == ["REFUSED", "REFUSED"]
 
 
 def test_a_server_that_hides_or_lacks_catalogs_is_not_behind(

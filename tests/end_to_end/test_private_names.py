@@ -2,7 +2,6 @@
 
 import json
 
-import dns.flags
 import dns.message
 import dns.rcode
 import pytest
@@ -108,10 +107,10 @@ class Node(Cluster):
     def copy_root(self):
         entry = json.dumps({"zone": ".", "primaries": [PRIMARY]})
         self.done(0, f"SETTINGS transfers.secondaries [{entry}]")
-        eventually(lambda: self.ask_plainly(".").flags & dns.flags.AA, 30, "the copy")
+        eventually(self.has_root, 30, "the copy")
 
-    def ask_plainly(self, name):
-        return exchange(self.ports[0], dns.message.make_query(name, "SOA", flags=0))
+    def has_root(self):
+        return self.say(0, "EXPORT .").status == 0
 
     def call(self, route, body=None):
         if not hasattr(self, "token"):
@@ -149,11 +148,15 @@ def test_root_copy_is_validated_until_it_expires(path):
     assert "none." not in node.root.asked and "beta." not in node.root.asked
     node.primary.is_down = True
     simulation().skip(200)
-    eventually(lambda: rcode_text(node.ask_plainly(".")) == "SERVFAIL", 300, "the expiry", poll_s=1)
-    node.done(0, "FLUSH all")
+
+    def asks_the_root_servers():
+        node.done(0, "FLUSH all")
+        return node.get("none") == "NXDOMAIN" and "none." in node.root.asked
+
+    eventually(asks_the_root_servers, 300, "the expiry", poll_s=5)
     assert [node.get("www.beta"), node.get("forged.beta")] == [PUBLIC, "SERVFAIL"]
     node.done(0, "SETTINGS transfers.secondaries []")
-    eventually(lambda: node.ask_plainly(".").flags & dns.flags.AA, 10, "the former copy")
+    eventually(lambda: not node.has_root(), 10, "the removal")
     assert [node.get("app.k8s.shop.beta"), node.get("forged.beta")] == [PUBLIC, "SERVFAIL"]
 
 
@@ -182,9 +185,8 @@ def test_root_copy_is_no_home_for_new_names():
     assert node.say(0, "ADD: . TXT x name-only").status == 1
     assert "revision" in node.call("PUT /v1/block-lists/blocked.rpz", b"www.beta\n")
     node.expect("www.beta", "NXDOMAIN")
-    remedy = "ZONE remove . force"
-    assert remedy in node.done(0, "SETTINGS transfers.secondaries []").out
-    eventually(lambda: node.say(0, remedy).status == 0, 10, "the removal")
+    node.done(0, "SETTINGS transfers.secondaries []")
+    eventually(lambda: not node.has_root(), 10, "the removal")
     node.expect("localhost", "127.0.0.1")
 
 

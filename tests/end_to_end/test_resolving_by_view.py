@@ -293,7 +293,8 @@ def test_a_list_that_is_private_still_blocks(home: Home) -> None:
         reply = exchange(home.cluster.ports[0], query, timeout_s=5)
         return bool(reply.flags & dns.flags.AA)
 
-    assert is_served()
+    home.cluster.done(0, "SETTINGS transfers.rules add allow transfer from 127.0.0.1")
+    eventually(is_served, 20, "the list for a client that may transfer it")
     home.cluster.done(0, "SETTINGS", "views.office.zones", "add", "games.rpz")
     eventually(lambda: not is_served(), 20, "the list to hide")
     assert home.upload("games.rpz?view=kids", "*.games.test-zone\nmore.test-zone")[0] == 200

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from dns_node.dns.answer.closest_zone import Routes, closest_zone
+from dns_node.dns.answer.internal_zones import InternalApexes, is_internal
 from dns_node.dns.answer.sections import ADDITIONAL, Sections
 from dns_node.dns.zone.find import Referral, find_cut
 from dns_node.dns.zone.snapshot import ZoneSnapshot
@@ -22,14 +23,19 @@ glue of a referral is not counted."""
 
 
 def put_glue(
-    snapshot: ZoneSnapshot, zone_id: int, referral: Referral, sections: Sections, routes: Routes
+    snapshot: ZoneSnapshot,
+    zone_id: int,
+    referral: Referral,
+    sections: Sections,
+    routes: Routes,
+    internal: InternalApexes,
 ) -> None:
     """Add the addresses of the name servers of *referral* to the additional section.
 
     All in-domain glue is required, because the referral is useless without it (RFC 9471 section 3).
     Addresses of other name servers are optional: they are added if they are in our zones and fit in
     the reply. A server is skipped if a forwarded suffix in *routes* matches its name more closely
-    than our zone does.
+    than our zone does, or if that zone is internal.
     """
     others: list[WireName] = []
     for target in referral.node[NS].rdatas:
@@ -39,22 +45,27 @@ def put_glue(
             others.append(target)
     for target in others[:TARGETS_MAX]:
         found = closest_zone(snapshot, target, routes)
-        if found is not None:
+        if found is not None and not is_internal(*found, internal):
             _put_addresses(snapshot, found[1].zone_id, target, sections, False)
 
 
 def put_additional(
-    snapshot: ZoneSnapshot, owner: WireName, rrset: RRset, sections: Sections, routes: Routes
+    snapshot: ZoneSnapshot,
+    owner: WireName,
+    rrset: RRset,
+    sections: Sections,
+    routes: Routes,
+    internal: InternalApexes,
 ) -> None:
     """Add the records that a client is likely to need after *rrset* to the additional section.
 
     These are the addresses of its target hosts, and the records at the target of an SVCB alias (RFC
-    9460 section 4.1).  Only authoritative data from our zones is used, without wildcards and
-    without names that *routes* forward elsewhere.  All added records are optional.
+    9460 section 4.1).  Only authoritative data from our zones is used, without wildcards,
+    internal zones, and names that *routes* forward elsewhere.  All added records are optional.
     """
     for number, (target, is_alias) in enumerate(_targets(owner, rrset)):
         found = closest_zone(snapshot, target, routes) if number < TARGETS_MAX else None
-        if found is None:
+        if found is None or is_internal(*found, internal):
             continue
         apex, header = found
         if find_cut(snapshot, apex, header, target) is None:

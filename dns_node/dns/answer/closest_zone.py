@@ -8,7 +8,7 @@ from collections.abc import Container
 from typing import Final
 
 from dns_node.dns.zone.find import find_cut
-from dns_node.dns.zone.owner import is_secondary
+from dns_node.dns.zone.owner import is_root_copy, is_secondary
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.wire.names import ROOT, ancestors, parent
 from dns_node.wire.private_domains import UNDELEGATED_DOMAINS
@@ -31,13 +31,13 @@ def closest_zone(
 ) -> tuple[WireName, ZoneHeader] | None:
     """Return the apex and header of our zone that answers for *name*. Return None if no zone
     encloses *name*, or if a forwarded suffix in *routes* is a closer match. Suspended zones are
-    skipped."""
+    skipped, and so is a copy of the root zone, which only the resolver reads (RFC 8806)."""
     zone = snapshot.enclosing_zone(name)
     while zone is not None and zone[1].is_suspended:
         zone = None if zone[0] == ROOT else snapshot.enclosing_zone(parent(zone[0]))
-    if zone is None and (root := served_zone(snapshot, ROOT)):
-        zone = ROOT, root  # A copy of the root zone, which the store leaves out.
-    if routes and zone is not None and closer_route(snapshot, zone, name, routes) is not None:
+    if zone is None or is_root_copy(*zone):
+        return None
+    if routes and closer_route(snapshot, zone, name, routes) is not None:
         return None
     return zone
 

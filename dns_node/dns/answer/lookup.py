@@ -5,6 +5,7 @@ from typing import Final
 from dns_node.dns.answer.additional import TARGET_AT, put_additional, put_glue
 from dns_node.dns.answer.closest_zone import NO_ROUTES, Routes, closest_zone_for, served_zone
 from dns_node.dns.answer.denial import Prover, prover_of
+from dns_node.dns.answer.internal_zones import InternalApexes, is_internal
 from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient, choose_at
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections
 from dns_node.dns.zone.find import (
@@ -38,6 +39,8 @@ def look_up(
     leads_onward: bool = False,
     routes: Routes = NO_ROUTES,
     asker: PoolClient = ANYBODY,
+    internal: InternalApexes = (),
+    may_transfer: bool = False,
 ) -> Sections:
     """Return the sections that answer *qname* and *qtype*, with DNSSEC proofs if *is_do*.
 
@@ -50,6 +53,9 @@ def look_up(
     below a suffix in *routes* that is closer than our zone, or a DS name whose parent zone we don't
     serve (RFC 4035 section 3.1.4.1).  The sections hold the aliases that lead to it, and any
     referral.
+
+    A chain ends before an *internal* zone. If *qname* itself is in one, the answer is withheld
+    unless the client *may_transfer* that zone.
 
     Raises HashCollisionError if an NSEC3 hash collision prevents a proof.
     """
@@ -64,7 +70,11 @@ def look_up(
             if name is qname:
                 sections.rcode, sections.is_authoritative = REFUSED, False
             return sections
-        step = _Step(snapshot, zone[0], zone[1], sections, is_do, leads_onward, routes, asker)
+        if is_internal(*zone, internal) and not (may_transfer and name is qname):
+            if name is qname:
+                sections.rcode, sections.is_withheld = REFUSED, True
+            return sections
+        step = _Step(snapshot, *zone, sections, is_do, leads_onward, routes, asker, internal)
         target = step.take(name, qtype)
         # Stop a CNAME loop at the first repeated name, and return the chain found so far.
         if target is None or target in visited:
@@ -79,11 +89,16 @@ def look_up_in(
     qname: WireName,
     qtype: int,
     asker: PoolClient = ANYBODY,
+    internal: InternalApexes = (),
 ) -> Sections:
     """Return what a server that has only *zone* says about *qname* and *qtype*, with DNSSEC proofs.
-    An alias is not followed; `Sections.onward` is its target.  Raises HashCollisionError."""
+    An alias is not followed; `Sections.onward` is its target.  An *internal* zone refuses.
+    Raises HashCollisionError."""
     sections = Sections()
-    step = _Step(snapshot, *zone, sections, True, False, NO_ROUTES, asker)
+    if is_internal(*zone, internal):
+        sections.rcode = REFUSED
+        return sections
+    step = _Step(snapshot, *zone, sections, True, False, NO_ROUTES, asker, internal)
     sections.onward = step.take(qname, qtype)
     return sections
 
@@ -110,9 +125,10 @@ class _Step:
         leads_onward: bool,
         routes: Routes,
         asker: PoolClient,
+        internal: InternalApexes,
     ):
         self.snapshot, self.apex, self.header = snapshot, apex, header
-        self.sections, self.is_do = sections, is_do
+        self.sections, self.is_do, self.internal = sections, is_do, internal
         self.leads_onward, self.routes, self.asker = leads_onward, routes, asker
 
     def take(self, name: WireName, qtype: int) -> WireName | None:
@@ -129,7 +145,9 @@ class _Step:
                     rrset = self._choose(wildcard or name, rrset)
                 self._put_answer(name, rrset, wildcard)
                 if rrset.rrtype in TARGET_AT:
-                    put_additional(self.snapshot, name, rrset, self.sections, self.routes)
+                    put_additional(
+                        self.snapshot, name, rrset, self.sections, self.routes, self.internal
+                    )
             case Alias(rrset, target, wildcard):
                 if self.sections.aliases < ALIASES_MAX:
                     self.sections.aliases += 1
@@ -184,7 +202,7 @@ class _Step:
                 self._prover().deny_types(referral.cut, node)
             elif node[DS].signatures:  # Only a signed zone sends it (RFC 4035 section 3.1.4).
                 sections.put(AUTHORITY, referral.cut, node[DS])
-        put_glue(self.snapshot, self.header.zone_id, referral, sections, self.routes)
+        put_glue(self.snapshot, self.header.zone_id, referral, sections, self.routes, self.internal)
 
     def _deny_type(self, name: WireName, absent: NoData) -> None:
         self._put_soa()

@@ -121,6 +121,7 @@ class Client(msgspec.Struct, frozen=True, gc=False):
       recursion.  `respond` sets it on the client in the decision that it returns.
     - *may_update*: the key may update the queried zone, so it reads the same records that it writes
       (`Views.records_for`).
+    - *may_transfer*: the client may transfer the queried zone; None until that has been checked.
     - *claimed_id*: the device id in the DoH path or the TLS server name. Anybody can send any id.
     - *is_own*: the node asks for itself, so the reply is not counted, logged or rotated.
 
@@ -146,6 +147,7 @@ class Client(msgspec.Struct, frozen=True, gc=False):
     device_id: str = ""
     device: str = ""
     is_own: bool = False
+    may_transfer: bool | None = None
 
     @property
     def real_address(self) -> str:
@@ -172,6 +174,7 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     - *routes*: the suffixes that are forwarded to other servers for recursive clients.
     - *dns64*: the DNS64 prefixes for recursive clients.
     - *expired*: the apexes of expired secondary zones and of damaged zones, which get SERVFAIL.
+    - *internal*: the apexes of the zones that the settings use as catalogs or policy zones.
     - *cookie_secrets*: without any, COOKIE options are ignored.
     - *has_relay*: a process is available to handle `Relay` decisions.
     """
@@ -191,6 +194,7 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     has_resolver: bool = True
     neighbours: Neighbours = NO_NEIGHBOURS
     domain_sets: DomainSets = NO_SETS
+    internal: frozenset[WireName] = frozenset()
 
     def may_be_named(self, client: Client) -> bool:
         """Return whether more than its address may identify *client*, because it is a listed router
@@ -249,6 +253,7 @@ def answer_settings(
         views=Views(config.views, find_place, Devices(config.devices), config.device_rules),
         client_subnet=Networks(config.access.client_subnet),
         routers=Networks(config.access.routers),
+        internal=frozenset(map(parse_name, config.internal_zones)),
     )
 
 
@@ -311,7 +316,8 @@ class Signed(msgspec.Struct, frozen=True, gc=False):
     """A decision to have the request's TSIG record verified by the process that holds the keys.
 
     If the signature is valid, `respond` is called again with `Client.signature_octets` set, and the
-    reply is signed (RFC 8945 section 5.3).
+    reply is signed (RFC 8945 section 5.3). That process also knows the rules for transfers, so an
+    unsigned query for an internal zone takes the same way, and gets `Client.may_transfer`.
     """
 
     client: Client
@@ -368,7 +374,7 @@ def respond(
         return exchange.error(REFUSED, NOT_READY)
     leads_onward = exchange.may_recurse and bool(query.flags & RD)
     routes = settings.routes_of(client.view_name) if leads_onward else NO_ROUTES
-    qname, qtype, edns = query.qname, query.qtype, query.edns
+    qname, qtype, edns, internal = query.qname, query.qtype, query.edns, settings.internal
     if settings.expired:
         zone = closest_zone_for(snapshot, qname, qtype, routes, leads_onward=leads_onward)
         if zone is not None and zone[0] in settings.expired:
@@ -376,13 +382,34 @@ def respond(
     is_do = edns is not None and edns.is_do
     asker = PoolClient(exchange.records_of, query.message_id, client.port, exchange.location)
     try:
-        sections = look_up(snapshot, qname, qtype, is_do, leads_onward, routes, asker)
+        sections = look_up(
+            snapshot,
+            qname,
+            qtype,
+            is_do,
+            leads_onward,
+            routes,
+            asker,
+            internal,
+            bool(client.may_transfer),
+        )
+        if sections.is_withheld:
+            must_check = settings.has_relay and client.may_transfer is None
+            return Signed(client) if must_check else exchange.error(REFUSED, PROHIBITED)
         if settings.dns64 and leads_onward and qtype in (AAAA, PTR):
-            sections = _with_dns64(sections, snapshot, query, settings.dns64, routes, asker)
+            sections = _with_dns64(sections, snapshot, query, settings, routes, asker)
     except HashCollisionError:
         return exchange.error(SERVFAIL, OTHER_ERROR)
     if sections.onward == qname == OWNER and qtype == SVCB and settings.designated:
-        own = partial(look_up, snapshot, is_do=False, leads_onward=True, routes=routes, asker=asker)
+        own = partial(
+            look_up,
+            snapshot,
+            is_do=False,
+            leads_onward=True,
+            routes=routes,
+            asker=asker,
+            internal=internal,
+        )
         return exchange.reply(designate(settings.designated, client.address, own), None)
     if sections.onward is not None:
         cookie, has_good_cookie = exchange.cookie, exchange.has_good_cookie
@@ -397,7 +424,7 @@ def _with_dns64(
     found: Sections,
     snapshot: ZoneSnapshot,
     query: Query,
-    prefixes: Prefixes,
+    settings: AnswerSettings,
     routes: Routes,
     asker: PoolClient,
 ) -> Sections:
@@ -406,9 +433,9 @@ def _with_dns64(
         return found  # The client validates, and needs the original data (RFC 6147 section 5.5).
 
     def ask(name: WireName, rrtype: int) -> Sections:
-        return look_up(snapshot, name, rrtype, is_do, True, routes, asker)
+        return look_up(snapshot, name, rrtype, is_do, True, routes, asker, settings.internal)
 
-    return rewrite(found, query.qname, query.qtype, prefixes, ask, is_do)
+    return rewrite(found, query.qname, query.qtype, settings.dns64, ask, is_do)
 
 
 def respond_servfail(

@@ -48,16 +48,18 @@ class Sections:
     that an attacker can make up at will; None outside our zones.  *onward* is the name that still
     has to be resolved recursively, if the client is allowed that.  *depends_on_view* and
     *depends_on_location* mean that clients in another view or location may get a different answer.
+    *is_withheld* means that the question is for an internal zone that the client may not read.
     """
 
     __slots__ = (
         "_held", "aliases", "depends_on_location", "depends_on_view", "entries", "is_authoritative",
-        "onward", "rcode", "subject",
+        "is_withheld", "onward", "rcode", "subject",
     )  # fmt: skip
 
     def __init__(self) -> None:
         self.rcode = NOERROR
         self.is_authoritative = True
+        self.is_withheld = False
         self.aliases = 0
         self.depends_on_view = self.depends_on_location = False
         self.subject: WireName | None = None

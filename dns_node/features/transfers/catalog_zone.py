@@ -1,6 +1,7 @@
 """Maintains the catalog zone (RFC 9432) that lists the cluster's zones for other nameservers.
 
-A private zone is listed only in the catalog records of the views that can see it.
+A private zone is listed only in the catalog records of the views that can see it. Internal zones
+and a copy of the root zone are not listed, because other servers would answer everybody from them.
 """
 
 from collections.abc import Iterator, Sequence
@@ -12,9 +13,11 @@ from dns_node.cluster.operations.conditions import ZoneIsFrom
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zone_files import Import
+from dns_node.config.internal_zones import list_internal_zones
 from dns_node.diagnostics.errors import StoreError
+from dns_node.dns.answer.internal_zones import is_internal
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
-from dns_node.dns.zone.owner import OwnCatalog, compose_owner
+from dns_node.dns.zone.owner import OwnCatalog, compose_owner, is_root_copy
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import SourceKey, ZoneHeader
 from dns_node.features.transfers.processes.current_views import views_in_force
@@ -45,9 +48,8 @@ class CatalogUpdater:
     def __init__(self, api: NodeApi):
         self._api = api
         self._views = ZoneVisibility()
-        self._secondaries: object = None
-        self._hidden: frozenset[WireName] = frozenset()
-        """The secondary zones that are lists themselves."""
+        self._settings: object = None
+        self._internal: frozenset[WireName] = frozenset()
         self._start_over()
 
     def _start_over(self) -> None:
@@ -127,10 +129,14 @@ class CatalogUpdater:
         if (views := views_in_force(snapshot, settings)) is not self._views:
             self._changes.add(sorted(views.private | self._views.private))
             self._views = views
-        if (secondaries := settings.transfers.secondaries) is not self._secondaries:
-            hidden = frozenset(parse_name(each.zone) for each in secondaries if each.is_list)
-            self._changes.add(sorted(hidden ^ self._hidden))
-            self._secondaries, self._hidden = secondaries, hidden
+        if settings is not self._settings:
+            internal = frozenset(map(parse_name, list_internal_zones(settings)))
+            self._changes.add(sorted(internal ^ self._internal))
+            self._settings, self._internal = settings, internal
+
+    def _may_list(self, apex: WireName, header: ZoneHeader) -> bool:
+        is_withheld = is_root_copy(apex, header) or is_internal(apex, header, self._internal)
+        return not (header.is_suspended or is_withheld)
 
     def _edits_of(
         self, snapshot: LmdbReader, catalog: WireName, places: dict[str, int], apex: WireName
@@ -138,7 +144,7 @@ class CatalogUpdater:
         """Yield the edits that list the zone at *apex* for exactly the views that can see it."""
         header, owner = snapshot.zone(apex), member_owner(catalog, apex)
         wanted: Sequence[str] = ()
-        if header and not (header.is_suspended or apex == catalog or apex in self._hidden):
+        if header and apex != catalog and self._may_list(apex, header):
             wanted = [PUBLIC] if self._views.is_visible(apex) else self._views.views_listing(apex)
         for view in sorted({*places, *wanted}):
             node = (view in places and snapshot.node(places[view], owner)) or {}

@@ -1,6 +1,6 @@
 """Declares the transfers feature and its components."""
 
-from dns_node.features.transfers import actions, root_copy, setting_warnings
+from dns_node.features.transfers import actions, setting_warnings
 from dns_node.features.transfers.actions import SecondaryZoneActions
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.exchange import TransferServer
@@ -17,7 +17,6 @@ FEATURE = Feature(
     (
         actions,
         setting_warnings,
-        root_copy,
         TransferServer,
         SecondaryZones,
         CatalogUpdater,

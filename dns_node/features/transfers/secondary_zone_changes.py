@@ -1,6 +1,8 @@
 """Commits transferred secondary zones to the Raft log, and releases or removes secondary zones."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from functools import partial
 from itertools import chain
 from operator import attrgetter
 from pathlib import Path
@@ -19,7 +21,7 @@ from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import RELEASED, Owner, Secondary, is_listed_as, owner_of
-from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.dns.zone.snapshot import SourceKey, ZoneSnapshot
 from dns_node.features.transfers.processes.handover import OUTDATED, Handover, read_handover
 from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
@@ -28,8 +30,10 @@ from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.store.entry_lists import MARK
 from dns_node.system.threads import run_in_pool
-from dns_node.wire.names import name_text
+from dns_node.transfers.catalog import ZONES, CatalogError, check_version
+from dns_node.wire.names import ROOT, is_subdomain, name_text
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import DNSKEY
 
 INTERFACE: Final = "transfer"
 TOGETHER_MAX: Final = 100
@@ -51,6 +55,19 @@ def _listing(handover: Handover) -> Secondary:
     owner = owner_of(handover)
     assert isinstance(owner, Secondary)
     return owner.with_primary_serial(None)
+
+
+def _is_internal_copy(snapshot: ZoneSnapshot, apex: WireName) -> bool:
+    if (header := snapshot.zone(apex)) is None:
+        return False
+    read = partial(snapshot.node, header.zone_id)
+    if apex == ROOT:
+        return DNSKEY in (read(apex) or ())
+    with suppress(CatalogError):
+        check_version(apex, read)
+        first = snapshot.successor(header.zone_id, ZONES + apex)
+        return first is not None and is_subdomain(first, ZONES + apex)
+    return False
 
 
 class SecondaryZoneWriter:
@@ -122,6 +139,12 @@ class SecondaryZoneWriter:
         with self._api.store.snapshot() as snapshot:
             row = SECONDARIES + MARK if snapshot.has_entry_rows(SECONDARIES) else SECONDARIES
             return snapshot.setting(SECONDARIES), SettingIs(row, snapshot.setting(row))
+
+    def find_internal_copies(self, apexes: Collection[WireName]) -> list[WireName]:
+        """Return the copies of a signed root zone and of catalogs with members among *apexes*. They
+        must not become zones of the cluster, which would serve them to everybody."""
+        with self._api.store.snapshot() as snapshot:
+            return [apex for apex in apexes if _is_internal_copy(snapshot, apex)]
 
     async def give(self, zones: dict[WireName, tuple[Secondary, Owner]]) -> None:
         """Change which source (settings, catalog or none) manages *zones*, given as {apex: (old

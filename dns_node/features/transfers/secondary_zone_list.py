@@ -279,6 +279,9 @@ class SecondaryZoneReconciler:
                 _warn(
                     zones, f"in the catalog {name_text(catalog)} ignored, as another list has them"
                 )
+            unlisted = found.give.keys() - found.listed.keys() - self._entries.keys()
+            unused = self._log.find_internal_copies(unlisted)
+            await self._log.remove({apex: found.give.pop(apex) for apex in unused})
             await self._log.give(found.give)
         else:
             self._not_given.update(found.give)

@@ -7,10 +7,12 @@ from dns_node.transfers.backend_state import BackendState
 
 
 class Feed(msgspec.Struct, frozen=True):
-    """The node's first message: the *backend* to feed, and its decrypted *password*."""
+    """The node's first message: the *backend* to feed, and its decrypted *password*.
+    *internal_zones* is as in `list_internal_zones`."""
 
     backend: BackendSection
     password: str
+    internal_zones: tuple[str, ...] = ()
 
 
 class FeedReport(msgspec.Struct, frozen=True):

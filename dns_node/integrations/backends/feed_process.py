@@ -43,19 +43,18 @@ STORE_S: Final = 2.0
 _log = logging.getLogger("dns_node.backends")
 
 
-def _receive_backend(channel: socket.socket, world: World) -> tuple[BackendSection, str]:
+def _receive_backend(channel: socket.socket, world: World) -> Feed:
     while (message := pipe.receive(channel)) is None:
         world.await_input([channel.fileno()], None)
-    feed = msgspec.convert(message, Feed)
-    return feed.backend, feed.password
+    return msgspec.convert(message, Feed)
 
 
-def _open_source(data_directory: Path, backend: BackendSection, clock: Clock) -> StoreSource:
+def _open_source(data_directory: Path, feed: Feed, clock: Clock) -> StoreSource:
     while True:
         try:
-            return StoreSource(data_directory, backend.zones)
+            return StoreSource(data_directory, feed.backend.zones, feed.internal_zones)
         except StoreError as error:
-            _log.debug("backend %s waits: %s", backend.name, error)
+            _log.debug("backend %s waits: %s", feed.backend.name, error)
             clock.sleep(STORE_S)
 
 
@@ -71,8 +70,9 @@ def make_target(
 
 
 def _run(start: dict[str, Any], channel: socket.socket, world: World) -> None:
-    backend, password = _receive_backend(channel, world)
-    source = _open_source(Path(start["data_dir"]), backend, world.clock)
+    feed = _receive_backend(channel, world)
+    backend, password = feed.backend, feed.password
+    source = _open_source(Path(start["data_dir"]), feed, world.clock)
 
     unsent: list[BackendState] = []
 

@@ -13,6 +13,7 @@ import msgspec
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.backends_section import BackendSection
+from dns_node.config.internal_zones import list_internal_zones
 from dns_node.config.schema import Settings
 from dns_node.config.typed_values import duration_s, for_node
 from dns_node.control.channel_processes import ChannelProcesses, ProcessStart
@@ -93,6 +94,8 @@ class BackendFeeds:
         self._api, self._member = api, member
         self._processes = FeedProcesses(api.world, reactor)
         self._views = FixedViews(Path(api.launch.node.data_dir), api.world)
+        self._settings: Settings | None = None
+        self._internal_zones: tuple[str, ...] = ()
         self._locked: set[str] = set()
         self._unowned: dict[Subject, str] = {}
 
@@ -100,7 +103,7 @@ class BackendFeeds:
         """Return whether any backends are configured."""
         return bool(self._api.settings.backends.servers)
 
-    @task("feeding backends", interval_s=1.0, has_work=has_work)
+    @task("feeding backends", interval_s=1.0, has_work=has_work, follows_settings=True)
     def look(self) -> None:
         """Start and stop feeder processes as the settings and leadership require. Raises StoreError
         while the store is closed."""
@@ -124,6 +127,8 @@ class BackendFeeds:
         ]
         wanted = {}
         if mine:
+            if settings is not self._settings:
+                self._settings, self._internal_zones = settings, list_internal_zones(settings)
             self._views.keep(settings)
             with self._api.store.snapshot() as snapshot:
                 for backend in mine:
@@ -153,7 +158,7 @@ class BackendFeeds:
                 "log_format": settings.logging.format,
                 "log_time_zone": settings.logging.time_zone,
             },
-            msgspec.to_builtins(Feed(backend, password)),
+            msgspec.to_builtins(Feed(backend, password, self._internal_zones)),
         )
 
     @reports(NodeStatus, "backends")

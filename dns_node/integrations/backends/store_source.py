@@ -6,7 +6,10 @@ from typing import Final
 
 from dns_node.config.patterns import matches
 from dns_node.dns.answer.closest_zone import served_zone
+from dns_node.dns.answer.internal_zones import is_internal
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
+from dns_node.dns.zone.owner import is_root_copy
+from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.integrations.backends.ledger import Ledger
 from dns_node.integrations.backends.zone_copy import ZoneCopy, copy_zone, version_of
@@ -26,13 +29,17 @@ def is_selected(name: str, patterns: Sequence[str]) -> bool:
 
 
 class StoreSource:
-    """Reads the zones that match *patterns* from the store in *data_directory*. Zones that are
-    private to views are excluded, because a backend answers all clients. Not thread-safe."""
+    """Reads the zones that match *patterns* from the store in *data_directory*. Not thread-safe.
 
-    def __init__(self, data_directory: Path, patterns: Sequence[str]):
+    A backend answers all clients, so private zones and a copy of the root zone are excluded. So are
+    internal zones, unless a pattern is their exact name; *internal* names those from the settings.
+    """
+
+    def __init__(self, data_directory: Path, patterns: Sequence[str], internal: Sequence[str] = ()):
         """Open the store; raises StoreError."""
         self._reader = LmdbReader(data_directory)
         self._patterns, self._views = patterns, CurrentViews(data_directory)
+        self._internal = frozenset(map(parse_name, internal))
         self._visibility = ZoneVisibility()
         self._changes = ChangedZones()
         self._ledger: Ledger | None = None
@@ -62,7 +69,14 @@ class StoreSource:
     def _want(self, ledger: Ledger, apex: WireName) -> None:
         if is_selected(name := name_text(apex), self._patterns):
             header = served_zone(self._reader, apex) if self._visibility.is_visible(apex) else None
-            ledger.want(name, None if header is None else version_of(header))
+            is_wanted = header is not None and not self._is_withheld(apex, header)
+            ledger.want(name, version_of(header) if header and is_wanted else None)
+
+    def _is_withheld(self, apex: WireName, header: ZoneHeader) -> bool:
+        if is_internal(apex, header, self._internal):
+            exact = [each for each in self._patterns if "*" not in each]
+            return not is_selected(name_text(apex), exact)
+        return is_root_copy(apex, header)
 
     def read(self, names: Sequence[str]) -> list[ZoneCopy]:
         """Return the contents of the zones in *names* that still exist. Stops early after

@@ -75,7 +75,7 @@ def explain(
 
     - ``lines``: the explanation, as messages.
     - ``rrsets``: the name and type of each RRset that the answer uses or found missing.
-    - ``is_local``: present if a local name matches the question.
+    - ``is_local``: present if a local name matches the question, or a route answers for a name.
     - ``blocked_by``: the block list or policy zone that matched, or None.
     - ``failure``: the rcode and the extended errors if the question failed, or None.
     - ``view``, ``view_reason``: the client's view and why it was chosen, if views are configured.
@@ -133,7 +133,22 @@ def explain(
     if pipeline.policy.may_filter_aaaa(checked):
         domains = ", ".join(sorted(map(name_text, pipeline.policy.settings.without_aaaa))[:10])
         lines.append(trace_line("AAAA records are removed at and below {domains}", domains))
-    _Explanation(clock, pipeline, checked, asking, lines, used, request.is_fresh, on_done).begin()
+
+    def finish(blocked_by: str | None, failure: _Failure | None) -> None:
+        if any(_is_routed(pipeline, Question(*each)) for each in used):
+            about["is_local"] = True
+        on_done(blocked_by, failure)
+
+    _Explanation(clock, pipeline, checked, asking, lines, used, request.is_fresh, finish).begin()
+
+
+def _is_routed(pipeline: Pipeline, question: Question) -> bool:
+    """Return whether the servers of a route answer *question*."""
+    resolver = pipeline.resolver
+    if resolver.responsible(question, pipeline.zones.look_up(question)).source is Source.OWN_ZONE:
+        return False
+    key = resolver.route_key(question)
+    return any(each.suffix == key and each.servers for each in resolver.settings.routes)
 
 
 def _local_lines(
@@ -176,7 +191,8 @@ def _respond(
     """Return the reply from our own zones, or `Recurse` if the question needs recursion."""
     question = qname + qtype.to_bytes(2, "big") + b"\0\1"
     octets = world.rng.randbytes(2) + RD.to_bytes(2, "big") + b"\0\1\0\0\0\0\0\0" + question
-    found = respond(octets, snapshot, asking.client, world.clock.time(), asking.settings)
+    client = replace(asking.client, may_transfer=False)
+    found = respond(octets, snapshot, client, world.clock.time(), asking.settings)
     assert isinstance(found, Reply | Recurse), "a plain query gets nothing else"
     return found
 

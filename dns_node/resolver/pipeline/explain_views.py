@@ -10,6 +10,7 @@ from dns_node.config.devices_section import Sender, parse_reference
 from dns_node.diagnostics.messages import Message
 from dns_node.dns.answer.access import ANYONE, NOBODY
 from dns_node.dns.answer.closest_zone import closest_zone, is_public_copy
+from dns_node.dns.answer.internal_zones import is_internal
 from dns_node.dns.answer.neighbours import NO_NEIGHBOURS
 from dns_node.dns.answer.respond import AnswerSettings, Client
 from dns_node.dns.answer.views import Views
@@ -166,6 +167,10 @@ def zone_lines(
         return
     if not (settings.may_recurse(client) and is_public_copy(seen, zone)):
         yield trace_line("zone {name:found} of this cluster contains it", zone[0])
+    if is_internal(*zone, settings.internal):
+        yield trace_line(
+            "it is a catalog or a policy zone: only clients that may transfer it get answers"
+        )
 
 
 def record_lines(

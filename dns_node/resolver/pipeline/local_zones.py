@@ -107,6 +107,7 @@ class LocalZones:
             snapshot: ZoneSnapshot = reader
             if self.partition.records_of or self._hidden:
                 snapshot = OverlayReader(reader, self.partition.records_of, self._hidden)
-            return find_own_data(snapshot, question, asker, self._answering.settings.expired)
+            settings = self._answering.settings
+            return find_own_data(snapshot, question, asker, settings.expired, settings.internal)
         finally:
             reader.reset()

@@ -92,7 +92,7 @@ def _decide(resolving: "Resolving", view_name: str, octets: bytes) -> Decision:
     asking, reader = simulate_client_in(answering.settings, view_name), answering.reader
     if reader is None:
         return DROP
-    client = replace(asking.client, transport=TCP, is_own=True)
+    client = replace(asking.client, transport=TCP, is_own=True, may_transfer=False)
     reader.renew()
     try:
         # The worker's settings may lag behind the store.

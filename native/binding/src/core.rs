@@ -119,7 +119,7 @@ impl Core {
         self.server.settings.has_relay = has_relay;
     }
 
-    /// The apexes of copied zones that are too old: questions about their names are handed up.
+    /// The apexes of expired and internal zones: lookups that reach them are handed up.
     fn configure_expired(&mut self, mut apexes: Vec<Vec<u8>>) {
         apexes.sort_unstable();
         self.server.settings.expired = apexes;

@@ -50,11 +50,11 @@ pub fn closest_zone_for(
     }
 }
 
-/// Whether *zone*, which encloses *owner*, is a copy of the root or of a signed top-level domain.
+/// Whether *zone*, which encloses *owner*, is a copy of a signed top-level domain.
 #[inline]
 fn is_public_copy(view: &Overlay<'_, '_>, zone: &Zone, owner: &mut Owner) -> Result<bool, Damage> {
     if zone.depth != 1 || !zone.header.is_secondary {
-        return Ok(is_root_copy(zone));
+        return Ok(false);
     }
     if !view.apex(zone, owner)?.map_or(Ok(false), |node| node.has(DNSKEY))? {
         return Ok(false);

@@ -4,6 +4,7 @@
 //! All keys here are those of the base zone.  What `Snapshot` keeps from one query to the next is
 //! about the base zone, or is kept under `ZoneHeader::seen_id`.
 
+use crate::closest_zone::is_root_copy;
 use crate::data_file::Damage;
 use crate::name::{Owner, KEY_ROOM};
 use crate::page::Row;
@@ -28,14 +29,21 @@ pub struct Overlay<'v, 'a> {
     snapshot: &'v Snapshot<'a>,
     view_name: &'v [u8],
     hidden: &'v [Vec<u8>],
+    withheld: &'v [Vec<u8>],
 }
 
 impl<'a> Snapshot<'a> {
     /// Return the zones for the clients of the view called *view_name* (empty: of none), who can't
-    /// see those at the apexes in *hidden*, which are sorted wire names.
+    /// see those at the apexes in *hidden*, which are sorted wire names.  A lookup that reaches a
+    /// zone in *withheld*, which is sorted too, falls back to Python.
     #[inline]
-    pub fn seen_by<'v>(&'v self, view_name: &'v [u8], hidden: &'v [Vec<u8>]) -> Overlay<'v, 'a> {
-        Overlay { snapshot: self, view_name, hidden }
+    pub fn seen_by<'v>(
+        &'v self,
+        view_name: &'v [u8],
+        hidden: &'v [Vec<u8>],
+        withheld: &'v [Vec<u8>],
+    ) -> Overlay<'v, 'a> {
+        Overlay { snapshot: self, view_name, hidden, withheld }
     }
 }
 
@@ -54,9 +62,14 @@ impl<'a> Overlay<'_, 'a> {
     /// Return the zone with the longest apex that is at or above the name at *depth* of *owner*.
     #[inline]
     pub fn enclosing_zone(&self, owner: &mut Owner, depth: usize) -> Result<Option<Zone>, Damage> {
-        match self.snapshot.known_zone(owner, depth) {
-            Some((zone, layers)) if layers.is_empty() && self.hidden.is_empty() => Ok(Some(zone)),
-            _ => self.seen_zone(owner, depth),
+        let found = match self.snapshot.known_zone(owner, depth) {
+            Some((zone, layers)) if layers.is_empty() && self.hidden.is_empty() => Some(zone),
+            _ => self.seen_zone(owner, depth)?,
+        };
+        let Some(zone) = found.filter(|zone| !is_root_copy(zone)) else { return Ok(None) };
+        match self.withheld.binary_search_by(|apex| apex[..].cmp(owner.name_at(zone.depth))) {
+            Ok(_) => Err(Damage("a withheld zone")),
+            Err(_) => Ok(Some(zone)),
         }
     }
 

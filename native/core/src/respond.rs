@@ -1,7 +1,6 @@
 //! `respond`: what a worker does with one request (`dns_node.dns.answer.respond`).
 
 use crate::client::Client;
-use crate::closest_zone::{closest_zone_for, is_root_copy};
 use crate::data_file::Damage;
 use crate::decision::Decision;
 use crate::dns64::may_rewrite;
@@ -138,7 +137,8 @@ impl Exchange<'_> {
         let Some(view) = view else {
             return Ok(self.error(REFUSED, Some(NOT_READY), 0, out));
         };
-        self.answer_from(&view.seen_by(self.records_of.as_bytes(), &self.view.hidden), scratch, out)
+        let (hidden, withheld) = (&self.view.hidden, &self.settings.expired);
+        self.answer_from(&view.seen_by(self.records_of.as_bytes(), hidden, withheld), scratch, out)
     }
 
     /// NOTIFY and UPDATE: NOTAUTH where the zone is not ours (RFC 2136 section 3.1.2).
@@ -212,18 +212,6 @@ impl Exchange<'_> {
         let routes = self.view.routes.as_ref().unwrap_or(&self.settings.routes);
         let keys = if leads_onward { routes.as_slice() } else { &[] };
         let routes = RoutedDomains { keys, sets: &self.settings.domain_sets };
-        if !self.settings.expired.is_empty() {
-            let owner = scratch.owners.name();
-            if !owner.set(scratch.names.get(qname)) {
-                return Err(Damage("the question"));
-            }
-            if let Some(zone) = closest_zone_for(view, owner, query.qtype, routes, leads_onward)? {
-                let apex = owner.name_at(zone.depth);
-                if self.settings.expired.binary_search_by(|each| each[..].cmp(apex)).is_ok() {
-                    return Ok(Decision::Punt);
-                }
-            }
-        }
         let entries = recycle(std::mem::take(&mut scratch.entries));
         let mut sections = Sections::new(&mut scratch.names, entries);
         let (message_id, port) = (u16::from_be_bytes(query.message_id), self.client.port);
@@ -284,7 +272,7 @@ impl Exchange<'_> {
 
 fn has_zone(view: &Overlay<'_, '_>, owner: &mut Owner) -> Result<bool, Damage> {
     let depth = owner.depth();
-    Ok(view.enclosing_zone(owner, depth)?.is_some_and(|zone| !is_root_copy(&zone)))
+    Ok(view.enclosing_zone(owner, depth)?.is_some())
 }
 
 /// Write all sections; false when a required RRset does not fit.

@@ -69,6 +69,9 @@ impl ZoneHeader {
         }
         let kind_octets = usize::from(value.get(ZONE_OCTETS).copied().unwrap_or_default());
         let origin = value.get(ZONE_OCTETS + 1 + kind_octets + 2..).unwrap_or_default();
+        if origin.starts_with(b"catalog") || origin.starts_with(b"block-list") {
+            return Err(Damage("an internal zone"));
+        }
         Ok(ZoneHeader {
             zone_id: u32_at(value, 0)?,
             negative_ttl_s: u32_at(value, 10)?,

@@ -15,6 +15,7 @@ from typing import Final
 from dns_node.config.secondary_servers import parse_secondary
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.views import NO_VIEWS
+from dns_node.dns.zone.owner import is_root_copy
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.exchange_control import NotifyOrders, ServerSerial
@@ -155,7 +156,7 @@ class Notifier:
     ) -> list[Secondary]:
         """Return the secondaries to notify about the zone.  A server with keys for several views
         appears once per view."""
-        if header.is_suspended:
+        if header.is_suspended or is_root_copy(apex, header):
             return []
         zone, views = name_text(apex).removesuffix(".").lower(), self._views
         found: dict[tuple[str, int, str], Secondary] = {}

@@ -14,6 +14,7 @@ from dns_node.dns.answer.closest_zone import NO_ROUTES, closest_zone_for, served
 from dns_node.dns.answer.edns import reply_size_octets_max
 from dns_node.dns.answer.signatures import BadSignature, ReplySigner, check_signature
 from dns_node.dns.answer.views import Views
+from dns_node.dns.zone.owner import is_root_copy
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.kerberos.acceptor import Context
 from dns_node.features.kerberos.negotiation import Negotiator
@@ -40,6 +41,7 @@ from dns_node.service.requests.request import Actor
 from dns_node.service.requests.zone_grants import with_zone_rules
 from dns_node.store.shared_store import SharedStore
 from dns_node.system.world import Clock
+from dns_node.transports.relaying import MAY_TRANSFER, MAY_UPDATE
 from dns_node.wire.codes import (
     HEADER_SIZE_OCTETS,
     IN,
@@ -193,12 +195,13 @@ class Responder:
     def _sign_for_worker(self, request: RelayedRequest, reply: bytes, now_s: int) -> bytes:
         """Do the TSIG work for a query that a worker answers itself.
 
-        If *reply* is empty, verify the request, raising BadSignature on failure. The result is two
-        octets with the size of the reply's signature, then one octet that says whether the key may
-        update the queried zone.
+        If *reply* is empty, verify the request's signature, if any, raising BadSignature on
+        failure. The result is as described in `Relaying.check`.
 
         Otherwise return *reply* signed, or b'' if the key no longer exists.
         """
+        if not reply and not query.parse(request.octets).has_tsig:
+            return bytes((0, 0, self._find_rights(request, None)))
         try:
             found = find_tsig(request.octets)
         except WireError:
@@ -207,29 +210,33 @@ class Responder:
         keys = self.access.keys_for(found, self._negotiator, now_s)
         if not reply:
             signer = check_signature(request.octets, keys, now_s)
-            may_update = not found.is_gss and self._may_update_asked_zone(request, found.key_name)
-            return signer.key.signature_octets.to_bytes(2, "big") + bytes((may_update,))
+            rights = 0 if found.is_gss else self._find_rights(request, found.key_name)
+            return signer.key.signature_octets.to_bytes(2, "big") + bytes((rights,))
         key = keys.get(found.key_name)
         return b"" if key is None else ReplySigner(key, found.mac).sign(reply, now_s)
 
-    def _may_update_asked_zone(self, request: RelayedRequest, key_name: WireName) -> bool:
-        """Return whether the key of a query may update the zone that answers it.  Without views
-        that makes no difference, and the result is False."""
+    def _find_rights(self, request: RelayedRequest, key_name: WireName | None) -> int:
+        """Return the flags for the rights of a query's sender in the zone that answers the query.
+        `MAY_UPDATE` matters only for a key, and only if there are views."""
         with (
             suppress(StoreError),
             self._store.snapshot() as snapshot,
         ):  # The worker reports a bad store.
-            if views := self._views.read(snapshot):
-                seen = views.zones_for(snapshot, views.name_of(request.address, key_name))
-                asked = query.parse(request.octets)
-                zone = asked.question and closest_zone_for(
+            views = self._views.read(snapshot)
+            seen = views.zones_for(snapshot, views.name_of(request.address, key_name))
+            asked = query.parse(request.octets)
+            if asked.question and (
+                zone := closest_zone_for(
                     seen, asked.qname, asked.qtype, NO_ROUTES, leads_onward=False
                 )
+            ):
+                apex = zone[0]
                 actor = find_actor(snapshot, key_name, request.address, self.access.rules)
-                return bool(
-                    zone and self._may_update(with_zone_rules(snapshot, actor, zone[0]), zone[0])
-                )
-        return False
+                actor = with_zone_rules(snapshot, actor, apex)
+                may_update = bool(views and key_name) and self._may_update(actor, apex)
+                may_transfer = _may_transfer(request, actor, apex, int(self._clock.time() * 1000))
+                return MAY_UPDATE * may_update | MAY_TRANSFER * may_transfer
+        return 0
 
     async def _route(self, asked: Asked) -> AsyncGenerator[bytes, None]:
         request, message = asked.request, asked.message
@@ -259,13 +266,12 @@ class Responder:
         assert asked.message.question is not None
         if asked.message.question.qclass != IN or asked.is_hidden or asked.header is None:
             return NO_ZONE
+        if is_root_copy(asked.apex, asked.header):
+            return ExchangeOutcome(REFUSED, "only the resolver uses this copy", PROHIBITED)
         if asked.apex in self._expired.read():
             return ExchangeOutcome(SERVFAIL, "the copy here is too old", INVALID_DATA)
-        actor = asked.actor
-        if asked.request.transport == TLS.name:
-            actor = replace(actor, interface=TRANSFER_OVER_TLS)
-        now_ms = int(self._clock.time() * 1000)
-        may = partial(actor.may, Need("transfer", plain(asked.apex)))
+        actor, now_ms = asked.actor, int(self._clock.time() * 1000)
+        may = partial(_may_transfer, asked.request, actor, asked.apex)
         if not may(now_ms):
             why = f"no rule allows this transfer{explain_expiry(actor.rules, now_ms, may)}"
             return ExchangeOutcome(REFUSED, why, PROHIBITED)
@@ -274,6 +280,13 @@ class Responder:
     def _may_update(self, actor: Actor, apex: WireName) -> bool:
         """Return whether *actor* may change some records of the zone at *apex*."""
         return may_update_zone(actor, apex, int(self._clock.time() * 1000))
+
+
+def _may_transfer(request: RelayedRequest, actor: Actor, apex: WireName, now_ms: int) -> bool:
+    """Return whether *actor* may transfer the zone at *apex* over the transport of *request*."""
+    if request.transport == TLS.name:
+        actor = replace(actor, interface=TRANSFER_OVER_TLS)
+    return actor.may(Need("transfer", plain(apex)), now_ms)
 
 
 def _header(octets: bytes, rcode: int) -> bytes:

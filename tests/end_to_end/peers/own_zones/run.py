@@ -39,6 +39,7 @@ from tests.end_to_end.peers.resolvers import (
     running_programs,
 )
 from tests.end_to_end.peers.run import START_MAX_S, run_in_namespace
+from tests.end_to_end.waiting import eventually
 
 NEEDS = ("root", "netns", "ipv6", "unbound", "named")
 RESOLVERS = (NODE, BIND, UNBOUND)
@@ -96,7 +97,11 @@ async def _ask_resolvers(
             running(namespace, scene.internet, folder, scene.workers, RESOLVERS[1:], *configuration)
         )
         await asyncio.to_thread(node.wait_ready, 0, START_MAX_S)
-        await _wait_for_zones(NODE.port, own + copies)
+        await _wait_for_zones(NODE.port, own + [each for each in copies if each != dns.name.root])
+        if dns.name.root in copies:  # No query shows this copy.
+            await asyncio.to_thread(
+                eventually, lambda: node.say(0, "EXPORT .").status == 0, START_MAX_S, "the root"
+            )
         await _wait_for_zones(BIND.port, own)
         results = await asyncio.gather(*map(ask_all, RESOLVERS))
     rows = zip(scene.asks, *results, strict=True)
