@@ -7,6 +7,7 @@ from typing import Any
 
 from dns_node.config.recursion_policy import PolicySection, policy_shape
 from dns_node.config.route_names import (
+    ALIASES_SINCE,
     SETS_SINCE,
     SHORT_NAMES,
     SHORT_NAMES_KEY,
@@ -142,6 +143,14 @@ class RouteSection:
         True,
         is_live=True,
         since=SETS_SINCE,
+    )
+    aliases: bool = setting(
+        boolean(),
+        "Whether ALIAS records in public zones may publish the addresses that these servers give. "
+        "Everybody who can edit a public zone can then look up any name of the route.",
+        False,
+        is_live=True,
+        since=ALIASES_SINCE,
     )
 
     @property
@@ -405,6 +414,14 @@ class RecursionSection:
         "Send the queries for certain domains to other servers.",
         [],
         is_live=True,
+    )
+    published_names: tuple[str, ...] = setting(
+        list_of(domain_name()),
+        "Single names whose addresses ALIAS records in public zones may publish, although their "
+        "route does not have `aliases`.",
+        [],
+        is_live=True,
+        since=ALIASES_SINCE,
     )
     root_hints: tuple[Hint, ...] | None = setting(
         optional(hints_file()),

@@ -11,9 +11,12 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 ROUTES: Final = "recursion.routes"
+PUBLISHED_NAMES: Final = "recursion.published_names"
 DOMAIN_SETS: Final = "domain_sets"
 """The name under which the store and the history keep the domains of all sets."""
 SETS_SINCE: Final = 15
+ALIASES_SINCE: Final = 19
+"""From this schema on, an ALIAS record in a public zone uses only the routes that allow it."""
 SHORT_NAMES: Final = "@short-names"
 
 _SET_NAME: Final = re.compile(r"@[a-z0-9][a-z0-9_-]{0,61}")

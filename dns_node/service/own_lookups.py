@@ -35,7 +35,8 @@ class Lookup:
 
     rdatas: tuple[bytes, ...] = ()
     ttl_s: int = 0
-    is_alias: bool = False
+    aliases: tuple[WireName, ...] = ()
+    """The targets of the CNAME records, in the order of the chain."""
     problem: str = ""
     is_private: bool = False
     """Whether the lookup failed because it led into a private zone."""
@@ -64,7 +65,7 @@ async def look_up(
     return Lookup(
         tuple(sorted({each.to_digestable() for each in records})),
         min((rrset.ttl for rrset in reply.answer), default=0),
-        is_alias=any(rrset.rdtype == CNAME for rrset in reply.answer),
+        tuple(rrset[0].to_digestable() for rrset in reply.answer if rrset.rdtype == CNAME),
     )
 
 
@@ -103,7 +104,7 @@ async def find_parent_servers(api: NodeApi, apex: WireName) -> dict[str, list[st
         found = await look_up(api, name, NS, is_published=True)
         if found.problem:
             raise LookupError(found.problem)
-        if found.rdatas and not found.is_alias:
+        if found.rdatas and not found.aliases:
             servers = found.rdatas[:SERVERS_MAX]
             addresses = await gatherResults(
                 [ensureDeferred(find_addresses(api, each, is_published=True)) for each in servers]

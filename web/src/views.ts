@@ -14,7 +14,7 @@ export const knownViews = followed(({ settings, affects }) => settings?.includes
   return hasNone ? [] : listViews();
 });
 
-export type Route = { suffix: string; servers?: string[]; kind?: string; tls?: boolean; validation?: boolean };
+export type Route = { suffix: string; servers?: string[]; kind?: string; tls?: boolean; validation?: boolean; aliases?: boolean };
 /** What is missing or null is as for clients without a view. */
 export type View = {
   name: string;

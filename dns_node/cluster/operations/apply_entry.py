@@ -11,12 +11,18 @@ from dns_node.cluster.operations.command import (
     parse_entry,
     parse_outcome,
 )
-from dns_node.cluster.operations.derived_marks import FIELD_SINCE, upgrade_note
+from dns_node.cluster.operations.derived_marks import (
+    FIELD_SINCE,
+    UNCHECKED_ALIASES,
+    has_alias_addresses,
+    upgrade_note,
+)
 from dns_node.cluster.operations.effects import Effects, ZoneChange
 from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.expiry import expire_history
 from dns_node.cluster.operations.note_keys import PREFIX
 from dns_node.cluster.operations.operation import UnknownSchemaError
+from dns_node.config.route_names import ALIASES_SINCE
 from dns_node.store.layout import EXPIRY_SINCE
 from dns_node.store.outcomes import expire, record
 from dns_node.store.rows import OperationRow, TaggedOperationRow
@@ -167,10 +173,14 @@ def _write_cluster(transaction: WriteTransaction, effects: Effects) -> None:
 
 
 def _put_schema(transaction: WriteTransaction, schema: int) -> None:
-    """Switch the store to *schema*, and turn the comment marks of schema 8 into the field."""
+    """Switch the store to *schema*, and turn the comment marks of schema 8 into the field. Older
+    ALIAS records are left for the leader to check."""
     if transaction.meta().schema < FIELD_SINCE <= schema:
         notes = transaction.values(PREFIX)
         changed = [(key, new) for key, old in notes if (new := upgrade_note(key, old)) != old]
         for key, value in changed:
             transaction.put_value(key, value)
+    is_older = transaction.meta().schema < ALIASES_SINCE <= schema
     transaction.put_schema(schema)
+    if is_older and has_alias_addresses(transaction):
+        transaction.put_setting(UNCHECKED_ALIASES, "true")

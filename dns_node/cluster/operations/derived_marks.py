@@ -27,9 +27,18 @@ from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 FIELD_SINCE: Final = 9
+UNCHECKED_ALIASES: Final = "aliases.unchecked"
+"""A hidden setting, which says that the ALIAS records were written when they could use any route.
+The leader removes it (`features.aliases.migration`)."""
 _LINE: Final = re.compile(r"follows (\S+) \(automatic\)")
 """Stores and exported files have this wording, so it must not change."""
 _POINTER_KEY: Final = re.compile(rf"{PREFIX}(\S+\.)?(in-addr|ip6)\.arpa\. \S+ PTR")
+
+
+def has_alias_addresses(snapshot: StoreSnapshot) -> bool:
+    """Return whether any addresses are marked as those of an ALIAS record."""
+    notes = snapshot.values(PREFIX)
+    return any(key.endswith((" A", " AAAA")) and source_in(key, value) for key, value in notes)
 
 
 def is_pointer_key(key: str) -> bool:

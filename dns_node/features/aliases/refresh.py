@@ -11,19 +11,20 @@ from twisted.internet.defer import ensureDeferred, gatherResults
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import RRsetIs
 from dns_node.cluster.operations.derived import MarkDerived
-from dns_node.cluster.operations.derived_marks import FIELD_SINCE, find_source
+from dns_node.cluster.operations.derived_marks import FIELD_SINCE, UNCHECKED_ALIASES, find_source
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.aliases.addresses import (
-    ADDRESS_TYPES,
     REFRESH_INTERFACE,
     ZoneName,
     addresses_in,
     target_of,
 )
 from dns_node.features.aliases.alias_records import AliasIndex
+from dns_node.features.aliases.migration import keep_published_names
+from dns_node.features.aliases.routes import RouteFinder
+from dns_node.features.aliases.targets import TARGETS_MAX, Resolved, resolve
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check, refusal_text
 from dns_node.service.node import NodeApi
-from dns_node.service.own_lookups import look_up
 from dns_node.service.reports.answer import Done, Refused
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
@@ -37,8 +38,6 @@ TASK: Final = "following ALIAS records"
 NOT_FOLLOWED: Final = AlarmKind("alias", Audience.CLUSTER, Place("alias"))
 LEAST_S: Final = 30.0
 """Minimum interval between lookups of a target, regardless of its TTL."""
-TARGETS_MAX: Final = 32
-"""Maximum number of targets in a batch. They are resolved concurrently: some never answer."""
 NAMES_MAX: Final = 200
 """Maximum number of ALIAS records in a batch."""
 PAUSE_S_MAX: Final = 600.0
@@ -46,27 +45,20 @@ PAUSE_S_MAX: Final = 600.0
 KEPT_S: Final = 86_400.0
 """Time for which the last known addresses are kept after a target loses all its addresses."""
 ALARM_S: Final = 300.0
-
-
-@dataclass(frozen=True, slots=True)
-class _Resolved:
-    """The result of resolving a target: the rdatas of its *addresses* by type, or None if the
-    lookup failed. *problem* explains why nothing was found, and is '' otherwise."""
-
-    addresses: dict[int, tuple[bytes, ...]] | None
-    ttl_s: float = 0
-    problem: str = ""
-    is_private: bool = False
+SETTLE_S: Final = 2.0
+"""Time for the workers to follow a change of the routes, before all targets are looked up again."""
 
 
 @dataclass(slots=True)
 class _Schedule:
-    """When the *target* of one ALIAS record is due, and since when it has had a *problem*."""
+    """When the *target* of one ALIAS record is due, and since when it has had a *problem*.
+    *is_routed* means that the problem is a route that the record may not use."""
 
     target: WireName | None
     due_s: float = 0.0
     problem: str = ""
     since_s: float = 0.0
+    is_routed: bool = False
 
     def failing_s(self, now_s: float) -> float:
         """Return for how long the record could not be followed."""
@@ -79,18 +71,6 @@ class _Schedule:
         self.due_s = now_s + max(LEAST_S, min(failing_s, PAUSE_S_MAX) if problem else ttl_s)
 
 
-async def _resolve(api: NodeApi, target: WireName) -> _Resolved:
-    addresses, ttls_s = {}, []
-    for rrtype in ADDRESS_TYPES:
-        found = await look_up(api, target, rrtype)
-        if found.problem:
-            return _Resolved(None, problem=found.problem, is_private=found.is_private)
-        if found.rdatas:
-            addresses[rrtype] = found.rdatas
-            ttls_s.append(found.ttl_s)
-    return _Resolved(addresses, min(ttls_s, default=0), "" if addresses else "it has no addresses")
-
-
 class AliasRefresher:
     """Keeps the addresses of ALIAS records up to date. *seconds* is a monotonic clock. A new leader
     finds all records in the store, and refreshes each of them."""
@@ -99,6 +79,10 @@ class AliasRefresher:
         self._seconds, self._api = seconds, api
         self._index = AliasIndex()
         self._schedules: dict[ZoneName, _Schedule] = {}
+        self._routes_version: int | None = None
+        self._compared: tuple[int, object] = -1, None
+        """The last structural change and the settings at which the routes were compared."""
+        self._migration_began_s: float | None = None
 
     def has_work(self) -> bool:
         """Return whether there are ALIAS records."""
@@ -118,12 +102,18 @@ class AliasRefresher:
     async def refresh(self) -> bool:
         """Refresh one batch of the records that are due; return whether there were any."""
         await self._follow_store()
-        if not self._api.launch.node.query_loc or not (batch := self._next_batch()):
+        if not self._api.launch.node.query_loc or not await self._migrate() or not self._schedules:
+            return False
+        self._follow_routes()
+        if not (batch := self._next_batch()):
             return False
         targets = list(dict.fromkeys(batch.values()))
-        lookups = [ensureDeferred(_resolve(self._api, target)) for target in targets]
+        lookups = [
+            ensureDeferred(resolve(self._api, target, is_restricted=is_restricted))
+            for target, is_restricted in targets
+        ]
         found = dict(zip(targets, await gatherResults(lookups, consumeErrors=True), strict=True))
-        zones: dict[WireName, dict[ZoneName, _Resolved]] = defaultdict(dict)
+        zones: dict[WireName, dict[ZoneName, Resolved]] = defaultdict(dict)
         for name, target in batch.items():
             zones[name.apex][name] = found[target]
         for results in zones.values():
@@ -147,18 +137,42 @@ class AliasRefresher:
                     new.due_s = -1.0 if addresses_in(node) else -2.0
                     self._schedules[name] = new
 
-    def _next_batch(self) -> dict[ZoneName, WireName]:
-        """Return the most urgent records with their targets."""
-        batch: dict[ZoneName, WireName] = {}
+    async def _migrate(self) -> bool:
+        """Let records of an older release keep their routes; return whether that is done."""
+        if not self._api.store.shared_snapshot().setting(UNCHECKED_ALIASES):
+            return True
+        if self._migration_began_s is None:
+            self._migration_began_s = self._seconds()
+        may_retry = self._seconds() - self._migration_began_s < LEAST_S
+        return await keep_published_names(self._api, may_retry=may_retry)
+
+    def _follow_routes(self) -> None:
+        """Make all records due if the routes have changed: any target may lead into them."""
+        snapshot, settings = self._api.store.shared_snapshot(), self._api.settings
+        if snapshot.last_change() == self._compared[0] and settings is self._compared[1]:
+            return
+        self._compared = snapshot.last_change(), settings
+        version = RouteFinder(snapshot, settings).version()
+        if self._routes_version not in (None, version):
+            for schedule in self._schedules.values():
+                schedule.due_s = self._seconds() + SETTLE_S
+        self._routes_version = version
+
+    def _next_batch(self) -> dict[ZoneName, tuple[WireName, bool]]:
+        """Return the most urgent records with their targets, and whether routes are restricted."""
+        batch: dict[ZoneName, tuple[WireName, bool]] = {}
         targets: set[WireName] = set()
+        if not (due := self._find_due()):
+            return batch
         with self._api.store.snapshot() as snapshot:
-            for name in self._find_due():
+            routes = RouteFinder(snapshot, self._api.settings)
+            for name in due:
                 schedule = self._schedules[name]
                 schedule.target = target_of(name.read(snapshot))
                 if schedule.target is None:  # A secondary zone, which may yet be promoted.
                     schedule.note(self._seconds(), LEAST_S, "")
                     continue
-                batch[name] = schedule.target
+                batch[name] = schedule.target, routes.restricts(name.apex)
                 targets.add(schedule.target)
                 if len(batch) == NAMES_MAX or len(targets) == TARGETS_MAX:
                     break
@@ -174,7 +188,7 @@ class AliasRefresher:
         ranked = (each for due in zones.values() for each in enumerate(sorted(due)))
         return [name for _, (_, name) in sorted(ranked)]
 
-    async def _store(self, results: Mapping[ZoneName, _Resolved]) -> None:
+    async def _store(self, results: Mapping[ZoneName, Resolved]) -> None:
         """Store the *results* for names of one zone in one change, and schedule the names again.
         A refused change is split until the name at fault is found."""
         edits, failure = self._plan(results), ""
@@ -193,8 +207,9 @@ class AliasRefresher:
                 failure = AlarmText.of("its addresses can't be stored (", why, ")")
         for name, found in results.items():
             self._schedules[name].note(self._seconds(), found.ttl_s, found.problem or failure)
+            self._schedules[name].is_routed = found.routed is not None
 
-    def _plan(self, results: Mapping[ZoneName, _Resolved]) -> Edits:
+    def _plan(self, results: Mapping[ZoneName, Resolved]) -> Edits:
         operations: list[Operation] = []
         conditions, targets = [], set()
         with self._api.store.snapshot() as snapshot:
@@ -210,7 +225,7 @@ class AliasRefresher:
         return Edits(tuple(operations), tuple(conditions), f"the addresses of {what}", NO_LOSS)
 
     def _edits_at(
-        self, snapshot: StoreSnapshot, name: ZoneName, node: Node, found: _Resolved
+        self, snapshot: StoreSnapshot, name: ZoneName, node: Node, found: Resolved
     ) -> Iterator[Operation]:
         addresses, target = found.addresses or {}, target_of(node)
         if found.problem and self._may_keep(name, name.source(snapshot), found):
@@ -222,10 +237,12 @@ class AliasRefresher:
             if unmarked:
                 yield MarkDerived(name.apex, tuple((name.owner, t, target) for t in unmarked))
 
-    def _may_keep(self, name: ZoneName, source: WireName | None, found: _Resolved) -> bool:
+    def _may_keep(self, name: ZoneName, source: WireName | None, found: Resolved) -> bool:
         """Return whether the addresses from *source* stay, although the target gave none."""
         schedule = self._schedules[name]
         failing_s, has_failed = schedule.failing_s(self._seconds()), found.addresses is None
+        if found.routed:
+            return False
         if found.is_private:
             return source is None  # Older releases resolved such a target on the Internet.
         if source in (None, schedule.target):
@@ -234,14 +251,15 @@ class AliasRefresher:
 
     @alarm_check(may_begin=has_work)
     def problems(self) -> dict[Subject, str]:
-        """Return alarms, by subject, for records that could not be followed for over `ALARM_S`."""
+        """Return alarms, by subject, for records that could not be followed for over `ALARM_S`,
+        or that may not use their route."""
         now_s = self._seconds()
         return {
             NOT_FOLLOWED.about(name_text(name.owner)): AlarmText.of(
                 f"the ALIAS record at {name_text(name.owner)} can't be followed: ",
                 schedule.problem,
-                ". Its addresses may be outdated or missing.",
+                "" if schedule.is_routed else ". Its addresses may be outdated or missing.",
             )
             for name, schedule in self._schedules.items()
-            if schedule.failing_s(now_s) > ALARM_S
+            if schedule.is_routed or schedule.failing_s(now_s) > ALARM_S
         }

@@ -17,6 +17,8 @@ from pathlib import Path
 
 import lmdb
 
+from dns_node.cluster.operations.derived_marks import UNCHECKED_ALIASES, has_alias_addresses
+from dns_node.config.route_names import ALIASES_SINCE
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.backups.as_of import wanted_revision
@@ -148,6 +150,8 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
         *transaction.set_rows(),
     ):
         yield Setting(name, value)
+    if transaction.meta().schema < ALIASES_SINCE and has_alias_addresses(transaction):
+        yield Setting(UNCHECKED_ALIASES, "true")
     yield End(revision)
 
 

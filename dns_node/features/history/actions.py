@@ -11,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.comments import shown_zone_of, zones_of
+from dns_node.cluster.operations.derived_marks import UNCHECKED_ALIASES
 from dns_node.cluster.operations.needs import SIGNING
 from dns_node.cluster.operations.note_keys import PREFIX, parse_delegation_key
 from dns_node.cluster.operations.settings import ANCHOR, FLUSH, ORDERS, UPDATE_LISTS
@@ -193,6 +194,8 @@ def _in_words(row: HistoryRow) -> Iterator[str]:
     for setting in row.setting_changes():
         if setting.key.startswith(ORDERS):
             yield from _resolver_order_in_words(setting)
+        elif setting.key == UNCHECKED_ALIASES:
+            yield "Checked which routes the ALIAS records use"
         elif setting.key == LEARNT_KEYS:
             yield "Updated the resolver's trust anchors"
         else:

@@ -88,7 +88,8 @@ ROUTE: Final = Verb(
     "for its reverse names. A server is an IP address with an optional port, or a URL such as "
     "tls://192.0.2.53. Write kind=stub if the servers are authoritative, not resolvers. With "
     "kind=recursive and no server, the node resolves the names itself. Private names in a domain "
-    "that is signed on the Internet need validation=off.\n\n"
+    "that is signed on the Internet need validation=off. With aliases=on, ALIAS records in "
+    "public zones may publish the addresses of a general route.\n\n"
     "In place of a domain, @short-names stands for all names without a dot. Any other @NAME is a "
     "set of domains, which ROUTE include fills.\n\n"
     "A view follows the general routes until you change one with view=NAME. From then on, it has "
@@ -116,12 +117,14 @@ def show_route(domain: Domain, *, view: View = "") -> Invocation:
 def add_route(
     domain: NewDomain, server: Sequence[Servers] = (), *,
     kind: RouteKind | None = None, tls: Switch | None = None, validation: Switch | None = None,
-    view: View = "",
+    aliases: Switch | None = None, view: View = "",
 ) -> Invocation:  # fmt: skip
     if not server and kind != "recursive":
         raise bad_line("SERVER is missing.", "Give the servers, or kind=recursive.")
     return _change(
-        domain, view, RouteEdit("add", _values(server, kind, tls=tls, validation=validation))
+        domain,
+        view,
+        RouteEdit("add", _values(server, kind, tls=tls, validation=validation, aliases=aliases)),
     )
 
 
@@ -140,10 +143,12 @@ def remove_route(domain: Domain, *, view: View = "") -> Invocation:
 def set_route(
     domain: Domain, server: Sequence[Servers] = (), *,
     kind: RouteKind | None = None, tls: Switch | None = None, validation: Switch | None = None,
-    view: View = "",
+    aliases: Switch | None = None, view: View = "",
 ) -> Invocation:  # fmt: skip
-    if not (values := _values(server, kind, tls=tls, validation=validation)):
-        raise bad_line("there is nothing to set.", "Give the servers, kind=, tls= or validation=.")
+    if not (values := _values(server, kind, tls=tls, validation=validation, aliases=aliases)):
+        raise bad_line(
+            "there is nothing to set.", "Give the servers, kind=, tls=, validation= or aliases=."
+        )
     if kind == "recursive":
         values = {"servers": [], "tls": False} | values
     return _change(domain, view, RouteEdit("set", values))
@@ -194,6 +199,8 @@ def _values(
 
 
 def _change(domain: str, view: str, edit: RouteEdit) -> Invocation:
+    if view and edit.values.get("aliases"):
+        raise bad_line("ALIAS records use only the general routes.", "Leave out view= or aliases=.")
     return Invocation(change_route, {"domain": domain}, RouteQuery(view, domain), edit)
 
 
@@ -204,6 +211,7 @@ def _with_count(name: str, domains: int) -> str:
 def _row(route: Route) -> tuple[str, ...]:
     name = route.suffix if route.domains is UNSET else _with_count(route.suffix, route.domains)
     kind = route.kind + ", TLS" * route.tls + ", not validated" * (route.validation is False)
+    kind += ", open to ALIAS" * (route.aliases is True)
     return name, route.view or "-", kind, " ".join(route.servers) or "-"
 
 

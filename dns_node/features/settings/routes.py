@@ -50,6 +50,7 @@ class Route(Struct):
     view: str | None = None
     validation: bool | UnsetType = UNSET
     domains: int | UnsetType = UNSET
+    aliases: bool | UnsetType = UNSET
 
 
 class Routes(Struct, omit_defaults=True):

@@ -89,7 +89,8 @@ def _ask_server(
             replies.append(sources.attempt(address, ask, (dns.exception.DNSException, OSError)))
         except (dns.exception.DNSException, OSError) as error:
             if getattr(error, "errno", None) not in _NO_ROUTE:
-                replies.append(ParentDs(problem=f"{address}: {error}"))
+                # The zone's owner reads this, so it omits the address, which may come from a route.
+                replies.append(ParentDs(problem=str(error)))
     return replies
 
 
@@ -100,7 +101,7 @@ def _ask_address(world: World, name: dns.name.Name, address: str, source: str) -
         raise dns.exception.DNSException(dns.rcode.to_text(reply.rcode()))
     if not reply.flags & dns.flags.AA:
         # A referral has no DS record either, but proves nothing.
-        return ParentDs(problem=f"{address}: it is not authoritative")
+        return ParentDs(problem="it is not authoritative")
     found = [each for each in reply.answer if each.rdtype == DS and each.name == name]
     records = frozenset(bytes(record.to_wire()) for each in found for record in each)
     return ParentDs(records, records, max((each.ttl for each in found), default=0))

@@ -20,7 +20,8 @@ export function replaced(routes: Route[], before?: Route, after?: Route): Route[
 
 type Change = (before: Route | undefined, after?: Route) => Promise<unknown>;
 
-export function Routes({ of: routes, onChange }: { of: Route[]; onChange: Change }) {
+/** ALIAS records use only the general routes, not those of a view. */
+export function Routes({ of: routes, onChange, isGeneral = false }: { of: Route[]; onChange: Change; isGeneral?: boolean }) {
   return (
     <EntryList
       title={texts.title}
@@ -37,19 +38,19 @@ export function Routes({ of: routes, onChange }: { of: Route[]; onChange: Change
       actionsOf={(route, edit) => usualActions(edit, () => onChange(route))}
       add={texts.add}
       // The routes of a view are in a form, and forms can't be nested.
-      dialog={(edited, onClose) => createPortal(<Editor {...{ edited, onChange, onClose }} />, document.body)}
+      dialog={(edited, onClose) => createPortal(<Editor {...{ edited, onChange, onClose, isGeneral }} />, document.body)}
     />
   );
 }
 
 const fieldOf = ({ path }: Problem) => /routes\.\d+\.(\w+)/.exec(path ?? "")?.[1];
 
-function Editor({ edited, onChange, onClose }: { edited: Route | undefined; onChange: Change; onClose: () => void }) {
+function Editor({ edited, onChange, onClose, isGeneral }: { edited: Route | undefined; onChange: Change; onClose: () => void; isGeneral: boolean }) {
   const [way, setWay] = useState(wayOf(edited));
   const [tried, setTried] = useState<TriedServers>();
   const [kind = "", tls] = way.split(" ");
   const submit = async (fields: FormData) => {
-    const route = { suffix: textOf(fields, "suffix"), servers: wordsOf(textOf(fields, "servers")), kind, tls: Boolean(tls), ...(!fields.has("validation") && { validation: false }) };
+    const route = { suffix: textOf(fields, "suffix"), servers: wordsOf(textOf(fields, "servers")), kind, tls: Boolean(tls), ...(!fields.has("validation") && { validation: false }), ...(fields.has("aliases") && { aliases: true }) };
     setTried(undefined);
     if (!fields.has("try")) return onChange(edited, route);
     setTried(await ask<TriedServers>("POST", "/v1/resolver/trials", { upstreams: [], routes: [route] }));
@@ -62,6 +63,7 @@ function Editor({ edited, onChange, onClose }: { edited: Route | undefined; onCh
       <Field name="kind" label={texts.way} value={way} options={Object.entries(texts.ways)} onChange={setWay} />
       {hasServers && <Field name="servers" label={texts.servers} value={edited?.servers?.join("\n")} placeholder={t.upstreams.perLine} rows={3} onChange={() => setTried(undefined)} required />}
       <Checkbox name="validation" label={texts.validate} isChecked={edited?.validation !== false} />
+      {hasServers && isGeneral && <Checkbox name="aliases" label={texts.aliases} isChecked={edited?.aliases === true} />}
       {tried && <Trials of={tried} />}
     </FormDialog>
   );

@@ -39,7 +39,7 @@ export function Upstreams() {
         <h2>{t.upstreams.title}</h2>
         <Contents of={found}>{(value) => <Fields key={JSON.stringify(value.values)} {...value} isSaved={isSaved} note={note} />}</Contents>
       </section>
-      {found.value && <Routes of={found.value.routes} onChange={changeRoute} />}
+      {found.value && <Routes of={found.value.routes} onChange={changeRoute} isGeneral />}
     </>
   );
 }

@@ -18,6 +18,7 @@ export const texts = {
   } as Record<string, string>,
   validation: "DNSSEC validation",
   validate: "Validate the answers with DNSSEC, unless the names are private",
+  aliases: "Let ALIAS records in public zones publish these addresses",
   validated: "automatic",
   unvalidated: "off",
   try: "Try the servers",
