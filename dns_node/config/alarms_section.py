@@ -12,8 +12,7 @@ class AlarmsSection:
     webhook: str | None = setting(
         optional(web_address(login_since=17)),
         "Each node posts to this URL when an alarm begins or ends. Slack, Discord, ntfy, Gotify "
-        "and Alertmanager get their own formats. Accounts that may read the settings can see the "
-        "URL.",
+        "and Alertmanager get their own formats. Keys in the URL are stored encrypted.",
         None,
         is_live=True,
     )

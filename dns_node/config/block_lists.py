@@ -6,7 +6,12 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from dns_node.config.list_passwords import has_password, hide_password
+from dns_node.config.list_passwords import (
+    has_password,
+    hide_keys,
+    hide_password,
+    hide_secrets,
+)
 from dns_node.config.spellings import name_hint, with_dot
 from dns_node.config.typed_values import (
     UNREADABLE,
@@ -107,7 +112,7 @@ def whole_domain() -> Shape:
 
 
 def _read_url(value: Any, path: str, reading: ParseContext, expected: str, hint: str | Hint) -> Any:
-    """Return the URL *value* of a list with its password hidden, or refuse it."""
+    """Return the URL *value* of a list with its password and keys hidden, or refuse it."""
     if isinstance(value, str):
         if _FILE_URL.fullmatch(value):
             reading.require_schema(6)
@@ -116,7 +121,7 @@ def _read_url(value: Any, path: str, reading: ParseContext, expected: str, hint:
         bare = re.sub(r"//[^/]*@", "//", hidden, count=1) if has_password(value) else value
         if web_address().read(bare, path, ParseContext("/")) is not UNREADABLE:
             reading.require_schema(1 if bare == value else 6)
-            return hidden
+            return hide_keys(hidden)
         if _LOGIN.search(value):
             value = _LOGIN.sub("***@", hidden)
             hint = "Write a login as USER:PASSWORD@, with special characters percent-encoded."
@@ -154,7 +159,7 @@ def is_same_list(one: str, other: str) -> bool:
     """Return whether two entries name the same zone, or the same URL with any password."""
     if is_zone(one):
         return one.lower().rstrip(".") == other.lower().rstrip(".")
-    return hide_password(one) == hide_password(other)
+    return hide_secrets(one) == hide_secrets(other)
 
 
 def has_list(entries: Iterable[str], entry: str) -> bool:

@@ -3,12 +3,14 @@
 import ipaddress
 import re
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
+from hashlib import sha256
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from dns_node.config.list_changes import ListIndex
+from dns_node.config.list_passwords import KEYS_SINCE
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import (
     UNREADABLE,
@@ -31,9 +33,11 @@ CLIENT_LISTS: Final = (IGNORED_CLIENTS, UNCOUNTED_CLIENTS)
 """The settings whose items are networks or devices."""
 NAME_CHARACTERS_MAX: Final = 64
 ROAMING_ID_CHARACTERS_MIN: Final = 16
+HASH_PREFIX: Final = "sha256-"
 PROBLEMS_MAX: Final = 20
 
 _ID: Final = re.compile("[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?")
+_HASHED_ID: Final = re.compile(HASH_PREFIX + "[0-9a-f]{32}")
 _MAC: Final = re.compile(r"(?:[0-9a-f]{2}[:-]){5}[0-9a-f]{2}|(?:[0-9a-f]{4}\.){2}[0-9a-f]{4}")
 _TYPOGRAPHY: Final = re.compile(
     r"[\xa0\u2000-\u200a\u202f\u205f\u3000\U0001f300-\U0001faff]"
@@ -66,6 +70,16 @@ def parse_id(text: str) -> str:
     return text.lower() if is_id else ""
 
 
+def hash_id(device_id: str) -> str:
+    """Return the form in which the id of a roaming device is stored and shown. It is an id too."""
+    return HASH_PREFIX + sha256(device_id.encode("utf-8", "replace")).hexdigest()[:32]
+
+
+def is_hashed_id(text: str) -> bool:
+    """Return whether *text* has the form of a result of `hash_id`."""
+    return _HASHED_ID.fullmatch(text) is not None
+
+
 def printable_name(text: str) -> str:
     """Return *text* with a space for each character that the name of a device can't have."""
     name = ""
@@ -93,6 +107,8 @@ def _shape(parse: Callable[[str], str], expected: str) -> Shape:
         if isinstance(value, str) and (found := parse(value)):
             if not value.isprintable():
                 reading.require_schema(9)
+            if is_hashed_id(found):  # An older member would accept the hash as the id.
+                reading.require_schema(KEYS_SINCE)
             return found
         return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.")
 
@@ -156,7 +172,7 @@ class DeviceSection:
     roaming: bool = setting(
         boolean(),
         "Whether the device may use the resolver from any address. Its ids then need at least "
-        f"{ROAMING_ID_CHARACTERS_MIN} characters.",
+        f"{ROAMING_ID_CHARACTERS_MIN} characters, and only their hashes are stored and shown.",
         False,
         is_live=True,
     )
@@ -174,10 +190,28 @@ def _lower_case_keys(device: DeviceSection) -> Iterator[str]:
 _index: Final = ListIndex(_lower_case_keys)
 
 
+def _device() -> Shape:
+    """Return the parser for one device. It hashes the ids of a roaming device."""
+    inner = section_shape(DeviceSection)
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        device = inner.read(value, path, reading)
+        if device is UNREADABLE or not device.roaming:
+            return device
+        # A short id stays as it is, so that it is reported as a mistake.
+        ids = (
+            each if len(each) < ROAMING_ID_CHARACTERS_MIN or is_hashed_id(each) else hash_id(each)
+            for each in device.ids
+        )
+        return replace(device, ids=tuple(ids))
+
+    return replace(inner, read=read)
+
+
 def device_list() -> Shape:
     """Return the parser for a list of devices. Conflicts are recorded as problems, but the list is
     still returned, so that a stored value keeps working: the first matching device wins."""
-    inner = list_of(section_shape(DeviceSection))
+    inner = list_of(_device())
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         devices = inner.read(value, path, reading)
@@ -249,9 +283,14 @@ class Devices:
     def listed_identifier(self, sender: Sender) -> str:
         """Return the identifier by which `find` recognizes *sender*, or '' if it does not."""
         for identifier in (sender.device_id, sender.mac, parse_address(sender.address)):
-            if self._with_identifier(identifier):
-                return identifier
+            if self._with_identifier(listed := self.as_listed(identifier)):
+                return listed
         return ""
+
+    def as_listed(self, text: str) -> str:
+        """Return the hash of *text* if a device has that as its id; otherwise *text*."""
+        is_long = len(text) >= ROAMING_ID_CHARACTERS_MIN
+        return hashed if is_long and (hashed := hash_id(text.lower())) in self._by_key else text
 
     def with_name(self, name: str) -> DeviceSection | None:
         """Return the device called *name*, in any letter case."""
@@ -267,7 +306,7 @@ class Devices:
     def named(self, text: str) -> DeviceSection | None:
         """Return the device whose name, address, MAC address or id is *text*, in any spelling."""
         key = parse_reference(text).lower()
-        return self.with_name(key) or self._with_identifier(key)
+        return self.with_name(key) or self._with_identifier(self.as_listed(key))
 
     def identifiers_of(self, reference: str) -> tuple[str, ...]:
         """Return the identifiers that *reference*, an item of `views[].devices`, stands for.

@@ -12,6 +12,7 @@ from dns_node.config.nodes import ZoneFile
 from dns_node.config.schema import Settings
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.section import leaves
+from dns_node.config.setting_secrets import hashed_ids, hide_in_setting
 from dns_node.config.shared_settings import is_in_file
 
 _SHOWN_CHARACTERS_MAX = 4000
@@ -101,7 +102,11 @@ def plan(
         old_value, is_live = before.get(path, (None, False))
         new_value, _ = after.get(path, (None, False))
         if old_value != new_value:
-            texts = (_beginning(each, shown_max) for each in (old_value, new_value))
+            hashes = hashed_ids((*old.devices, *new.devices))
+            texts = (
+                hide_in_setting(path, _beginning(each, shown_max), hashes)
+                for each in (old_value, new_value)
+            )
             difference = KeyDifference(path, *texts)
             (live if is_live else restart).append(difference)
     return Plan(tuple(live), tuple(restart))

@@ -10,6 +10,7 @@ from typing import Any, Final
 from urllib.parse import quote
 
 from dns_node.config.address import Address, canonical_host, is_host, lacks_interface, parse_address
+from dns_node.config.list_passwords import hide_keys
 from dns_node.config.server_hints import server_hint, upstream_hint
 from dns_node.config.typed_values import ParseContext, Shape, file_path, shown_json
 from dns_node.diagnostics.utf8 import decode_text_file
@@ -55,7 +56,7 @@ class Upstream:
     def __str__(self) -> str:
         host = f"[{self.host}]" if ":" in self.host else self.host
         place = f"{self.scheme}://" * bool(self.scheme) + host + f":{self.port}" * bool(self.port)
-        return place + self.path + f"#{self.tls_name}" * bool(self.tls_name)
+        return hide_keys(place + self.path + f"#{self.tls_name}" * bool(self.tls_name))
 
     @property
     def is_named(self) -> bool:

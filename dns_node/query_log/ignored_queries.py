@@ -6,6 +6,7 @@ from dns_node.config.devices_section import (
     Devices,
     DeviceSection,
     Sender,
+    hash_id,
     is_network,
     parse_address,
     parse_id,
@@ -38,6 +39,8 @@ class ClientSet:
     def has_sender(self, sender: Sender) -> bool:
         """Return whether the queries of *sender* are left out."""
         is_listed = not self._identifiers.isdisjoint(sender)
+        if sender.device_id and self.ids and not is_listed:
+            is_listed = hash_id(sender.device_id) in self._identifiers  # As in an older log line.
         return is_listed or self.networks.lists(sender.address)
 
     def has_client(self, key: str) -> bool:

@@ -6,7 +6,7 @@ from typing import Final
 
 from msgspec import Struct
 
-from dns_node.config.devices_section import Sender
+from dns_node.config.devices_section import Sender, hash_id
 
 BLOCKED: Final = "blocked"
 """The result of a query whose answer a policy zone has replaced, whatever its rcode."""
@@ -62,7 +62,8 @@ class QueryFilter(Struct, frozen=True):
     def has_sender(self, sender: Sender) -> bool:
         """Return whether *sender* meets the criteria for clients."""
         if self.identifiers is not None and self.identifiers.isdisjoint(sender):
-            return False
+            # A line from before the device became roaming has the id itself.
+            return bool(sender.device_id) and hash_id(sender.device_id) in self.identifiers
         return self.client is None or _is_within(sender.address, self.client)
 
     def matches(self, query: LoggedQuery) -> bool:

@@ -746,9 +746,9 @@ class Answering:
         assert self.native is not None
         try:
             consumed, queries, replies, end, tickets, answers = self.native.serve_stream(
-                octets, client.address, client.port, client.transport.name, client.claimed_id,
-                self.clock.time(), self.clock.monotonic_ns() // 1000, queries_max, waiting_max,
-                bool(self.sinks),
+                octets, client.address, client.port, client.transport.name,
+                self.settings.id_of(client), self.clock.time(), self.clock.monotonic_ns() // 1000,
+                queries_max, waiting_max, bool(self.sinks),
             )  # fmt: skip
         except BaseException as error:
             self.disable_core(error)

@@ -234,3 +234,5 @@ export function may(verb: string, zone?: string): boolean {
 
 /** Whether the account may read everything, not only some zones. */
 export const readsAll = (): boolean => Boolean(me.value?.reads_all);
+/** Whether the account may see which client has asked for which name. */
+export const seesQueries = (): boolean => readsAll() && may("resolver");

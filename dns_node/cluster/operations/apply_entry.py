@@ -123,6 +123,8 @@ def _write(transaction: WriteTransaction, effects: Effects) -> None:
     if effects.expiry is not None:
         expire_history(transaction, effects.expiry)
         expire(transaction, effects.expiry.outcomes_index, made_at)
+    for row in effects.redacted:
+        transaction.put_history(row)
     if effects.history is not None:
         transaction.put_history(effects.history)
     if effects.next_zone_id or effects.revision is not None:

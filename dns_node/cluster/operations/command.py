@@ -24,7 +24,7 @@ import msgspec
 from dns_node.cluster.operations.comments import PutComments
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.derived import Derived, MarkDerived
-from dns_node.cluster.operations.expiry import DropRenewals, Expire
+from dns_node.cluster.operations.expiry import DropRenewals, Expire, Redact
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.members import (
     DropMember,
@@ -84,6 +84,7 @@ Operation = (
     | PutSecret | PutKeyring | Reseal | PutAccount | NoteExport
     | PutSigned | InView | Hide | PutInOverlay | PutPublished
     | StageSlice | RunStaged | StageRows | PublishRows | Trim | Expire | DropRenewals | RaiseSchema
+    | Redact
 )  # fmt: skip
 
 

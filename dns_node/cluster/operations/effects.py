@@ -95,6 +95,8 @@ class Effects(Struct):
     stages: dict[bytes, StageChange] = field(default_factory=dict)
     history_horizon: int | None = None
     expiry: Expiry | None = None
+    redacted: list[HistoryRow] = field(default_factory=list)
+    """Earlier history rows, to be overwritten with these versions."""
     also_recorded: bytes | None = None
     """The operation id of the staged command that was run, if it differs from the outer command's
     id."""

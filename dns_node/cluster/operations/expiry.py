@@ -1,4 +1,4 @@
-"""Removes the bulk from old history rows, while the rows around them stay.
+"""Removes the bulk and the secrets from old history rows, while the rows around them stay.
 
 The leader decides what is old and large (`features.history.expiry`). A row that has lost something
 says so in `HistoryRow.others`.
@@ -7,12 +7,15 @@ says so in `HistoryRow.others`.
 from collections.abc import Iterable, Iterator, Sequence
 from typing import ClassVar, Final
 
+from msgspec import Struct
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.comments import zone_of
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.effects import Expiry, SourceChange
 from dns_node.cluster.operations.operation import LogOperation
+from dns_node.cluster.operations.well_formed import is_id
+from dns_node.config.list_passwords import KEYS_SINCE
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.store.domain_sets import SET_ROW_PREFIX
 from dns_node.store.entry_lists import is_row, parse_row_name, setting_of
@@ -23,7 +26,9 @@ from dns_node.store.history import (
     HistoryRow,
     KeyDiff,
     RRsetDiff,
+    ZoneDiff,
 )
+from dns_node.store.key_history import is_key_change
 from dns_node.store.layout import EXPIRY_SINCE
 from dns_node.store.rows import parse_dead
 from dns_node.store.transaction import WriteTransaction
@@ -73,6 +78,38 @@ class DropRenewals(Expire, frozen=True, tag="renewals"):
 
     since = 18
     drops_rows = True
+
+
+class Redacted(Struct, frozen=True, array_like=True):
+    """These fields of the history row of *revision*, without secrets."""
+
+    revision: int
+    zones: tuple[ZoneDiff, ...]
+    settings: tuple[KeyDiff, ...]
+    others: tuple[str, ...]
+
+
+class Redact(LogOperation, frozen=True, tag="redact"):
+    """Overwrite parts of history *rows*, and delete the *secrets* whose names reveal a key. A row
+    that has expired meanwhile is skipped."""
+
+    rows: tuple[Redacted, ...] = ()
+    secrets: tuple[str, ...] = ()
+
+    since = KEYS_SINCE
+    is_alone = True
+
+    def validation_error(self) -> str:
+        is_right = all(0 <= each.revision < 1 << 63 for each in self.rows)
+        return "" if is_right and all(map(is_id, self.secrets)) else "a row or a name is malformed"
+
+    def execute(self, draft: Draft) -> None:
+        for new in self.rows:
+            row = draft.snapshot.history(new.revision)
+            if row and not is_key_change(row) and len(row.others) == len(new.others):
+                row = replace(row, zones=new.zones, settings=new.settings, others=new.others)
+                draft.effects.redacted.append(row)
+        draft.effects.secrets.update(dict.fromkeys(self.secrets))
 
 
 def expire_history(transaction: WriteTransaction, expiry: Expiry) -> None:

@@ -16,7 +16,13 @@ from typing import Final
 
 import msgspec
 
-from dns_node.config.devices_section import Devices, Sender
+from dns_node.config.devices_section import (
+    ROAMING_ID_CHARACTERS_MIN,
+    Devices,
+    Sender,
+    hash_id,
+    is_hashed_id,
+)
 from dns_node.config.worker_settings import Identity, WorkerSettings
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.answer.access import ANYONE, NOBODY, Networks
@@ -195,9 +201,17 @@ class AnswerSettings(msgspec.Struct, frozen=True):
     def may_be_named(self, client: Client) -> bool:
         """Return whether more than its address may identify *client*, because it is a listed router
         or a neighbour, or has sent a listed id."""
-        has_id = bool(client.claimed_id) and self.views.has_id(client.claimed_id)
+        has_id = bool(client.claimed_id) and self.views.has_id(self.id_of(client))
         address = client.address
         return has_id or self.routers.lists(address) or bool(self.neighbours.mac_of(address))
+
+    def id_of(self, client: Client) -> str:
+        """Return the id that *client* claims, hashed if the settings list it so. Hashes are not
+        secret, so a client that sends one gets the hash of that hash, which nothing lists."""
+        if len(claimed := client.claimed_id) < ROAMING_ID_CHARACTERS_MIN:
+            return claimed
+        hashed = hash_id(claimed)
+        return hashed if is_hashed_id(claimed) or self.views.has_id(hashed) else claimed
 
     def may_use_mac(self, address: str, mac: str) -> bool:
         """Return whether the neighbour at *address* is identified by its *mac*.
@@ -492,9 +506,10 @@ def _identify(client: Client, edns: Edns | None, settings: AnswerSettings) -> Cl
     )
     if not client.claimed_id or of_key or not _does_id_count(client, settings):
         return client
-    found = views.rules_of(sender._replace(device_id=client.claimed_id))
+    device_id = settings.id_of(client)
+    found = views.rules_of(sender._replace(device_id=device_id))
     return msgspec.structs.replace(
-        client, view_name=found.view_name, device_id=client.claimed_id, device=found.device
+        client, view_name=found.view_name, device_id=device_id, device=found.device
     )
 
 
@@ -506,7 +521,7 @@ def _does_id_count(client: Client, settings: AnswerSettings) -> bool:
     and it opens the resolver only to a roaming device. Hiding the zones would not be enough,
     because a view's resolver follows aliases into them.
     """
-    views, claimed = settings.views, client.claimed_id
+    views, claimed = settings.views, settings.id_of(client)
     if not views.has_id(claimed):
         return False
     wanted = views.by_identifier.get(claimed, client.view_name)

@@ -5,14 +5,14 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
-from dns_node.config.list_passwords import HIDDEN
+from dns_node.config.list_passwords import HIDDEN, find_mark
 from dns_node.config.openid_section import is_on_this_machine
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.printable import printable
 from dns_node.features.alarms.receivers import Notice, compose, receiver_of
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import fallback_resolver
-from dns_node.service.requests.sealed_settings import find_list_password
+from dns_node.service.requests.sealed_settings import UrlSecrets
 
 SETTING: Final = "alarms.webhook"
 ANSWER_S: Final = 10.0
@@ -48,8 +48,8 @@ class Delivery:
 
     def __init__(self, reactor: Any, api: NodeApi):
         self._reactor, self._api = reactor, api
-        self._cluster, self._stored = "", dict[str, str | None]()
-        """The cluster's id, and the password by URL, as last read from the store."""
+        self._cluster, self._stored = "", dict[str, tuple[str | None, str | None]]()
+        """The cluster's id, and by URL its keys and its password, as last read from the store."""
 
     async def post(self, url: str, notice: Notice) -> Outcome:
         """Send *notice* to *url*, through the proxy if there is one."""
@@ -69,11 +69,16 @@ class Delivery:
     async def _post_once(self, url: str, notice: Notice, *, uses_proxy: bool) -> Outcome:
         from dns_node.transports.http.client import FetchError, fetch_in_thread, parse_retry_after
 
-        api, parts = self._api, urlsplit(url)
+        api = self._api
         with suppress(StoreError), api.store.snapshot() as snapshot:  # The alarm may be about it.
             self._cluster = snapshot.cluster_uuid()
-            self._stored = {url: find_list_password(snapshot, url, api.store.keys(), SETTING)}
-        password = self._stored.get(url) if parts.password == HIDDEN else parts.password
+            found = UrlSecrets(snapshot, api.store.keys(), api.settings, SETTING)
+            self._stored = {url: (found.with_keys(url), found.password_of(url))}
+        whole, password = self._stored.get(url, (None, None))
+        if find_mark(url := whole or url):
+            return Outcome(0, "this node can't read the key in the webhook's URL.")
+        parts = urlsplit(url)
+        password = password if parts.password == HIDDEN else parts.password
         now_ms = api.clock.time_ns() // 1_000_000
         media_type, body = compose(receiver_of(url), notice, api.node_id, self._cluster, now_ms)
         try:

@@ -7,7 +7,7 @@ from msgspec import Struct
 
 from dns_node.cluster.operations.settings import UPDATE_LISTS, PutSetting
 from dns_node.config.block_lists import LAYERS_SINCE
-from dns_node.config.list_passwords import hide_password
+from dns_node.config.list_passwords import hide_secrets
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
@@ -166,7 +166,7 @@ async def update_some_lists(call: Call[ChangeOptions, requests.ListUpdate]) -> A
 
     The reply does not wait for the downloads. A node that is down checks when it is back.
     """
-    store, urls = call.api.store, {hide_password(list_entry(each)) for each in call.body.lists}
+    store, urls = call.api.store, {hide_secrets(list_entry(each)) for each in call.body.lists}
 
     async def plan() -> Edits:
         settings = current_settings(call)

@@ -5,7 +5,13 @@ from hashlib import sha256
 from typing import Any, Final
 
 from dns_node.cluster.operations.settings import UPDATE_LISTS
-from dns_node.config.list_passwords import HIDDEN, has_password, take_list_passwords
+from dns_node.config.list_passwords import (
+    HIDDEN,
+    find_mark,
+    has_password,
+    hide_keys,
+    take_list_passwords,
+)
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.blocking.catalog import mirror_of
 from dns_node.resolver.feeds.policy_process import PolicyProcess
@@ -20,7 +26,7 @@ from dns_node.service.alarms import (
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import fallback_resolver
-from dns_node.service.requests.sealed_settings import find_list_password
+from dns_node.service.requests.sealed_settings import UrlSecrets
 from dns_node.service.scheduler import task
 from dns_node.wire.rrset import WireName
 
@@ -60,15 +66,19 @@ class PolicyFeeds:
             zone["mirror"] = mirror_of(zone["url"])
         in_file: dict[str, str] = {}
         take_list_passwords("", settings.written, in_file)
-        passwords = {url: each for url, each in in_file.items() if each != HIDDEN}
-        wanted = {zone["url"] for zone in lists if has_password(zone["url"])}
+        passwords = {hide_keys(url): each for url, each in in_file.items() if each != HIDDEN}
+        urls = {zone["url"] for zone in lists}
+        wanted = {*filter(has_password, urls), *filter(None, map(find_mark, urls))}
         with suppress(StoreError), self._api.store.snapshot() as snapshot:
             for zone in lists:
                 rows = map(snapshot.setting, (UPDATE_LISTS, update_row(zone["url"])))
                 zone["update_request"] = " ".join(filter(None, rows))
-            for url in wanted - passwords.keys():
-                if (found := find_list_password(snapshot, url, self._api.store.keys())) is not None:
-                    passwords[url] = found
+            secrets = UrlSecrets(snapshot, self._api.store.keys(), settings)
+            for url in urls:
+                if (mark := find_mark(url)) and (whole := secrets.with_keys(url)):
+                    passwords[mark] = whole
+                if has_password(url) and (found := secrets.password_of(url)) is not None:
+                    passwords.setdefault(url, found)
         self._lacks_password = bool(wanted - passwords.keys())
         log = settings.logging
         self._process.feed(zones, log.level, log.format, log.time_zone, passwords)

@@ -1,10 +1,12 @@
 """Opens sessions with the certificate authority, and keeps the key of the cluster's account."""
 
+import dataclasses
 from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from dns_node.config.acme_section import AcmeSection
+from dns_node.config.list_passwords import find_mark
 from dns_node.diagnostics.messages import Message
 from dns_node.features.certificates.state import (
     KeyMissingError,
@@ -17,7 +19,7 @@ from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import fallback_resolver
 from dns_node.service.requests.request import Edits
-from dns_node.service.requests.sealed_settings import find_password
+from dns_node.service.requests.sealed_settings import UrlSecrets, find_password
 from dns_node.store.rows import StoreSnapshot
 from dns_node.system.threads import run_in_thread
 
@@ -34,6 +36,10 @@ async def in_thread(api: NodeApi, work: Callable[..., _Result], *arguments: Any)
 
 async def connect(section: AcmeSection, api: NodeApi) -> "Authority":
     """Return a session with the authority of *section*, without an account. Raises OrderError."""
+    if find_mark(url := section.directory or ""):
+        with api.store.snapshot() as snapshot:
+            whole = UrlSecrets(snapshot, api.store.keys(), api.settings).with_keys(url)
+        section = dataclasses.replace(section, directory=whole or url)
 
     def work() -> "Authority":
         from dns_node.features.certificates.authority import Authority  # Slow to load.

@@ -2,13 +2,13 @@
 
 import json
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any
 
 from msgspec import Struct, structs
 
 from dns_node.config.cluster_settings import VIEWS, parse_setting
-from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import CLIENT_LISTS, DEVICES, Devices, DeviceSection
+from dns_node.config.setting_secrets import WITH_DEVICE_IDS
 from dns_node.config.shared_settings import find_setting, in_force, read_shared
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
@@ -24,12 +24,10 @@ from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
 from dns_node.service.known_views import view_names_hint
 from dns_node.service.reports.answer import Answer
 
-_SETTINGS: Final = (DEVICES, DEVICE_RULES, VIEWS, *CLIENT_LISTS)
-"""The settings that a change of a device may read or write."""
-
 
 class Device(Struct):
-    """A client with a name. *view* is the view that lists it, if any."""
+    """A client with a name. *view* is the view that lists it, if any. The *ids* of a roaming device
+    are hashes; to keep such an id in a change, send its hash."""
 
     name: str
     addresses: list[str]
@@ -102,7 +100,7 @@ async def delete_device(call: Call) -> Answer:
 
 async def _change(call: Call, edit: Callable[["_Draft"], None]) -> Answer:
     name = call.path["device"]
-    return await edit_settings(call, _SETTINGS, lambda values: edit(_Draft(values, name)))
+    return await edit_settings(call, WITH_DEVICE_IDS, lambda values: edit(_Draft(values, name)))
 
 
 def _missing(name: str, known: list[str]) -> ActionError:

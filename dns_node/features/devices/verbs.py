@@ -38,8 +38,8 @@ DEVICE: Final = Verb(
     "DEVICE",
     "name clients, and put them into views",
     "A device is known by its IP addresses, its MAC addresses, or the ids that it sends with "
-    "encrypted DNS. With roaming, its ids count at any address. Put a name with spaces in double "
-    "quotes.\n\n"
+    "encrypted DNS. With roaming, its ids count at any address, and are shown only as hashes. Put "
+    "a name with spaces in double quotes.\n\n"
     "The addresses and ids in DEVICE set replace all that the device had.\n\n"
     "A device takes over the rules of the addresses at which the node sees its MAC address. If the "
     "node can't see it there, add seen-at=ADDRESS.",

@@ -5,9 +5,11 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from twisted.internet.defer import Deferred, maybeDeferred
+import msgspec
+from twisted.internet.defer import Deferred, maybeDeferred, succeed
 from twisted.python.failure import Failure
 
+from dns_node.config.list_passwords import find_mark
 from dns_node.dns.zone.pool_checks import PoolCheck, Result
 from dns_node.features.pools.limits import CHECKS_PER_S_MAX
 from dns_node.features.pools.own_ports import describe_owned
@@ -48,7 +50,8 @@ class _Member:
 
 class CheckScheduler:
     """The health check scheduler.  *run(address, check)* performs one check; *now_ms()* returns the
-    cluster time.  Results are counted in *counts*."""
+    cluster time.  Results are counted in *counts*.  *find_url(name, url)* returns the URL of a
+    pool's check with its hidden keys, or None."""
 
     def __init__(
         self,
@@ -56,7 +59,9 @@ class CheckScheduler:
         run: Callable[[str, PoolCheck], Deferred[Result]],
         now_ms: Callable[[], int],
         counts: dict[str, int],
+        find_url: Callable[[str, str], str | None] = lambda name, url: None,
     ):
+        self._find_url = find_url
         self._reactor, self._run, self._now_ms, self._counts = reactor, run, now_ms, counts
         self._members: dict[str, _Member] = {}
         self._pools: Sequence[StoredPool] = ()
@@ -113,7 +118,14 @@ class CheckScheduler:
             if owner := self.owners[member.target]:
                 self._take(Result("unable", describe_owned(owner)), member)
             else:
-                maybeDeferred(self._run, member.address, member.check).addBoth(self._take, member)
+                maybeDeferred(self._check, member).addBoth(self._take, member)
+
+    def _check(self, member: _Member) -> Deferred[Result]:
+        if not find_mark(member.check.url):
+            return self._run(member.address, member.check)
+        if (url := self._find_url(member.name, member.check.url)) is None:
+            return succeed(Result("unable", "this node can't read the key in the URL"))
+        return self._run(member.address, msgspec.structs.replace(member.check, url=url))
 
     def _take(self, result: Result | Failure, member: _Member) -> None:
         self._running -= 1

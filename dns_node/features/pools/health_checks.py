@@ -3,6 +3,7 @@ addresses."""
 
 import logging
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 import msgspec
@@ -12,6 +13,7 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.conditions import OverlayHas
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.dns.zone.pool_checks import PoolCheck, Result
 from dns_node.dns.zone.pool_choices import POOL, POOL_INTERFACE, POOLS
@@ -56,6 +58,7 @@ from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done, Refused
 from dns_node.service.requests.request import Actor, Edits
+from dns_node.service.requests.sealed_settings import find_url
 from dns_node.service.scheduler import task
 from dns_node.wire.rrset import WireName
 
@@ -91,7 +94,9 @@ class PoolMonitor:
         self._reactor, self._api, self._log, self._states = reactor, api, member.log, pools
         self._index = PoolIndex()
         self._questions = PoolQuestions(reactor, member.serve_questions("pools", self._answer).ask)
-        self._checking = CheckScheduler(reactor, self._run_check, api.store.now_ms, pools.checks)
+        self._checking = CheckScheduler(
+            reactor, self._run_check, api.store.now_ms, pools.checks, self._find_url
+        )
         self._reports: dict[str, tuple[float, Report]] = {}
         self._heard_s = self._owners_s = float("-inf")
         """When a majority or the leader last reported, and when all members were last asked for
@@ -137,6 +142,11 @@ class PoolMonitor:
         from dns_node.features.pools.probe import run_check  # Most nodes never need it.
 
         return run_check(self._reactor, address, check, self._api.sources)
+
+    def _find_url(self, name: str, url: str) -> str | None:
+        with suppress(StoreError), self._api.store.snapshot() as snapshot:
+            return find_url(snapshot, url, self._api.store.keys(), name)
+        return None
 
     # Every member
 

@@ -3,9 +3,10 @@
 from dataclasses import replace
 from typing import Any, Final
 
-from msgspec import Struct, convert
+from msgspec import Struct, convert, json
 from twisted.internet.defer import ensureDeferred
 
+from dns_node.config.list_passwords import replace_urls
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.route_names import is_set_key
 from dns_node.config.section import read_section
@@ -23,6 +24,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.known_domains import WORKER_S
 from dns_node.service.reports.failing_routes import describe_failure
+from dns_node.service.requests.sealed_settings import UrlSecrets
 from dns_node.wire.names import ROOT, name_text
 
 SERVERS_MAX: Final = 32
@@ -65,7 +67,10 @@ async def try_upstreams(call: Call[object, Trial]) -> TriedServers:
     """Send test queries to each server, and report the results. The servers of routes are asked
     through the resolver. Changes nothing."""
     now, node = call.api.settings.recursion, call.api.launch.node
-    section = _read(call.body)
+    with call.api.store.snapshot() as snapshot:
+        secrets = UrlSecrets(snapshot, call.api.store.keys(), call.api.settings)
+        text = replace_urls(json.encode(call.body).decode(), lambda u: secrets.with_keys(u) or u)
+    section = _read(json.decode(text, type=Trial))
     candidates = _candidates(section, now)
     places = [*node.query_loc, *(one for each in node.encrypted.values() for one in each)]
     own = OwnAddresses(((place.host, place.port) for place in places), call.api.clock)

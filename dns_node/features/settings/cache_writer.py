@@ -13,7 +13,10 @@ from dns_node.config.cached_settings import (
     parse_cached_settings,
 )
 from dns_node.config.cluster_settings import VALUE_CHARACTERS_MAX
+from dns_node.config.devices_section import HASH_PREFIX
+from dns_node.config.list_passwords import HIDDEN
 from dns_node.config.secondary_list import SECONDARIES
+from dns_node.config.setting_secrets import may_have_secrets
 from dns_node.store import write_behind
 from dns_node.system.world import World
 
@@ -38,7 +41,7 @@ class CacheWriter:
         line = compose_change(self._checksum, self._saved, shared)
         room_octets = self._room_octets - len(line)
         self._room_octets = 0  # After a failure, the next call writes a new copy.
-        if room_octets > 0:
+        if room_octets > 0 and _count_hidden(shared) <= _count_hidden(self._saved):
             write_behind.append(self._directory / CHANGES_NAME, line, self._world)
             self._saved = shared
             self._room_octets = room_octets
@@ -49,3 +52,9 @@ class CacheWriter:
         self._saved = parse_cached_settings(copy)
         self._checksum = zlib.crc32(copy)
         self._room_octets = len(copy) - SMALL_OCTETS_MAX
+
+
+def _count_hidden(shared: Mapping[str, str]) -> int:
+    """Return the number of hidden secrets. When it rises, the old copy may have one in clear."""
+    texts = (text for name, text in shared.items() if may_have_secrets(name))
+    return sum(text.count(HIDDEN) + text.count(HASH_PREFIX) for text in texts)

@@ -7,7 +7,7 @@ from typing import Final
 from dns_node.cluster.operations.needs import SIGNING
 from dns_node.cluster.operations.note_keys import REFUSALS
 from dns_node.cluster.operations.settings import ANCHOR
-from dns_node.config.cluster_settings import shown_value
+from dns_node.config.cluster_settings import PRIVATE, shown_value
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -29,15 +29,19 @@ async def export_settings(call: Call[bool]) -> VerbReply:
 
     def compose(snapshot: LmdbSnapshot) -> VerbReply:
         states = list_settings(snapshot, settings)
-        lines = [setting_line(each) for each in states if call.query or each.stored is not None]
+        lines = [
+            setting_line(each, call) for each in states if call.query or each.stored is not None
+        ]
         lines = lines or ["# All settings have their defaults; SETTINGS all lists them."]
         return VerbReply((*lines, *_set_lines(snapshot), *_remarks(snapshot, states)))
 
     return await call.api.store.plan(call.actor.name, compose)
 
 
-def setting_line(state: SettingState) -> str:
-    """Return the console line that gives a setting its stored value."""
+def setting_line(state: SettingState, call: Call) -> str:
+    """Return the console line that gives a setting its stored value, if *call* may see that."""
+    if state.setting.name in PRIVATE and state.stored and not call.may(Need("settings")):
+        return f"# {state.setting.name} is hidden."
     return f"SETTINGS {state.setting.name} {shown_value(state.setting, state.stored)}"
 
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from dns_node.cluster.operations.needs import is_denial
 from dns_node.config.cluster_settings import VIEWS
-from dns_node.config.list_passwords import hide_password
+from dns_node.config.list_passwords import hide_secrets
 from dns_node.config.shared_settings import read_shared
 from dns_node.config.spellings import ascii_pattern
 from dns_node.config.typed_values import shown_json
@@ -84,7 +84,7 @@ def _entries(items: Sequence[Any], wanted: Sequence[Any]) -> Iterator[Any]:
             for name in {_normalized(item[key]) for key in _NAMING_KEYS if key in item}:
                 by_name.setdefault(name, []).append(item)
     for each in wanted:
-        hidden = hide_password(each) if isinstance(each, str) else each
+        hidden = hide_secrets(each) if isinstance(each, str) else each
         named = by_name.get(_normalized(hidden), [])
         yield named[0] if len(named) == 1 else hidden
 

@@ -281,4 +281,4 @@ def _lines(state: SettingState, call: Call) -> Iterator[str]:
         own = None if setting.name in PRIVATE else find_override(call.api.launch, setting)
         end = f": {json.dumps(own.value)}" if own else "."
         yield f"# This node's configuration file has the key too, and takes precedence here{end}"
-    yield setting_line(state)
+    yield setting_line(state, call)

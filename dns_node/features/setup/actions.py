@@ -6,7 +6,7 @@ from typing import Annotated, Any
 from msgspec import Meta, Struct
 from msgspec.structs import replace
 
-from dns_node.config.devices_section import parse_address
+from dns_node.config.devices_section import Devices, parse_address
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.setup.edits import EDITED, QUERY, AdBlocking, SetupEditor, suggested_networks
@@ -100,7 +100,7 @@ class SetupActions:
         lists = lan.expand(access.query), lan.expand(access.recursion)
         return [
             key
-            for key in report.top.clients
+            for key in map(Devices(api.settings.devices).as_listed, report.top.clients)
             if not parse_address(key) or (all(n.lists(key) for n in lists) and not lan.is_own(key))
         ][:CLIENTS_SHOWN]
 

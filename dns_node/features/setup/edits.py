@@ -8,7 +8,7 @@ from msgspec import Meta, Struct
 
 from dns_node.config.block_lists import is_same_list
 from dns_node.config.launch import Launch
-from dns_node.config.list_passwords import hide_password
+from dns_node.config.list_passwords import hide_secrets
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.setting_origin import find_override
 from dns_node.config.shared_settings import find_setting
@@ -95,7 +95,7 @@ class SetupEditor:
             self._set(QUERY_LOG, wanted.query_log)
         is_forwarding = self._value(MODE) != "recursive"
         servers = self._items(UPSTREAMS) if is_forwarding else ["the root servers"]
-        labels = (list_label(hide_password(each)) for each in lists)
+        labels = (list_label(hide_secrets(each)) for each in lists)
         self._draft.notes += [
             Message.note("clients", "may ask: {networks:public}", networks=", ".join(networks)),
             *(

@@ -42,6 +42,8 @@ EXPORTED_AT_ONCE: Final = 1000
 IDENTIFIERS_MAX: Final = 1000
 """Maximum number of addresses, MAC addresses and ids that one filter for devices stands for."""
 
+_RIGHTS: Final = Need("read"), Need("resolver")
+"""Like the caches, the log and the sample reveal what clients have asked for."""
 _COLUMNS: Final = (
     "time", "node", "client", "device", "mac", "view", "transport", "name", "type", "result",
     "rcode", "answers", "blocked_by", "reason", "answer", "source", "upstream", "duration_us",
@@ -64,12 +66,12 @@ class Query(Struct):
 
     *device* is the client's present name, and *is_named* says that it comes from the setting
     `devices`. *mac* is the MAC address that a listed router has added, and *device_id* the listed
-    id that the client has sent.
+    id that the client has sent, or for a roaming device, its hash.
 
     *answer* has the type and data of the first records. *source* is `zone`, `local`, `cache`,
     `upstream` or `blocked`, or null after an error. *upstream* is the server that answered, and
     *duration_us* how long the client waited for the resolver. These four are null if an older
-    release logged the query. *upstream*, and answers of the resolver, need the right `resolver`."""
+    release logged the query."""
 
     time: str
     client: str
@@ -136,14 +138,13 @@ class QueryActions:
         self._seen = seen
 
     @action(
-        "GET /v1/queries", Queries, right=Need("read"), query=Filter, is_survey=True, may_lag=True
-    )
+        "GET /v1/queries", Queries, right=lambda _: _RIGHTS, query=Filter, is_survey=True,
+        may_lag=True,
+    )  # fmt: skip
     async def list_queries(self, call: Call[Filter]) -> Queries:
         """Search the query log of all nodes, or sample this node's live queries for one second."""
         given = call.query
         if given.stored or given.since or given.until or given.node or given.after:
-            # Like the caches, the log reveals past client queries, so the same right applies.
-            call.require(Need("resolver"))
             return await self._search_until_found(call, await self._read_search(call))
         wanted = await self._read_filter(call)
         request = SampleQueries(**msgspec.structs.asdict(wanted), seconds=SAMPLED_S)
@@ -162,7 +163,7 @@ class QueryActions:
     @action(
         "GET /v1/queries/csv",
         Text,
-        right=lambda _: (Need("read"), Need("resolver")),
+        right=lambda _: _RIGHTS,
         query=Filter,
         content="text/csv",
         is_survey=True,
@@ -206,7 +207,7 @@ class QueryActions:
     async def _find_identifiers(self, call: Call, text: str) -> frozenset[str]:
         """Return the identifiers of the devices that *text* names. Raises ActionError."""
         devices = Devices(call.api.settings.devices)
-        if not devices.named(text) and call.may(Need("resolver")):
+        if not devices.named(text):
             # The name of a client is known only once its address has been looked up.
             await self._names.find(call, await self._traffic.frequent_clients())
         found = self._names.search(call, text)
@@ -280,7 +281,7 @@ class QueryActions:
             Sender(row.client, row.mac or macs.get(row.client, ""), row.device_id) for row in rows
         ]
         names = await self._names.find(call, senders)
-        may_see_all = call.read_filter().may_read_all and call.may(Need("resolver"))
+        may_see_all = call.read_filter().may_read_all
         urls = all_block_lists(settings.recursion, settings.groups) if may_see_all else ()
         lists = {list_name(url): url for url in urls}
         return [
@@ -288,7 +289,7 @@ class QueryActions:
                 row.time, row.client, row.transport, row.name, row.type, row.rcode, row.answers,
                 row.view, row.blocked_by, _reason(row, lists), row.node, row.result,
                 names.get(sender), bool(devices.find(sender)), row.mac or None,
-                row.device_id or None, _answer(row, may_see_all), row.source,
+                devices.as_listed(row.device_id) or None, _answer(row, may_see_all), row.source,
                 row.upstream if may_see_all else None, row.duration_us,
             )
             for row, sender in zip(rows, senders, strict=True)

@@ -171,7 +171,7 @@ def _add_by_device(
     keys: dict[DeviceSection | str, str] = {}
     sums = Counter[str]()
     for recorded, queries in Counter(clients).most_common():
-        key = macs.get(recorded, recorded)
+        key = macs.get(recorded) or devices.as_listed(recorded)
         sums[keys.setdefault(devices.find(Sender.parse(key)) or key, key)] += queries
     return sums
 

@@ -51,10 +51,11 @@ from dns_node.query_log.kept_queries import DIRECTORY, KeptLog
 from dns_node.query_log.lines import QueryLog
 from dns_node.resolver.pipeline.control_requests import answer_request
 from dns_node.resolver.pipeline.worker_resolver import DRAIN_S, Resolving
+from dns_node.resolver.question import UrlServer
 from dns_node.store.domain_sets import SetIndexer
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.geo_copy import GeoCopy
-from dns_node.store.lmdb_snapshot import DamageReport
+from dns_node.store.lmdb_snapshot import DamageReport, LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.system.process import allow_descriptors
 from dns_node.system.typed_messages import parse_message
@@ -139,7 +140,7 @@ class Worker:
             self._answering, UnixClock(reactor, world.clock), self._data_directory, self._number,
             [(item["address"], item["port"]) for item in start["udp"]],
             lambda: sum(udp.waiting() for udp in self._udp),
-            memory_file=start.get("resolver_memory"), world=world,
+            memory_file=start.get("resolver_memory"), world=world, read_path=self._read_path,
         )  # fmt: skip
         self._streams = StreamPorts(start, self._answering, reactor, world.rng, self._report)
         self._udp = [
@@ -274,6 +275,17 @@ class Worker:
                 reader.reset()
         except Exception as error:  # The audit of the store raises the alarm.
             self._report("the domain sets can't be read", error)
+
+    def _read_path(self, server: UrlServer) -> str | None:
+        from dns_node.processes.worker.upstream_keys import read_path  # Rarely needed.
+
+        if not isinstance(reader := self._answering.reader, LmdbSnapshot):
+            return None
+        reader.renew()
+        try:
+            return read_path(server, reader, self._data_directory)
+        finally:
+            reader.reset()
 
     def _look_for_core(self) -> None:
         """Schedule the switch to the native core if it has been built by now. Otherwise report the

@@ -8,7 +8,7 @@ from typing import Any, BinaryIO, Final, cast
 
 import msgspec
 
-from dns_node.config.list_passwords import has_password
+from dns_node.config.list_passwords import find_mark, has_password
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 from dns_node.diagnostics.messages import Hint
@@ -59,20 +59,22 @@ class ListFeed(Feed):
     the rules is rejected, as it is probably truncated or a different page.
 
     A list on the web is checked *refresh_s* after the last check, even across restarts, and at once
-    if *update_request* is new. *password* belongs to the user in *url*. The URL *mirror* is tried
-    whenever *url* fails.
+    if *update_request* is new. *password* belongs to the user in *url*, and *url_with_keys* is
+    requested if *url* has hidden keys. The URL *mirror* is tried whenever *url* fails.
     """
 
     def __init__(
         self, context: FeedContext, name: str, url: str, refresh_s: float, loss_percent: int = 100,
         *, is_allow_list: bool = False, password: str | None = None, update_request: str = "",
         mirror: str | None = None, fallback: FallbackResolver | None = None,
+        url_with_keys: str | None = None,
     ):  # fmt: skip
         super().__init__(context, name)
         self.url, self.refresh_s, self._loss_percent = url, refresh_s, loss_percent
         self._is_allow_list, self.is_local = is_allow_list, url.startswith("file:")
         self._password, self._update_request = password, update_request
         self._mirror, self._fallback = mirror, fallback
+        self._source = url_with_keys or url
         self._rejected: Validators | None = None
         """The version of a local file that was read in vain."""
 
@@ -118,10 +120,10 @@ class ListFeed(Feed):
         return _Check()
 
     def _check_server(self, last: _Check) -> None:
-        if has_password(self.url) and self._password is None:
-            raise ValueError("this node can't read its password; add the list again with it")
+        if find_mark(self._source) or (has_password(self.url) and self._password is None):
+            raise ValueError("this node can't read its password or key; add the list again with it")
         try:
-            self._note_check(*self._load(self.url, last))
+            self._note_check(*self._load(self._source, last))
         except (OSError, ValueError) as error:
             if self._mirror is None:
                 raise

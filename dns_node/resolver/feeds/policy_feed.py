@@ -25,6 +25,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from dns_node.config.list_passwords import find_mark
 from dns_node.diagnostics import logs
 from dns_node.resolver.feeds.feed_messages import (
     EXIT_NO_MEMORY,
@@ -78,6 +79,7 @@ def make_list_feed(
         entry.get("loss_percent", 100),
         is_allow_list=entry.get("is_allow_list", False),
         password=passwords.get(entry["url"]),
+        url_with_keys=passwords.get(find_mark(entry["url"])),
         update_request=entry.get("update_request", ""),
         mirror=entry.get("mirror"),
         fallback=fallback,

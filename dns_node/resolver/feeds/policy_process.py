@@ -157,7 +157,8 @@ class PolicyProcess:
         passwords: dict[str, str] | None = None,
     ) -> None:
         """Make the process load *zones* (from `policy_settings.feed_zones`), restarting it if its
-        settings have changed. *passwords* are those of the lists, by URL."""
+        settings have changed. *passwords* are those of the lists by URL, and the URLs with
+        keys by mark."""
         start = {
             "directory": str(self._directory),
             "store": str(self._data_directory),

@@ -7,6 +7,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from dns_node.config.block_lists import is_zone
+from dns_node.config.list_passwords import find_mark
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.views_section import Group, all_block_lists, all_services
@@ -73,7 +74,9 @@ def list_name(url: str) -> str:
         return name_text(parse_name(url))
     host = re.sub(r"[^a-z0-9.-]", "", (urlsplit(url).hostname or "").lower())[:100]
     host = re.sub(r"\.{2,}", ".", host).strip(".-")
-    return f"{host}.{sha256(url.encode()).hexdigest()[:8]}.list.".removeprefix(".")
+    # The mark is the same digest, so a list keeps its table when its key is hidden.
+    digest = find_mark(url) or sha256(url.encode()).hexdigest()[:8]
+    return f"{host}.{digest}.list.".removeprefix(".")
 
 
 def feed_zones(

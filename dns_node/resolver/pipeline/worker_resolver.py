@@ -58,6 +58,7 @@ from dns_node.resolver.policy.known_name_servers import find_name_servers
 from dns_node.resolver.policy.local_names import build_local_names
 from dns_node.resolver.policy.policy import Policy
 from dns_node.resolver.policy.rpz_match import PolicyZone
+from dns_node.resolver.question import UrlServer
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.table_sizes import table_sizes
 from dns_node.resolver.upstreams.datagrams import Datagrams
@@ -86,7 +87,7 @@ class Resolving:
 
     *clock* is the reactor; *listening* are the node's own DNS addresses and ports. *count_waiting*
     returns the number of client datagrams queued in the sockets. *memory_file* is the descriptor
-    of the memory that the workers of the node share.
+    of the memory that the workers of the node share. *read_path* is for `Streams`.
     """
 
     def __init__(
@@ -101,8 +102,9 @@ class Resolving:
         memory_file: int | None = None,
         *,
         world: World,
+        read_path: Callable[[UrlServer], str | None] = lambda _: None,
     ):
-        self.world = world
+        self.world, self._read_path = world, read_path
         self.others = OtherWorkers(
             memory_file,
             answering.block,
@@ -435,7 +437,8 @@ class Resolving:
     def _build_pipelines(self, settings: ResolverSettings) -> None:
         self._withdrawals.follow()
         answering, clock, monotonic = self.answering, self._clock, self.world.clock.monotonic
-        self.datagrams, self.streams = Datagrams(self._rng), Streams(clock, monotonic)
+        self.datagrams = Datagrams(self._rng)
+        self.streams = Streams(clock, monotonic, read_path=self._read_path)
         self.datagrams.start(clock)
         counters, report = answering.counters, answering.report
         links = self.datagrams, self.streams, clock
@@ -444,7 +447,7 @@ class Resolving:
             *links, self._bootstrap.named_servers, lambda: self.others.queries
         )
         link = None if self._directory is None else counting_link(clock, self._directory, counters)
-        streams = Streams(clock, monotonic, ignores_dates=True)
+        streams = Streams(clock, monotonic, ignores_dates=True, read_path=self._read_path)
         lenient = OutgoingQueries(self.datagrams, streams, clock, self._bootstrap.named_servers)
         self._time_servers = TimeServers(Questions(lenient, clock, counters, report, FAULT, None))
         first = Pipeline(

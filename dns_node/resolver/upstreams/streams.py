@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, Final
 from twisted.internet.protocol import ClientFactory, Protocol
 
 from dns_node.config.budget import client_connections_max
+from dns_node.config.list_passwords import find_mark
 from dns_node.resolver.question import Fault, Server, UrlServer
 from dns_node.resolver.upstreams.faults import OverloadError, QueryError
 from dns_node.resolver.upstreams.message import is_reply
@@ -461,7 +462,11 @@ class _HttpsConnection(_Connection):
 
         server, _ = self.key
         assert isinstance(server, UrlServer) and self._tls is not None
-        self._http = make_client(self._tls.protocol, server.tls_name, server.port, server.path)
+        path = self.streams.read_path(server) if find_mark(server.path) else server.path
+        if path is None:
+            self.fail(ConnectionError("this node can't read the key in the server's URL"))
+            return
+        self._http = make_client(self._tls.protocol, server.tls_name, server.port, path)
         self.pool.is_serial = self._http.is_serial
         if self._http.is_serial:
             for inquiry in list(self.waiting.values())[1:]:
@@ -630,7 +635,8 @@ class _Pool:
 
 class Streams:
     """One worker's outgoing connections. *clock* is the reactor. With *ignores_dates*,
-    certificates are accepted outside their validity period."""
+    certificates are accepted outside their validity period. *read_path* returns the path of a
+    server with the keys that are hidden in it, or None if they are unknown."""
 
     def __init__(
         self,
@@ -638,7 +644,9 @@ class Streams:
         monotonic: Callable[[], float],
         *,
         ignores_dates: bool = False,
+        read_path: Callable[[UrlServer], str | None] = lambda _: None,
     ):
+        self.read_path = read_path
         self.clock, self.monotonic, self.ignores_dates = clock, monotonic, ignores_dates
         self.batch = Batch(clock)
         # Under a low limit of open files, leave descriptors for queries over UDP.

@@ -228,7 +228,7 @@ def _seal_and_find_large(change: PendingChange) -> PendingChange:
     """Return *change* with the passwords in its settings encrypted, and with `Edits.large` listing
     the zones that must be signed in advance."""
     snapshot, keys = change.snapshot, change.keys
-    edits = seal_settings(snapshot, change.edits, keys, change.rng)
+    edits = seal_settings(snapshot, change.edits, keys, change.rng, change.settings)
     edits = find_large(snapshot, edits, keys, change.now, is_forced=change.options.is_forced)
     return structs.replace(change, edits=edits)
 

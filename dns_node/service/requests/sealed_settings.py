@@ -1,19 +1,22 @@
-"""Passwords in settings: stored in the log encrypted, and separately from their setting.
+"""Passwords and keys in settings: stored in the log encrypted, and separately from their setting.
 
 Each password is bound to a user name, a server address and the way that server is authenticated.
 Editing the setting therefore can't redirect the password to another server.
 """
 
 import json
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import asdict, replace
+from functools import cached_property
 from hashlib import sha256
 from random import Random
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 import msgspec
 
 from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, seal, unseal
 from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
@@ -21,13 +24,29 @@ from dns_node.config.acme_section import ExternalAccount
 from dns_node.config.backends_section import BackendSection, port_of
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.directadmin_section import DirectAdminServer
-from dns_node.config.list_passwords import HIDDEN, take_list_passwords
+from dns_node.config.list_passwords import (
+    HIDDEN,
+    KEYS_SINCE,
+    find_mark,
+    find_urls,
+    has_password,
+    hide_keys,
+    hide_password,
+    hide_secrets,
+    may_have_urls,
+    replace_urls,
+    take_list_passwords,
+)
 from dns_node.config.openid_section import Provider
+from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
+from dns_node.dns.zone.pool import compose_pool, parse_pool, validate_pool
+from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.service.requests.request import Edits
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
+from dns_node.wire.names import name_text
 
 PLACE_OCTETS_MAX: Final = 200
 
@@ -113,21 +132,23 @@ def _check_given(
             raise InputError([Problem(f"{where}.password", what, hint)])
 
 
-def has_passwords(operations: Iterable[Operation]) -> bool:
-    """Return whether *operations* change a setting that may contain passwords."""
+def has_passwords(operations: Sequence[Operation]) -> bool:
+    """Return whether *operations* change a setting or a pool that may contain passwords or keys."""
+    if any(isinstance(each, PutInOverlay) and _has_check_keys(each) for each in operations):
+        return True
     changed = changed_settings(operations).items()
-    return any(name in _SECRET_OF or _may_have_list_logins(name, text) for name, text in changed)
+    return any(name in _SECRET_OF or _has_secret_urls(name, text) for name, text in changed)
 
 
 def has_stored_passwords(snapshot: LmdbSnapshot) -> bool:
     """Return whether the store has the password of any server or list."""
-    kinds = "acme", "backend", "directadmin", "list", "openid", *PRIVATE
+    kinds = "acme", "backend", "directadmin", "list", "openid", "url", *PRIVATE
     return any(snapshot.secrets(_secret(kind, "")) for kind in kinds)
 
 
-def _may_have_list_logins(setting: str, text: str | None) -> bool:
-    has_urls = setting in ("views", "alarms.webhook") or setting.endswith("_lists")
-    return has_urls and "@" in (text or "")
+def _has_secret_urls(setting: str, text: str | None) -> bool:
+    urls = find_urls(text) if may_have_urls(setting) else ()
+    return any(has_password(url) or find_mark(hide_keys(url, setting)) for url in urls)
 
 
 def _of_url(setting: str, url: str) -> str:
@@ -136,47 +157,145 @@ def _of_url(setting: str, url: str) -> str:
     return _secret("list", url)
 
 
-def _seal_lists(
-    snapshot: StoreSnapshot, change: PutSetting, keys: Mapping[str, bytes], rng: Random
-) -> Iterator[Operation]:
-    """Yield a secret for each new password in the URLs of *change*, then *change* without the
-    passwords. Raises InputError."""
-    passwords: dict[str, str] = {}
-    value = take_list_passwords(change.name, json.loads(change.value or "null"), passwords)
-    keyring = snapshot.keyring()
-    # Edges download lists too, so this is the key that all members have.
-    key = None if keyring is None else keys.get(keyring.members)
-    for url, password in passwords.items():
-        name = _of_url(change.name, url)
-        if password == HIDDEN:
-            if snapshot.secret(name) is None:
-                hint = f"Write the password in place of {HIDDEN}."
-                fallback = "a list has no stored password."
-                missing = Message.quoting("{url} has no stored password.", fallback, url=url)
-                raise InputError([Problem(change.name, missing, hint)])
-        elif key is None:
-            what = "this node does not have the key yet with which passwords are encrypted."
-            raise InputError([Problem(change.name, what, "Try again in a few seconds.")])
-        else:
-            yield PutSecret(
-                name, seal(password.encode(), name, key, rng.randbytes(NONCE_SIZE_OCTETS))
-            )
-    text = json.dumps(value, separators=(",", ":"))
-    yield msgspec.structs.replace(change, value=text) if passwords else change
+def _of_keys(url: str, owner: str = "") -> str:
+    return _secret("url", f"{owner} {find_mark(url)}".lstrip())
 
 
-def find_list_password(
-    snapshot: StoreSnapshot, url: str, keys: Mapping[str, bytes], setting: str = ""
+def find_url(
+    snapshot: StoreSnapshot, url: str, keys: Mapping[str, bytes], owner: str = ""
 ) -> str | None:
-    """Return the stored password of *url*, or None if this node can't read one. Name the *setting*
-    unless it is a list."""
-    name = _of_url(setting, url)
+    """Return the stored form of *url* with its keys, or None if this node can't read one. *owner*
+    names the pool whose check has the URL."""
+    name = _of_keys(url, owner)
     plain = unseal(snapshot.secret(name) or "", name, keys)
     return None if plain is None else plain.decode()
 
 
+class UrlSecrets:
+    """Reads and encrypts the secrets of the URLs in *setting*, which only matters for the webhook.
+    *keys* are the cluster keys that this node has, and *settings* its own settings."""
+
+    def __init__(
+        self, snapshot: LmdbSnapshot, keys: Mapping[str, bytes], settings: Settings,
+        setting: str = "",
+    ):  # fmt: skip
+        self._snapshot, self._keys, self._setting = snapshot, keys, setting
+        self._written = settings.written
+
+    @cached_property
+    def _unsealed(self) -> dict[str, str]:
+        """The URLs whose keys are in this node's file, or were stored by an older release."""
+        texts = [text for name, text in self._snapshot.settings() if may_have_urls(name)]
+        urls = (url for text in (json.dumps(self._written), *texts) for url in find_urls(text))
+        return {hide_secrets(url): hide_password(url) for url in urls if not find_mark(url)}
+
+    def with_keys(self, url: str) -> str | None:
+        """Return *url* with the keys that are hidden in it, or None if they are unknown."""
+        if not find_mark(url):
+            return url
+        whole = find_url(self._snapshot, url, self._keys) or self._unsealed.get(hide_password(url))
+        # In any other URL, the keys would go to another server.
+        return whole if whole and hide_keys(whole, self._setting) == hide_password(url) else None
+
+    def password_of(self, url: str) -> str | None:
+        """Return the stored password of *url*, or None if this node can't read one."""
+        for each in (url, self.with_keys(url) or url):  # Older releases did not hide the keys.
+            name = _of_url(self._setting, each)
+            if (plain := unseal(self._snapshot.secret(name) or "", name, self._keys)) is not None:
+                return plain.decode()
+        return None
+
+    def seal(self, change: PutSetting, rng: Random) -> Iterator[Operation]:
+        """Yield a secret for each new password and key in the URLs of *change*, then *change*
+        without them. Raises InputError."""
+        snapshot, new = self._snapshot, dict[str, str]()
+        known, wholes = set(find_urls(snapshot.setting(change.name))), dict[str, str]()
+        may_hide = snapshot.meta().schema >= KEYS_SINCE
+
+        def stored_form(url: str) -> str:
+            hidden = hide_keys(url, change.name)
+            if not find_mark(hidden) or (url == hidden and url in known):
+                return url
+            whole = wholes[hide_password(hidden)] = hide_password(self._require_keys(url))
+            if not may_hide:
+                return url if url != hidden else _with_password_of(url, whole)
+            if find_url(snapshot, hidden, self._keys) != whole:
+                new[_of_keys(hidden)] = whole
+            return hidden
+
+        passwords: dict[str, str] = {}
+        text = replace_urls(change.value or "null", stored_form)
+        value = take_list_passwords(change.name, json.loads(text), passwords)
+        for url, password in passwords.items():
+            name = _of_url(change.name, url)
+            if password != HIDDEN:
+                new[name] = password
+            elif snapshot.secret(name) is None:
+                if (earlier := self.password_of(wholes.get(url, url))) is not None:
+                    new[name] = earlier
+                elif wholes.get(url, url) not in known:
+                    raise _missing(change.name, url, "password")
+        for name, plain in new.items():
+            yield _seal_for_members(snapshot, change.name, name, plain, self._keys, rng)
+        text = json.dumps(value, separators=(",", ":"))
+        yield msgspec.structs.replace(change, value=text) if passwords or wholes else change
+
+    def _require_keys(self, url: str) -> str:
+        if (whole := self.with_keys(url)) is None:
+            raise _missing(self._setting, hide_password(url), "key")
+        return whole
+
+
+def _has_check_keys(change: PutInOverlay) -> bool:
+    pools = (parse_pool(each) for _, _, each in change.rrsets) if change.overlay == POOLS else ()
+    return any(pool and pool.check and find_mark(hide_keys(pool.check.url)) for pool in pools)
+
+
+def _seal_checks(
+    snapshot: StoreSnapshot, change: PutInOverlay, keys: Mapping[str, bytes], rng: Random
+) -> Iterator[Operation]:
+    """Like `UrlSecrets.seal`, for the checks of pools. A key is bound to its pool, so that nobody
+    can have it sent to the members of another. Raises InputError."""
+    rrsets = []
+    for owner, rrtype, rrset in change.rrsets:
+        pool, name = parse_pool(rrset), name_text(owner)
+        if pool and pool.check and find_mark(hidden := hide_keys(url := pool.check.url)):
+            whole = find_url(snapshot, hidden, keys, name)
+            if url == hidden and hide_keys(whole or "") != url:
+                raise _missing(name, url, "key")
+            if url not in (hidden, whole):
+                yield _seal_for_members(snapshot, name, _of_keys(hidden, name), url, keys, rng)
+            check = msgspec.structs.replace(pool.check, url=hidden)
+            rrset = compose_pool(validate_pool(msgspec.structs.replace(pool, check=check)))
+        rrsets.append((owner, rrtype, rrset))
+    yield msgspec.structs.replace(change, rrsets=tuple(rrsets))
+
+
+def _with_password_of(url: str, whole: str) -> str:
+    """Return *whole*, which is *url* with its keys, with the password that *url* has."""
+    return whole.replace(f":{HIDDEN}@", f":{urlsplit(url).password}@", 1)
+
+
+def _missing(where: str, url: str, kind: str) -> InputError:
+    fallback = f"a URL has no stored {kind}."
+    what = Message.quoting("{url} has no stored {kind:word}.", fallback, url=url, kind=kind)
+    return InputError([Problem(where, what, f"Write the {kind} in place of {HIDDEN}.")])
+
+
+def _seal_for_members(
+    snapshot: StoreSnapshot, where: str, name: str, plain: str, keys: Mapping[str, bytes],
+    rng: Random,
+) -> PutSecret:  # fmt: skip
+    keyring = snapshot.keyring()
+    # Edges download lists too, so this is the key that all members have.
+    if (key := None if keyring is None else keys.get(keyring.members)) is None:
+        what = "this node does not have the key yet with which passwords are encrypted."
+        raise InputError([Problem(where, what, "Try again in a few seconds.")])
+    return PutSecret(name, seal(plain.encode(), name, key, rng.randbytes(NONCE_SIZE_OCTETS)))
+
+
 def seal_settings(
-    snapshot: StoreSnapshot, edits: Edits, keys: Mapping[str, bytes], rng: Random
+    snapshot: LmdbSnapshot, edits: Edits, keys: Mapping[str, bytes], rng: Random, settings: Settings
 ) -> Edits:
     """Return *edits* with the passwords in settings moved into encrypted secrets.
 
@@ -186,11 +305,13 @@ def seal_settings(
     if not has_passwords(edits.operations):
         return edits
     operations: list[Operation] = []
+    may_hide = snapshot.meta().schema >= KEYS_SINCE
     for operation in edits.operations:
-        if isinstance(operation, PutSetting) and _may_have_list_logins(
-            operation.name, operation.value
-        ):
-            operations += _seal_lists(snapshot, operation, keys, rng)
+        if isinstance(operation, PutSetting) and _has_secret_urls(operation.name, operation.value):
+            operations += UrlSecrets(snapshot, keys, settings, operation.name).seal(operation, rng)
+            continue
+        if isinstance(operation, PutInOverlay) and may_hide and _has_check_keys(operation):
+            operations += _seal_checks(snapshot, operation, keys, rng)
             continue
         if isinstance(operation, PutSetting) and operation.name in _SECRET_OF and operation.value:
             setting = operation.name

@@ -1,6 +1,6 @@
 // Devices: their list, and the dialog that names one and chooses its view.
 import { useState } from "preact/hooks";
-import { ApiError, ask, type Device, may, ONLY_NEW, type Query } from "../api";
+import { ApiError, ask, type Device, may, ONLY_NEW, type Query, seesQueries } from "../api";
 import {
   type Candidate,
   IDENTIFIERS,
@@ -136,7 +136,7 @@ export function DeviceDetails({ name }: { name: string }) {
             </button>
           </>
         )}
-        <a href={queriesLink({ client: device.name })}>{t.queries.ofClient}</a>
+        {seesQueries() && <a href={queriesLink({ client: device.name })}>{t.queries.ofClient}</a>}
       </div>
       <Problems of={problems} />
       {isSharing && <ShareRules of={device} onClose={() => setSharing(false)} />}

@@ -44,7 +44,7 @@ export const texts = {
   },
   view: "View",
   byNetwork: "the view of its network",
-  roaming: "Its ids let it use the resolver from anywhere",
+  roaming: "Its ids let it use the resolver from anywhere (copy them now: only hashes are kept)",
   gone: (name: string) =>
     `Somebody else has renamed or removed the device ${name}. Nothing was saved.`,
   overwriteSure: "Overwrite somebody else’s change?",

@@ -10,7 +10,7 @@ from dns_node.config.block_lists import (
     is_zone,
 )
 from dns_node.config.device_rules import DeviceRules
-from dns_node.config.list_passwords import hide_password
+from dns_node.config.list_passwords import hide_password, hide_secrets
 from dns_node.config.typed_values import Shape
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
@@ -128,7 +128,7 @@ def _forget_switch(draft: Draft, entry: str) -> None:
 def warn_if_disabled(draft: Draft, entry: str) -> None:
     """Warn if the list *entry* is switched off for the target."""
     if has_list((*draft.policy.disabled_lists, *draft.target.disabled_lists), entry):
-        label = list_label(hide_password(entry))
+        label = list_label(hide_secrets(entry))
         draft.notes.append(
             Message.warning(
                 "list_disabled",
@@ -143,7 +143,7 @@ def _check_new_list(draft: Draft, keys: list[str], entry: str) -> None:
     """Raise ActionError if *entry* is an unknown zone, or is in use and brings no password."""
     present = (each for key in keys for each in draft.get(key) or ())
     if hide_password(entry) == entry and any(is_same_list(entry, each) for each in present):
-        in_use = about_target(draft, f"{list_label(entry)} is already in use for")
+        in_use = about_target(draft, f"{list_label(hide_secrets(entry))} is already in use for")
         raise ActionError.of(Code.CONFLICT, in_use)
     if is_zone(entry):
         apex, external = parse_name(entry), {parse_name(zone.name) for zone in draft.policy.zones}

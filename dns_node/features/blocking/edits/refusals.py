@@ -4,7 +4,7 @@ from typing import Any, Final
 
 from dns_node.config.block_lists import has_list
 from dns_node.config.device_rules import DeviceRules
-from dns_node.config.list_passwords import hide_password
+from dns_node.config.list_passwords import hide_secrets
 from dns_node.config.typed_values import ParseContext, Shape
 from dns_node.config.views_section import ViewSection
 from dns_node.diagnostics.errors import InputError, Problem
@@ -81,7 +81,7 @@ def _locate(draft: Draft, key: str, item: str) -> str | Hint:
     for kind in (key, _OPPOSITE[key]):
         for section in (draft.target, draft.policy, *draft.settings.groups):
             if has_list(_entries(section, kind), item):
-                line = _REMOVAL[kind].format(hide_password(item)) + _option_for(section)
+                line = _REMOVAL[kind].format(hide_secrets(item)) + _option_for(section)
                 where = f"It is among the {_MISSING[kind][0]} of {draft.label(section)}"
                 advice = f"{where}; {line} removes it there."
                 if kind == key and kind in _EXEMPTION and section in draft.layers.sections.values():
@@ -101,4 +101,4 @@ def _option_for(section: Section) -> str:
 def _entries(section: Section, key: str) -> list[str]:
     """Return the names or lists of *key*, without their times and passwords."""
     entries = (*(getattr(section, key, None) or ()), *getattr(section, f"extra_{key}", ()))
-    return [hide_password(each.partition(" ")[0]) for each in entries]
+    return [hide_secrets(each.partition(" ")[0]) for each in entries]

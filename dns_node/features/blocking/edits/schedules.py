@@ -7,7 +7,7 @@ import msgspec
 from dns_node.config.block_lists import (
     is_zone,
 )
-from dns_node.config.list_passwords import hide_password
+from dns_node.config.list_passwords import hide_secrets
 from dns_node.config.schedules import Period, period
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
@@ -127,7 +127,7 @@ def _blocked_kinds(one: Period | requests.SchedulePeriod) -> list[bool]:
 
 
 def _matches(stored: Period, pattern: requests.SchedulePeriod) -> bool:
-    lists = {hide_password(list_entry(entry)) for entry in pattern.block_lists}
+    lists = {hide_secrets(list_entry(entry)) for entry in pattern.block_lists}
     names = _names_of(pattern)
     return (
         (stored.start, stored.end) == (pattern.start.zfill(5), pattern.end.zfill(5))

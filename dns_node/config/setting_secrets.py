@@ -1,0 +1,48 @@
+"""Hides roaming ids and the secrets of URLs in the JSON text of settings."""
+
+import re
+from collections.abc import Iterable, Set
+from typing import Final
+
+from dns_node.config.cluster_settings import VIEWS
+from dns_node.config.device_rules import DEVICE_RULES
+from dns_node.config.devices_section import (
+    CLIENT_LISTS,
+    DEVICES,
+    DeviceSection,
+    hash_id,
+    is_hashed_id,
+)
+from dns_node.config.list_passwords import hide_secrets, may_have_urls, replace_urls
+
+WITH_DEVICE_IDS: Final = (DEVICES, DEVICE_RULES, VIEWS, *CLIENT_LISTS)
+"""The settings in which the id of a device can be written."""
+
+_LONG_ID: Final = re.compile(r'(?<=[" ])(?<!"name":")[A-Za-z0-9-]{16,63}(?=[" ])')
+
+
+def hashed_ids(devices: Iterable[DeviceSection]) -> set[str]:
+    """Return the hashes among the ids of *devices*."""
+    return {each for device in devices for each in device.ids if is_hashed_id(each)}
+
+
+def hide_ids(text: str, hashes: Set[str]) -> str:
+    """Return the JSON *text* with each id replaced by its hash, if that is one of *hashes*."""
+
+    def hide(word: re.Match[str]) -> str:
+        return hashed if (hashed := hash_id(word[0].lower())) in hashes else word[0]
+
+    return _LONG_ID.sub(hide, text) if hashes else text
+
+
+def may_have_secrets(setting: str) -> bool:
+    """Return whether `hide_in_setting` can change the value of *setting*."""
+    return setting in WITH_DEVICE_IDS or may_have_urls(setting)
+
+
+def hide_in_setting(setting: str, text: str, hashes: Set[str]) -> str:
+    """Return *text*, which is JSON from *setting*, without secrets in its URLs, and without the ids
+    that have one of the *hashes*."""
+    if may_have_urls(setting):
+        text = replace_urls(text, lambda url: hide_secrets(url, setting))
+    return hide_ids(text, hashes) if setting in WITH_DEVICE_IDS else text
