@@ -126,9 +126,7 @@ class RuleIndex:
     def __init__(self, rules: Sequence[DeviceRules], devices: Devices):
         self._rules = rules
         self._devices = devices
-        self._numbers = {
-            devices.as_listed(rules[at].device.lower()): at for at in reversed(range(len(rules)))
-        }
+        self._numbers = {rules[at].device.lower(): at for at in reversed(range(len(rules)))}
 
     def find_first(self, sender: Sender) -> int | None:
         """Like `find`, for the id of *sender*, else its MAC address, else its address."""

@@ -24,7 +24,7 @@ _URL: Final = re.compile(
 )
 _URL_IN_JSON: Final = re.compile(r'(?<!\\)" *(?i:https?):\\?/(?:[^"\\]|\\.)*"')
 _PARAMETER: Final = re.compile(r"(?<=[?&])([^&=]*=)?([^&]*)")
-_KEY_NAME: Final = re.compile("key|token|secret|pass|pwd|auth|sig|code|licen|cred|id=|^.=", re.I)
+_KEY_NAME: Final = re.compile("key|token|secret|pass|pwd|auth|sig|code|licen|cred|id=", re.I)
 _OPTION: Final = re.compile(r"[a-z,._+-]{0,15}|[0-9]{1,4}|[a-z]{1,8}[0-9]")
 _LONG_WORD: Final = re.compile(r"[\w-]{16,}")
 _RANDOM: Final = re.compile(r"(?:[0-9][a-z]+[0-9].*){2}|[0-9a-f]{20}|(?:[0-9a-f]{4}-){4}", re.I)

@@ -14,6 +14,7 @@ from dns_node.config.nodes import NodeEntry
 from dns_node.config.other_programs import DIRECTDNSONLY, name_by_keys, name_by_text
 from dns_node.config.schema import General, Settings
 from dns_node.config.section import read_section, refuse_unknown_key
+from dns_node.config.setting_secrets import with_hashed_references
 from dns_node.config.source_text import parse_json, read_source
 from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8, shown_json
 from dns_node.diagnostics.errors import InputError, Problem
@@ -151,6 +152,7 @@ def parse_settings(
     if clients is not None and RECURSION not in settings.given:
         access = dataclasses.replace(settings.access, recursion=clients)
         settings = dataclasses.replace(settings, access=access)
+    settings = with_hashed_references(settings)
     problems, advice = check_consistency(settings)
     if problems:
         raise InputError(_in_file(source, problems))

@@ -1,7 +1,8 @@
-"""Hides roaming ids and the secrets of URLs in the JSON text of settings."""
+"""Hides roaming ids and the secrets of URLs in settings."""
 
 import re
 from collections.abc import Iterable, Set
+from dataclasses import replace
 from typing import Final
 
 from dns_node.config.cluster_settings import VIEWS
@@ -9,11 +10,14 @@ from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import (
     CLIENT_LISTS,
     DEVICES,
+    ROAMING_ID_CHARACTERS_MIN,
+    Devices,
     DeviceSection,
     hash_id,
     is_hashed_id,
 )
 from dns_node.config.list_passwords import hide_secrets, may_have_urls, replace_urls
+from dns_node.config.schema import Settings
 
 WITH_DEVICE_IDS: Final = (DEVICES, DEVICE_RULES, VIEWS, *CLIENT_LISTS)
 """The settings in which the id of a device can be written."""
@@ -33,6 +37,34 @@ def hide_ids(text: str, hashes: Set[str]) -> str:
         return hashed if (hashed := hash_id(word[0].lower())) in hashes else word[0]
 
     return _LONG_ID.sub(hide, text) if hashes else text
+
+
+def with_hashed_references(settings: Settings) -> Settings:
+    """Return *settings* in which all references to a roaming id use its hash, like `devices`."""
+    logging = settings.logging
+    references = [item for view in settings.views for item in view.devices]
+    references += [each.device for each in settings.device_rules]
+    references += [*logging.ignored_clients, *logging.uncounted_clients]
+    long = {each for each in references if len(each) >= ROAMING_ID_CHARACTERS_MIN}
+    if not long:
+        return settings
+    as_listed = Devices(settings.devices).as_listed
+    if all(as_listed(each) == each for each in long):
+        return settings
+
+    def listed(items: Iterable[str]) -> tuple[str, ...]:
+        return tuple(map(as_listed, items))
+
+    return replace(
+        settings,
+        views=tuple(replace(view, devices=listed(view.devices)) for view in settings.views),
+        device_rules=tuple(replace(r, device=as_listed(r.device)) for r in settings.device_rules),
+        logging=replace(
+            logging,
+            ignored_clients=listed(logging.ignored_clients),
+            uncounted_clients=listed(logging.uncounted_clients),
+        ),
+    )
 
 
 def may_have_secrets(setting: str) -> bool:

@@ -22,6 +22,7 @@ from dns_node.config.cluster_settings import (
 from dns_node.config.recursion_default import stored_or_own_default
 from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.config.schema import General, Settings
+from dns_node.config.setting_secrets import with_hashed_references
 from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError, Problem
@@ -112,7 +113,7 @@ def in_force(settings: Settings, shared: Mapping[str, str]) -> Settings:
         # Even an equal long list is replaced, because identical entries are faster to compare.
         if value is not old and (name in LARGE or value != old):
             settings = _with_value(settings, path, value)
-    return settings
+    return with_hashed_references(settings)
 
 
 def read_shared(name: str, text: str | None) -> Any:

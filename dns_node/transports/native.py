@@ -43,16 +43,11 @@ def configure_core(core: "Core", settings: AnswerSettings) -> None:
 
 def _needed_part(config: WorkerSettings) -> WorkerSettings:
     """Return *config* without the long lists that the core would parse in vain: the local names,
-    and the devices that have no id, view or rules. Rules name a roaming id by its hash."""
+    and the devices that have no id, view or rules."""
     references = [item for view in config.views for item in view.devices]
     references += [each.device for each in config.device_rules]
-    index = Devices(config.devices)
-    names = {each.name for each in map(index.named, references) if each}
+    names = {each.name for each in map(Devices(config.devices).named, references) if each}
     devices = [each for each in config.devices if each.ids or each.name in names]
-    if any(index.as_listed(each) != each for each in references):
-        views = (replace(v, devices=tuple(map(index.as_listed, v.devices))) for v in config.views)
-        rules = (replace(each, device=index.as_listed(each.device)) for each in config.device_rules)
-        config = replace(config, views=tuple(views), device_rules=tuple(rules))
     return replace(config, devices=tuple(devices), local_names=())
 
 

@@ -210,7 +210,7 @@ REFUSED = {
     ),
     "GET /v1/alarms": Case([READ_ALL]),
     "POST /v1/alarms/test": Case([SETTINGS]),
-    "GET /v1/queries": Case([READ_ALL]),
+    "GET /v1/queries": Case([READ_ALL, RESOLVER]),
     "GET /v1/queries/csv": Case([READ_ALL, RESOLVER]),
     "POST /v1/copied-zones/{zone}/retransfer": Case([APEX, UPDATE]),
     "GET /v1/secondaries": Case([READ_ALL]),

@@ -12,6 +12,7 @@ import dns.rrset
 import msgspec
 import pytest
 
+from dns_node.config.devices_section import hash_id
 from dns_node.config.worker_settings import Access, Logging, WorkerSettings
 from dns_node.diagnostics.metrics import Counters
 from dns_node.dns.answer.neighbours import Neighbours
@@ -162,7 +163,7 @@ def test_an_id_has_the_same_effects_as_in_python(core, reader, seed, has_sink):
     logged_ids = ["tab", "ink", "console", "tv", PHONE, LAPTOP, WATCH]
     for _ in range(500):
         address = random.choice([ROUTER, ROUTER_AND_RESOLVER, HOST, *ADDRESSES])
-        claimed_id = random.choice([*logged_ids, "quiet", "tablet", "unlisted", ""])
+        claimed_id = random.choice([*logged_ids, "quiet", "tablet", "unlisted", "", hash_id(PHONE)])
         client = Client(address, 4000, TLS, claimed_id=claimed_id)
         name = random.choice(["www.example.", "nosuch.example.", "other."])
         query = a_query(random, name, flags=0, use_edns=int(random.random() < 0.05))
@@ -173,7 +174,11 @@ def test_an_id_has_the_same_effects_as_in_python(core, reader, seed, has_sink):
         python.end()
         assert fast.serve_stream(frame(query), client, LOCAL, 1, 0)[2] == frame(expected)
     assert fast_log == python_log and fast.sinks == python.sinks
-    assert {dict(line).get("device_id") for line in fast_log} == {*logged_ids, None}
+    assert {dict(line).get("device_id") for line in fast_log} == {
+        *logged_ids[:4],
+        *map(hash_id, logged_ids[4:]),
+        None,
+    }
     assert fast.take_top() == python.take_top()
 
 

@@ -57,9 +57,9 @@ def set_up(person: Person, issuer: str) -> None:
     page.get_by_label("Issuer URL").fill(issuer)
     page.get_by_label("Client ID").fill("dns-node")
     page.get_by_label("Client secret").fill(SECRET)
-    page.get_by_label("Group", exact=True).fill("dns-admins")
+    page.get_by_label("Group", exact=True).fill("/dns-admins")
     person.click("Add a group")
-    page.get_by_label("Group", exact=True).nth(1).fill("shop")
+    page.get_by_label("Group", exact=True).nth(1).fill("/shop")
     page.get_by_label("Role").nth(1).select_option("zone-viewer")
     page.get_by_label("Zone", exact=True).fill("a.test")
     assert person.find_barriers() == []

@@ -34,12 +34,18 @@ async def in_thread(api: NodeApi, work: Callable[..., _Result], *arguments: Any)
     return await run_in_thread(api.world, api.reactor, lambda: work(*arguments))
 
 
+def _with_keys(section: AcmeSection, api: NodeApi) -> AcmeSection:
+    """Return *section* with the keys that are hidden in the URL of its directory."""
+    if not find_mark(url := section.directory or ""):
+        return section
+    with api.store.snapshot() as snapshot:
+        whole = UrlSecrets(snapshot, api.store.keys(), api.settings).with_keys(url)
+    return dataclasses.replace(section, directory=whole or url)
+
+
 async def connect(section: AcmeSection, api: NodeApi) -> "Authority":
     """Return a session with the authority of *section*, without an account. Raises OrderError."""
-    if find_mark(url := section.directory or ""):
-        with api.store.snapshot() as snapshot:
-            whole = UrlSecrets(snapshot, api.store.keys(), api.settings).with_keys(url)
-        section = dataclasses.replace(section, directory=whole or url)
+    section = _with_keys(section, api)
 
     def work() -> "Authority":
         from dns_node.features.certificates.authority import Authority  # Slow to load.
@@ -52,7 +58,8 @@ async def connect(section: AcmeSection, api: NodeApi) -> "Authority":
 async def log_in(authority: "Authority", section: AcmeSection, api: NodeApi) -> Edits | None:
     """Use the cluster's account at *authority*. If there is none, register one, and return the
     change that stores its key. The store must be current. Raises OrderError or StoreError."""
-    store, name, external = api.store, account_secret(section), section.external_account
+    store, external = api.store, section.external_account
+    name = account_secret(_with_keys(section, api))
     with store.snapshot() as snapshot:
         _voters_key(snapshot, store)  # Don't register an account whose key can't be stored.
         stored = read_secret(snapshot, name, store.keys())
@@ -78,9 +85,10 @@ async def replace_key(section: AcmeSection, api: NodeApi) -> Edits:
 
 def write_key(key: bytes, section: AcmeSection, api: NodeApi) -> Edits:
     """Return the change that stores *key* for the account of *section*. Raises KeyMissingError."""
+    name = account_secret(_with_keys(section, api))
     with api.store.snapshot() as snapshot:
         voters_key = _voters_key(snapshot, api.store)
-        return write_secret(snapshot, account_secret(section), key, voters_key, rng=api.rng)
+        return write_secret(snapshot, name, key, voters_key, rng=api.rng)
 
 
 def _voters_key(snapshot: StoreSnapshot, store: ReplicatedStore) -> bytes:

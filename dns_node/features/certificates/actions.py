@@ -12,6 +12,7 @@ from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.replication.proposer import answer_of
 from dns_node.config.acme_section import AcmeSection
 from dns_node.config.cluster_settings import parse_setting
+from dns_node.config.list_passwords import hide_keys
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.diagnostics.messages import Message
@@ -106,7 +107,7 @@ async def show_certificate(call: Call) -> CertificateStatus:
         status.next_order_at_ms = int(order_s * 1000)
     external = section.external_account
     status.settings = CertificateSettings(
-        list(section.names), section.directory or "", section.email, section.profile,
+        list(section.names), hide_keys(section.directory or ""), section.email, section.profile,
         section.alias, ExternalAccountKey(external.key_id) if external else None,
     )  # fmt: skip
     status.certificate = _describe(state.issued) if state.issued else None

@@ -148,7 +148,7 @@ class Renewal:
     def _replaced_certificate(self) -> x509.Certificate | None:
         """Return the certificate that the next one replaces, as RFC 9773 section 5 defines it."""
         issued, section = self._state.issued, self._section
-        if issued is None or issued.request.directory != section.directory:
+        if issued is None or issued.request.directory != Request.of(section).directory:
             return None
         return None if set(issued.request.names).isdisjoint(section.names) else issued.certificate()
 

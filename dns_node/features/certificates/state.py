@@ -19,6 +19,7 @@ from dns_node.cluster.operations.conditions import SecretIs
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, seal, sealing_key_id, unseal
 from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.config.acme_section import AcmeSection
+from dns_node.config.list_passwords import hide_keys
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.diagnostics.errors import StoreError
@@ -53,6 +54,10 @@ class Request(Struct, frozen=True):
     names: tuple[str, ...]
     directory: str
     profile: str | None
+
+    def __post_init__(self) -> None:
+        # It is the same authority, whether the keys in its URL are hidden or not.
+        msgspec.structs.force_setattr(self, "directory", hide_keys(self.directory))
 
     @classmethod
     def of(cls, section: AcmeSection) -> Self:

@@ -50,7 +50,7 @@ VERBS = {
     "transfer": "copy whole zones to another server (AXFR, IXFR)",
     "notify": "announce that a zone has changed on its primary server",
     "keys": "change the key-value store; `names` are keys",
-    "resolver": "read and empty the resolver's caches",
+    "resolver": "read and empty the resolver's caches; with `read`, see the queries of clients",
     "settings": "change the settings of the cluster",
     EXCEPTIONS: "allow a site or give extra time, and undo that; see the devices, their next "
     "bedtimes, and recently blocked names. `settings` also allows these changes",
