@@ -125,6 +125,7 @@ def _read_url(value: Any, path: str, reading: ParseContext, expected: str, hint:
         if _LOGIN.search(value):
             value = _LOGIN.sub("***@", hidden)
             hint = "Write a login as USER:PASSWORD@, with special characters percent-encoded."
+        value = hide_keys(value)
     return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.", hint)
 
 

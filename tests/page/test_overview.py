@@ -88,6 +88,10 @@ def test_a_viewer_sees_the_zones_and_is_offered_no_change(
     viewer.page.locator(".recent-zones").wait_for()
     viewer.wait_loaded()
     assert not viewer.page.get_by_role("button", name=re.compile("Undo|backup|setup")).count()
+    viewer.page.evaluate("location.hash = '#/activity/queries'")
+    viewer.page.get_by_role("heading", name="Activity").wait_for()
+    viewer.wait_loaded()
+    assert not viewer.page.get_by_role("link", name="Queries", exact=True).count()
     assert not refused
     viewer.context.close()
 

@@ -16,7 +16,7 @@ from dns_node.cluster.operations.command import (
     compose_entry,
     parse_entry,
 )
-from dns_node.cluster.operations.expiry import DropRenewals, Expire
+from dns_node.cluster.operations.expiry import DropRenewals, Expire, Redact, Redacted
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.members import DropMember, FormCluster, PutMember, PutToken, Trim
 from dns_node.cluster.operations.records import Add, Remove, Replace
@@ -89,6 +89,7 @@ OPERATION = st.one_of(
     st.builds(NoteExport, TEXT),
     st.builds(Reseal, TEXT, SECRETS),
     st.builds(DropRenewals, st.tuples(st.integers(-1, 9))),
+    st.integers(-1, 9).map(lambda revision: Redact((Redacted(revision, (), (), ()),))),
     st.builds(Expire, *[st.tuples(st.integers(-1, 9))] * 2, st.integers(-1, 9)),
     st.builds(StageSlice, STAGE, NUMBER, OCTETS),
     st.builds(RunStaged, STAGE, NUMBER, OCTETS),

@@ -93,15 +93,14 @@ def test_pages_have_the_matches_of_all_nodes_once_and_in_order(logs, limit, read
     assert seen == sorted(seen, key=lambda each: -each[0])
 
 
-def test_answers_of_the_resolver_and_upstreams_need_the_right_to_see_the_caches(client):
+def test_the_sample_needs_the_right_to_see_the_caches(client):
     facts = {"answer": ["TXT \\# 3 026869"], "source": "upstream", "upstream": "https://a.test/id"}
     client.node.workers.replies = {0: {"queries": [ROW | facts, ROW]}}
     new, old = client.ask("GET", "/v1/queries")[1]["queries"]
     assert (new["answer"], new["upstream"]) == (['TXT "hi"'], "https://a.test/id")
     assert (old["answer"], old["source"], old["duration_us"]) == (None, None, None)
     viewer = Client(client.node, "allow read", name="viewer")
-    new, _ = viewer.ask("GET", "/v1/queries")[1]["queries"]
-    assert (new["answer"], new["upstream"], new["source"]) == (None, None, "upstream")
+    assert viewer.ask("GET", "/v1/queries")[0] == 403
 
 
 @pytest.mark.parametrize("matches", [0, 1])
