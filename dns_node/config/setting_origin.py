@@ -1,6 +1,5 @@
 """Finds a node's local override of a cluster-wide setting, and the source of that override."""
 
-import json
 import os
 from dataclasses import dataclass
 from typing import Any, Literal
@@ -8,7 +7,7 @@ from typing import Any, Literal
 from dns_node.config.cluster_settings import ClusterSetting
 from dns_node.config.environment import PREFIX
 from dns_node.config.launch import Launch
-from dns_node.config.setting_secrets import hashed_ids, hide_in_setting
+from dns_node.config.setting_secrets import Spelling, hashed_ids
 from dns_node.config.shared_settings import LIVE, is_in_file, value_at
 
 
@@ -31,8 +30,7 @@ def find_override(launch: Launch, setting: ClusterSetting) -> Override | None:
     value = value_at(settings, path)
     if not isinstance(value, int):  # Numbers and booleans may come from an option or a shorthand.
         value = _without_passwords(_written(settings.written, path, setting.default))
-        text = json.dumps(value, separators=(",", ":"))
-        value = json.loads(hide_in_setting(name, text, hashed_ids(settings.devices)))
+        value = Spelling(name, hashed_ids(settings.devices)).hidden(value)
     if name == "workers" and arguments.workers is not None:
         return Override(value, "option", "--workers")
     variable = PREFIX + "_".join(path).upper()

@@ -1,9 +1,10 @@
 """Hides roaming ids and the secrets of URLs in settings."""
 
+import json
 import re
 from collections.abc import Iterable, Set
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final
 
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.device_rules import DEVICE_RULES
@@ -23,6 +24,7 @@ WITH_DEVICE_IDS: Final = (DEVICES, DEVICE_RULES, VIEWS, *CLIENT_LISTS)
 """The settings in which the id of a device can be written."""
 
 _LONG_ID: Final = re.compile(r'(?<=[" ])(?<!"name":")[A-Za-z0-9-]{16,63}(?=[" ])')
+_STRING: Final = re.compile(r'"(?:[^"\\]|\\.)*"')
 
 
 def hashed_ids(devices: Iterable[DeviceSection]) -> set[str]:
@@ -78,3 +80,28 @@ def hide_in_setting(setting: str, text: str, hashes: Set[str]) -> str:
     if may_have_urls(setting):
         text = replace_urls(text, lambda url: hide_secrets(url, setting))
     return hide_ids(text, hashes) if setting in WITH_DEVICE_IDS else text
+
+
+class Spelling:
+    """Makes JSON values of *setting* comparable, whether their secrets are hidden or not. A secret
+    is spelled out if one of the values *in_clear* has it, and is hidden otherwise."""
+
+    def __init__(self, setting: str, hashes: Set[str], *in_clear: Any):
+        self._setting, self._hashes = setting, hashes
+        strings = _STRING.findall(json.dumps(in_clear)) if may_have_secrets(setting) else ()
+        pairs = ((hide_in_setting(setting, each, hashes), each) for each in strings)
+        self._clear = {hidden: clear for hidden, clear in pairs if hidden != clear}
+
+    def hidden(self, value: Any) -> Any:
+        """Return *value* without secrets."""
+        if not may_have_secrets(self._setting):
+            return value
+        text = json.dumps(value, separators=(",", ":"))
+        return json.loads(hide_in_setting(self._setting, text, self._hashes))
+
+    def of(self, value: Any) -> Any:
+        """Return *value* in this spelling."""
+        if not self._clear:
+            return self.hidden(value)
+        text = json.dumps(self.hidden(value))
+        return json.loads(_STRING.sub(lambda each: self._clear.get(each[0], each[0]), text))

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from dns_node.config.devices_section import hash_id
 from dns_node.integrations.importing.import_state import (
     ImportedResolver,
     Remembered,
@@ -350,6 +351,13 @@ def test_the_copied_lists_of_an_earlier_import_give_way_unless_they_were_edited(
         ("ads.example", TV): BLOCKED, ("ads.example", TABLET): common,
         ("mine.example", TABLET): BLOCKED, ("telemetry.tv.example", TABLET): BLOCKED,
     })  # fmt: skip
+
+
+def test_a_later_import_replaces_a_roaming_id_and_remembers_only_its_hash(home: Home) -> None:
+    for device_id in ("an-id-of-some-length", "another-id-of-some-length"):
+        home.take(ADGUARD, adguard(dns={"allowed_clients": ["127.0.0.1", device_id]}))
+        assert hash_id(device_id) in home.cluster.done(0, "SETTINGS", "devices").out
+        assert device_id not in repr(read_remembered(str(home.cluster.data_dir(0))))
 
 
 def test_the_report_begins_and_ends_with_lost_protection(home: Home) -> None:

@@ -10,10 +10,11 @@ from dataclasses import replace
 from typing import Any, Final
 
 from dns_node.config.device_rules import DEVICE_RULES
-from dns_node.config.devices_section import UNCOUNTED_CLIENTS
+from dns_node.config.devices_section import DEVICES, UNCOUNTED_CLIENTS, hash_id, is_hashed_id
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.secondary_list import SECONDARIES
+from dns_node.config.setting_secrets import WITH_DEVICE_IDS, Spelling
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted, to_copy
@@ -296,8 +297,10 @@ class ResolverImport:
             here, _ = merge_names(present.value, (), edited, is_replacing=True)
             value = self._merge_names(here, last, self._without_hidden(wanted))
         else:
-            value = self._merge(name, present.value, last, wanted)
-            self._last.settings[name] = wanted
+            spelling = Spelling(name, self._roaming_hashes(name), wanted, present.value)
+            here = spelling.of(present.value)
+            value = self._merge(name, here, spelling.of(last), wanted)
+            self._last.settings[name] = spelling.hidden(wanted)
         if present.overridden and wanted != default:
             self._run.notes.append(
                 f"this node's configuration file has {name}, which takes precedence there. "
@@ -309,8 +312,16 @@ class ResolverImport:
             elif _lacks(value, wanted):
                 what = "it was changed here, and lacks something that the old server has."
                 self._found.leave(name, what, "Add --replace to overwrite it.", gap=gap)
-        if value != present.value:
+        if value != (present.value if name == LOCAL_NAMES else here):
             self._changes[name] = value
+
+    def _roaming_hashes(self, name: str) -> set[str]:
+        """Return the hashes of the roaming ids that may occur in the setting *name*."""
+        if name not in WITH_DEVICE_IDS:
+            return set()
+        stored = {one for each in self._node.setting(DEVICES).value for one in each.get("ids", ())}
+        found = (one for each in self._found.devices if each.roaming for one in each.ids)
+        return {*filter(is_hashed_id, stored), *map(hash_id, found)}
 
     def _replace_zones(self) -> list[Entry]:
         """Plan to delete the zones that release 1.0 made for local names, and return the records
