@@ -7,12 +7,13 @@ from typing import Any, Literal
 from dns_node.config.cluster_settings import ClusterSetting
 from dns_node.config.environment import PREFIX
 from dns_node.config.launch import Launch
+from dns_node.config.setting_secrets import Spelling, hashed_ids
 from dns_node.config.shared_settings import LIVE, is_in_file, value_at
 
 
 @dataclass(frozen=True, slots=True)
 class Override:
-    """A local override of a setting. *value* is its JSON value without passwords; *place* names the
+    """A local override of a setting. *value* is its JSON value without secrets; *place* names the
     file, variable or option that sets it."""
 
     value: Any
@@ -29,6 +30,7 @@ def find_override(launch: Launch, setting: ClusterSetting) -> Override | None:
     value = value_at(settings, path)
     if not isinstance(value, int):  # Numbers and booleans may come from an option or a shorthand.
         value = _without_passwords(_written(settings.written, path, setting.default))
+        value = Spelling(name, hashed_ids(settings.devices)).hidden(value)
     if name == "workers" and arguments.workers is not None:
         return Override(value, "option", "--workers")
     variable = PREFIX + "_".join(path).upper()
