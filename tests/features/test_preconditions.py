@@ -64,6 +64,7 @@ DROP = "DROP a.test force"
 NEW_ZONE = "ADD: b.test TXT b"
 NEW_VIEW = "VIEW add guests 172.16.0.0/12"
 SIGN = "DNSSEC a.test on"
+MOVED = "ADD: db.lab.a.test A 10.0.0.7"
 DELEGATE = "DELEGATE lab.a.test"
 CHILD = 'POST /v1/zones {"name": "lab.a.test", "name_servers": ["ns.example.net"]}'
 RELEASE = f"{DELEGATE} manual"
@@ -168,16 +169,16 @@ CASES = [
          [f"PUT /v1/zones/a.test/file?force=true {FILE}"]),
     case("roll back view", "UNDO a.test $earlier", OTHER_IN_VIEW, [EDIT_IN_VIEW]),
     # Delegations, and what follows them.
-    case("split, parent", DELEGATE, "ADD: db.lab.a.test A 10.0.0.7"),
+    case("split, parent", DELEGATE, MOVED),
     case("split, new child", DELEGATE, CHILD),
     case("split, child", DELEGATE, "ADD: lab.a.test NS ns2.example.net.", [CHILD]),
     case("split, zone between", "DELEGATE x.lab.a.test", CHILD),
     case("split, released", DELEGATE, RELEASE, [DELEGATE, "ADD: lab.a.test NS ns2.example.net."]),
     case("split, views", DELEGATE, "VIEW set lan zones add a.test"),
     case("split, comment", "DELEGATE www.a.test", "COMMENT www.a.test A new", [COMMENT]),
-    case("split, account", DELEGATE, OTHER_RIGHTS, [KEY]),
-    case("split, setting", DELEGATE, NO_TRANSFERS, [TRANSFERS]),
-    case("split, grant", DELEGATE, NO_GRANT, [GRANT]),
+    case("split, account", DELEGATE, OTHER_RIGHTS, [KEY, MOVED]),
+    case("split, setting", DELEGATE, NO_TRANSFERS, [TRANSFERS, MOVED]),
+    case("split, grant", DELEGATE, NO_GRANT, [GRANT, MOVED]),
     case("merge, parent", "DROP lab.a.test", EDIT, [DELEGATE]),
     case("merge, released", "DROP lab.a.test", RELEASE, [DELEGATE]),
     case("restored child", "POST /v1/zones/lab.a.test/restore",

@@ -37,7 +37,9 @@ def test_a_new_zone_is_delegated_and_takes_the_records_it_hides(person: Person, 
     person.click("New zone")
     page.get_by_label("Name", exact=True).fill("lab.a.test")
     page.get_by_label("Name servers").fill("ns.example.net")
-    assert page.get_by_label("Delegate it from a.test.").is_checked()
+    offer = page.get_by_label("Delegate it from a.test.")
+    assert not offer.is_checked()  # The accounts of a.test would follow the records.
+    offer.check()
     assert not person.find_barriers()
     person.click("Create")
     person.row("db", "A").wait_for()

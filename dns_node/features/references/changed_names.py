@@ -6,9 +6,8 @@ from enum import Enum
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import KeyIs
-from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.needs import find_holder, plain
-from dns_node.cluster.operations.note_keys import DELEGATIONS, delegation_key, parse_delegation_key
+from dns_node.cluster.operations.note_keys import DELEGATIONS, parse_delegation_key
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.secrets import PutAccount
@@ -44,8 +43,8 @@ Renames = Mapping[str, str | None]
 class ZoneMove:
     """A split or a merge: names pass from the zone *source* to the zone *target*.
 
-    *has_records* says that their records move too. *is_inherited* says that a new zone continues a
-    part of its parent, and so has the same users; any other new zone may be another tenant's.
+    *has_records* says that their records move too. *is_inherited* says that a new zone takes over
+    records of its parent, and so has the same users; any other new zone may be another tenant's.
     """
 
     source: WireName
@@ -83,14 +82,12 @@ def find_changed_names(snapshot: StoreSnapshot, operations: Sequence[Operation])
     present = loaded | {each.apex for each in operations if isinstance(each, RestoreZone)}
     dropped = {o.apex for o in operations if isinstance(o, DropZone) and snapshot.zone(o.apex)}
     dropped = dropped.union(_without_files(snapshot, operations)) - present
-    notes = {each.key for each in operations if isinstance(each, PutKey)}
     edited = set(_edited_domains(operations)) if present or dropped else set()
     moves = []
     for apex in sorted(present):
         if (above := snapshot.enclosing_zone(apex)) and above[0] != apex:
             has_records = (above[0], apex, False) in edited
-            is_delegated = apex in loaded and delegation_key(above[0], apex) in notes
-            moves.append(ZoneMove(above[0], apex, has_records, has_records or is_delegated))
+            moves.append(ZoneMove(above[0], apex, has_records, is_inherited=has_records))
     for apex in sorted(dropped):
         if above := find_holder(snapshot.enclosing_zone, apex, ANY, dropped):
             has_records = (above[0], apex, True) in edited

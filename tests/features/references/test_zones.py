@@ -99,6 +99,18 @@ def test_the_zone_of_another_tenant_inherits_nothing_even_if_an_administrator_cr
     assert stored(node) == before and not boss.shown(CHILD)
 
 
+@pytest.mark.parametrize("way", ["console", "http"])
+def test_a_delegated_zone_without_records_of_the_parent_inherits_no_permissions(node, way):
+    boss, landlord = Client(node, "allow all", name="boss"), Client(node, f"allow all on {PARENT}")
+    node.do(f"REMOVE: db.{CHILD} A", f'SETTINGS transfers.rules ["allow transfer on {PARENT}"]')
+    before = stored(node)
+    if way == "http":
+        assert boss.ask("POST", "/v1/zones", {"name": CHILD, "delegate": True})[0] == 200
+    else:
+        node.do(DELEGATE)
+    assert stored(node) == before and not may_write(landlord)
+
+
 @pytest.mark.parametrize("rules", [
     f"allow read on *.{PARENT}",
     f"allow transfer on {CHILD}",

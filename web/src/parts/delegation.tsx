@@ -25,7 +25,8 @@ export function useDelegationOffer(typed: string) {
     return { isAccepted: false, field: null };
   }
   // A delegation that exists may lead to other servers, which are still in use.
-  const isAccepted = choice ?? !found.name_servers?.length;
+  // Records that move take the parent's accounts along, which the user has to choose.
+  const isAccepted = choice ?? (!found.name_servers?.length && !found.hidden);
   const field = (
     <div>
       <label>
@@ -37,7 +38,8 @@ export function useDelegationOffer(typed: string) {
         {texts.offer(found.parent)}
       </label>
       <small class="dim">
-        {texts.offerMeans} {found.hidden ? texts.moves(found.hidden, found.parent) : ""}
+        {texts.offerMeans}{" "}
+        {found.hidden ? `${texts.moves(found.hidden, found.parent)} ${texts.accessFollows}` : ""}
       </small>
     </div>
   );

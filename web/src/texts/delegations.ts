@@ -6,6 +6,7 @@ export const texts = {
   offerMeans: "The parent zone gets NS records. Once this zone is signed, its DS record follows.",
   moves: (sets: number, parent: string) =>
     `This zone hides ${t.count(sets, "record set")} of ${parent} Delegating it moves them here.`,
+  accessFollows: "Whoever has access to them now then has the same access to this zone.",
   missing: (parent: string) => `${parent} does not delegate this zone.`,
   byHand: (parent: string) => `${parent} delegates this zone. The delegation is changed by hand.`,
   managed: (parent: string) => `${parent} delegates this zone. The DS record follows its keys.`,
