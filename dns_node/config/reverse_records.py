@@ -29,6 +29,9 @@ from dns_node.wire.rrset import WireName
 
 Networks = tuple[IPv4Network | IPv6Network, ...]
 
+GRANTS_SINCE: Final = 19
+"""The first schema in which a zone's accounts get PTR records only in its named networks."""
+
 
 def _read_zone(value: Any, path: str, reading: ParseContext) -> Any:
     if not isinstance(value, str) or reverse_name(value):
@@ -54,7 +57,8 @@ class FollowedZone:
     )
     networks: tuple[str, ...] = setting(
         list_of(network()),
-        "Only addresses in these networks get PTR records. If the list is empty, all addresses do.",
+        "Only addresses in these networks get PTR records, whoever may change the zone. If the "
+        "list is empty, all addresses do, unless their author may not set the PTR record.",
         [],
         is_live=True,
     )
@@ -102,6 +106,19 @@ def _read_entry(entry: bytes) -> tuple[WireName, Networks] | None:
         return None
     networks = () if "any" in found[0].networks else found[0].networks
     return parse_name(found[0].zone), tuple(map(ip_network, networks))
+
+
+def grant_private_networks(stored: str | None) -> str | None:
+    """Return the *stored* setting with the private networks named for each zone that names none.
+
+    Before `GRANTS_SINCE`, such zones gave all addresses to all their accounts. Keys of DHCP servers
+    rely on that. The networks /0 keep the other addresses followed, and grant nothing.
+    """
+    named = ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7", "0.0.0.0/0", "::/0")
+    zones = read_followed_zones(stored)
+    if all(zones.values()):
+        return stored
+    return compose_followed_zones({apex: networks or named for apex, networks in zones.items()})
 
 
 def compose_followed_zones(zones: Mapping[WireName, Iterable[object]]) -> str | None:

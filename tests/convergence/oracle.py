@@ -176,6 +176,8 @@ def pointer_choices(entered: Entered, seen: dict[str, Contents], view: str) -> d
     Names may share an address, and each of them is a right answer. None stands for no record.
     """
     choices: dict[Any, set] = {}
+    # While an account may change addresses but not PTR records, they depend on who added them.
+    has_tenant = any(not min(entered[k]).endswith(".arpa") for k in keys_of(entered, "account"))
     for place, (_, values) in (item for contents in seen.values() for item in contents.items()):
         zone, name, rrtype = place
         if rrtype not in ADDRESS_TYPES or not is_followed(entered, zone, name):
@@ -193,6 +195,8 @@ def pointer_choices(entered: Entered, seen: dict[str, Contents], view: str) -> d
                     entered, view, reverse, owner, "PTR"
                 )
                 options.add(pointer if is_shown else None)
+                if has_tenant:
+                    options.add(None)
     return choices
 
 

@@ -17,6 +17,7 @@ from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.expiry import expire_history
 from dns_node.cluster.operations.note_keys import PREFIX
 from dns_node.cluster.operations.operation import UnknownSchemaError
+from dns_node.config.reverse_records import GRANTS_SINCE, REVERSE_RECORDS, grant_private_networks
 from dns_node.store.layout import EXPIRY_SINCE
 from dns_node.store.outcomes import expire, record
 from dns_node.store.rows import OperationRow, TaggedOperationRow
@@ -173,4 +174,8 @@ def _put_schema(transaction: WriteTransaction, schema: int) -> None:
         changed = [(key, new) for key, old in notes if (new := upgrade_note(key, old)) != old]
         for key, value in changed:
             transaction.put_value(key, value)
+    if transaction.meta().schema < GRANTS_SINCE <= schema:
+        stored = transaction.setting(REVERSE_RECORDS.name)
+        if (granted := grant_private_networks(stored)) != stored:
+            transaction.put_settings({REVERSE_RECORDS.name: granted})
     transaction.put_schema(schema)

@@ -17,9 +17,9 @@ from dns_node.control.worker_requests import FindHostName
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.owner import Panel, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.features.devices.tenants import Tenants
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.node import NodeApi
+from dns_node.service.requests.tenants import Tenants
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import is_wildcard, name_text
 from dns_node.wire.rrset import WireName

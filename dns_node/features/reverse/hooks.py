@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 from typing import Final
 
 from dns_node.cluster.operations.command import Operation
@@ -12,7 +12,7 @@ from dns_node.cluster.operations.derived import Derived
 from dns_node.cluster.operations.derived_marks import find_mark
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.key_values import PutKey
-from dns_node.cluster.operations.needs import secret_name
+from dns_node.cluster.operations.needs import Need, plain, secret_name
 from dns_node.cluster.operations.note_keys import signing_key
 from dns_node.cluster.operations.note_values import lines_of
 from dns_node.cluster.operations.records import Add, Remove, Replace
@@ -100,7 +100,9 @@ def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | 
     if snapshot.meta().schema < REVERSE_RECORDS.since:
         return None
     adopted = _find_adopted(snapshot, operations)
-    plan = Plan(snapshot, effects, change.settings, change.keys, adopted)
+    plan = Plan(
+        snapshot, effects, change.settings, change.keys, adopted, partial(_may_point, change)
+    )
     puts = (each for each in operations if isinstance(each, PutSetting) and each.name == SETTING)
     switched = [parse_name(edit.after) for put in puts for edit in put.edits or ()]
     _review(plan, change, switched)
@@ -123,6 +125,11 @@ def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | 
         *(KeyIs(step.place.key, snapshot.value(step.place.key)) for step in steps[:STEPS_MAX]),
     )
     return DerivedEdits(tuple(edits), conditions, remarks)
+
+
+def _may_point(change: PendingChange, place: Place) -> bool:
+    need = Need("update", plain(place.apex), plain(place.owner), PTR)
+    return change.actor.may(need, change.now_ms)
 
 
 def _review(plan: Plan, change: PendingChange, switched: Sequence[WireName]) -> None:

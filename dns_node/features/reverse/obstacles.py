@@ -18,5 +18,9 @@ class Obstacle(Enum):
     SIGNED_ELSEWHERE = "the reverse zone is signed elsewhere"
     PRIVATE = "some clients of the reverse zone may not see this name or address"
     SET_BY_SOMEBODY = "somebody has set another PTR record"
+    NOT_GRANTED = (
+        "an account without rights in the reverse zone can change this name, so an administrator "
+        "has to name the zone's networks"
+    )
     TAKEN = "another name had the address first"
     PENDING = "it will be added in a moment"

@@ -5,8 +5,9 @@ among names that share an address. A small change looks only at the addresses th
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from enum import IntEnum
+from itertools import chain
 from typing import Final
 
 import msgspec
@@ -19,6 +20,7 @@ from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.node_row import owner_key
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.pool_choices import POOL
+from dns_node.features.reverse.grants import AddressGrants
 from dns_node.features.reverse.hiding import Hiding, plan_hiding
 from dns_node.features.reverse.hosts import Hosts, addresses_in, audiences
 from dns_node.features.reverse.marks import marked_name
@@ -76,15 +78,17 @@ class Plan:
     """The *steps* that follow from the *effects* of a command on *snapshot*.
 
     *settings* are those of the node, and *keys* its cluster keys. *adopted* has owner and target
-    of the PTR records that the command itself sets. After planning, *gained* has the names that are
-    new at each address, *hidings* the changes in views, and *adoptable* the ordinary PTR records
-    that could follow their address.
+    of the PTR records that the command itself sets, and *may_point* tells whether its author may
+    set one. After planning, *gained* has the names that are new at each address, *hidings* the
+    changes in views, and *adoptable* the ordinary PTR records that could follow their address.
     """
 
     def __init__(
         self, snapshot: LmdbSnapshot, effects: Effects, settings: Settings,
         keys: Mapping[str, bytes], adopted: Collection[tuple[WireName, WireName]] = (),
+        may_point: Callable[[Place], bool] = lambda place: False,
     ):  # fmt: skip
+        self._may_point, self._grants = may_point, AddressGrants(snapshot, settings)
         self.store, self._adopted = StoreAfter(snapshot, effects), adopted
         visibility = effective_visibility(self.store.setting(VIEWS), settings)
         self.hosts, self.places = (
@@ -256,7 +260,10 @@ class Plan:
             holders = list(filter(None, marks))
             newcomers = sorted(self.gained.get(address, ()), key=owner_key)
             others = sorted(names, key=owner_key)
-            chosen = self._choose(address, home, found[home], (*holders, *newcomers, *others))
+            entitled = (
+                each for each in (*newcomers, *others) if self._may_take(each, address, home)
+            )
+            chosen = self._choose(address, home, found[home], chain(holders, entitled))
             if chosen is None and not has_all and (holders or address in self._doubtful):
                 return False
         elif isinstance(home, Place) and home in found:
@@ -264,6 +271,13 @@ class Plan:
         for place, now in found.items():
             self._add(chosen if chosen and place == home else Step(address, place, now))
         return True
+
+    def _may_take(self, name: WireName, address: bytes, home: Place) -> bool:
+        """Return whether *name* may become the target of the PTR record of *address*."""
+        if name in self.gained.get(address, ()) and self._may_point(home):
+            return True
+        apex = self.hosts.zone_of(name)
+        return apex is not None and self._grants.allow(apex, self.hosts.zones[apex], name, address)
 
     def _add(self, step: Step) -> None:
         """Add *step* if it changes something, and the changes in views that go with it."""
@@ -314,7 +328,9 @@ class Plan:
             return obstacle
         if now.has_foreign:
             return Obstacle.SET_BY_SOMEBODY
-        return None if self._chosen.get(address, now.followed) == name else Obstacle.TAKEN
+        if self._chosen.get(address, now.followed) == name:
+            return None
+        return Obstacle.TAKEN if self._may_take(name, address, home) else Obstacle.NOT_GRANTED
 
 
 def _by_address(pairs: Iterable[tuple[bytes, WireName]]) -> dict[bytes, set[WireName]]:

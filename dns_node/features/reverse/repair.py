@@ -10,6 +10,7 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.visibility import effective_visibility
 from dns_node.features.reverse import hooks
+from dns_node.features.reverse.grants import writers_rules
 from dns_node.features.reverse.hosts import audiences
 from dns_node.features.reverse.names import is_reverse
 from dns_node.features.reverse.plan import Pending, Plan
@@ -43,7 +44,7 @@ class ReverseRepair:
     that concern them. *seconds* is a monotonic clock.
 
     It finds work if a change concerned too many records, if its node could not sign a reverse zone,
-    or if a configuration file has made a zone private.
+    if a configuration file has made a zone private, or if access rules have changed.
     """
 
     def __init__(self, seconds: Callable[[], float], api: NodeApi):
@@ -52,6 +53,7 @@ class ReverseRepair:
         self._revision = 0
         """The last revision that `_urgency` accounts for."""
         self._circumstances: object = None
+        self._rules: frozenset[tuple[str, ...]] | None = None
 
     def _start_over(self) -> None:
         self._urgency = Urgency.AT_ONCE
@@ -88,10 +90,14 @@ class ReverseRepair:
         snapshot, known = self._api.store.shared_snapshot(), self._revision
         visibility = effective_visibility(snapshot.setting(VIEWS), self._api.settings)
         revision = snapshot.revision()
-        circumstances = snapshot.meta().schema, audiences(visibility)
+        inputs = hooks.find_inputs(snapshot)
+        if not inputs.domains:
+            self._rules = None
+        elif self._rules is None or snapshot.last_change() > known:
+            self._rules = writers_rules(snapshot, self._api.settings)
+        circumstances = snapshot.meta().schema, audiences(visibility), self._rules
         if circumstances != self._circumstances or revision < known:
             self._urgency = Urgency.AT_ONCE
-        inputs = hooks.find_inputs(snapshot)
         is_concerned = snapshot.last_change(inputs.has_name if inputs.domains else None) > known
         if is_concerned and self._urgency is not Urgency.AT_ONCE:
             found = await self._api.store.plan(TASK, lambda now: max(_rate_changes(now, known)))

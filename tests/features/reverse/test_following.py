@@ -333,6 +333,7 @@ def test_private_addresses_get_records_only_in_zones_with_no_other_clients(node)
 
 def test_an_account_needs_no_right_to_the_reverse_zone_and_learns_no_names(node):
     node.create("example.org")
+    node.do("REVERSE example.com on 192.0.2.0/28")
     node.do("REVERSE example.org on", "ADD: secret.example.org A 192.0.2.1")
     tenant = Client(node, "allow read, update on example.com", name="tenant")
     edit = {"do": "replace", "name": WWW, "type": "A", "records": ["192.0.2.2"]}

@@ -1,4 +1,4 @@
-"""Decides which address records may name a client.
+"""Decides which address records may name a client, or get a PTR record.
 
 Anybody can put any address into their own zone. A record is therefore ignored if an account can
 write it that could not also write the PTR record of the address. Kerberos principals are the
@@ -27,7 +27,7 @@ class Tenants:
         self._by_zone: dict[str, list[Actor]] = {}
 
     def is_trusted(self, apex: WireName, owner: WireName, address: str) -> bool:
-        """Return whether *owner* in the zone at *apex* may name the client with *address*."""
+        """Return whether *owner* in the zone at *apex* may serve as the name of *address*."""
         zone, parsed = plain(apex), ip_address(address)
         if zone in LAN_ZONES:
             return True
