@@ -113,7 +113,8 @@ def entered(nodes):
 
 
 def check_signed_like(latest, apex, nodes, now_s):
-    assert list(find_faults(apex, nodes, now_s)) == []
+    faults = list(find_faults(apex, nodes, now_s))
+    assert not faults, faults
     assert nodes[apex][DNSKEY].rdatas == latest[apex][DNSKEY].rdatas
     assert (NSEC3PARAM in nodes[apex]) == (NSEC3PARAM in latest[apex])
     if ZONEMD in nodes[apex]:

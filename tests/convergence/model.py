@@ -20,6 +20,7 @@ from tests.convergence.names import (
     LAB,
     NETWORKS,
     OUTSIDE_TARGET,
+    OWNED,
     POOLS,
     PUBLIC_REVERSE,
     ROLES,
@@ -74,6 +75,8 @@ class Model:
         """For each change that people made: its revision, and `entered` before and after it."""
         self.access = {}
         """For each account, whether each request was allowed right after its rules were set."""
+        self.owned = {}
+        """For each account whose rules name a zone: that zone, and whether it has existed since."""
         self.old_cluster_serials = {}
         """The serials before the last restore or recovery, which a secondary may still have."""
         self.pool_answers = {}
@@ -239,12 +242,30 @@ class Model:
         for name in sorted(names):
             check(not self._is_private(name), "private names stay inside", name)
 
+    def note_role(self, account, role):
+        """Note that *account* is about to get *role*, or to be removed if that is None."""
+        zone = OWNED.get(role)
+        if zone is None:
+            self.owned.pop(account, None)
+        else:
+            self.owned[account] = zone, Key("zone", zone) in self.entered
+
+    def check_former_owners(self, zone):
+        """Check that the accounts of an earlier *zone* can't use the one that was just created."""
+        for account in (each for each in self.owned if self.owned[each] == (zone, True)):
+            status = self.ask(account, f"GET /v1/zones/{zone}/rrsets")[0]
+            check(status == 403, "a new zone has no former owner", f"{account} reads {zone}")
+
     def check_access(self):
         """Check that no account can read or change a name that its rules once kept from it.
 
         There is one intended exception: the names of a deleted zone return to the parent zone, and
-        so to the accounts that were granted the parent. A denial must outlast even that.
+        so to the accounts that were granted the parent. A denial must outlast even that. Access to
+        the zone that a role names may end when it is created again, and return when it is restored.
         """
+        for account, (zone, _) in self.owned.items():
+            if Key("zone", zone) in self.entered:
+                self.owned[account] = zone, True
         names = [f"www.{zone}" for zone in FORWARD if zone_of(self.entered, zone)]
         for account, allowed in self.access.items():
             has_parent = FIRM in self.entered[Key("account", name=account)]
@@ -253,7 +274,8 @@ class Model:
                     (f"GET /v1/rrsets/{name}/TXT", None),
                     (f"PUT /v1/rrsets/{name}/TXT?dry_run=true", {"records": ["probe"]}),
                 ):
-                    if has_parent and zone_of(self.entered, name) == FIRM:
+                    is_own = zone_of(self.entered, name) in self.owned.get(account, ())[:1]
+                    if is_own or (has_parent and zone_of(self.entered, name) == FIRM):
                         allowed[route] = True
                     if not allowed.get(route):
                         may = self.ask(account, route, body)[0] != 403

@@ -35,6 +35,8 @@ ROLES = {
     "network": ("allow read, update on *.arpa", set(REVERSE)),
 }
 """The rules of limited accounts, and the domains whose names each may see."""
+OWNED = {"tenant": SHOP, "staff": FIRM}
+"""The zone that each role grants by name."""
 ACCOUNTS = "first", "second"
 
 

@@ -34,6 +34,7 @@ class Backup:
     history: list
     tokens: dict
     access: dict
+    owned: dict
     pool_answers: dict
     recoveries: int = 0
 
@@ -66,7 +67,7 @@ class Backup:
 @step(2)
 def back_up(model):
     files, zones = model.site.back_up(len(model.transcript)), model.site.zones_for(PUBLIC)
-    state = copy.deepcopy((model.entered, model.history, model.tokens, model.access))
+    state = copy.deepcopy((model.entered, model.history, model.tokens, model.access, model.owned))
     error_s = model.site.clock_errors_s()[0]
     model.backup = Backup(
         files, zones, dict(model.serials), error_s, *state, dict(model.pool_answers)
@@ -81,6 +82,7 @@ def restore(model, age):
     without_keys = model.signing.expect_keys(backup.zones)
     model.pool_answers = backup.pool_answers
     model.site.restore(backup.files, as_of)
+    model.owned = {each: (zone, False) for each, (zone, _) in backup.owned.items()}
     if as_of:  # The present rules of the accounts apply to the earlier zones.
         model.access = {account: {} for account in model.access}
     # A backup can't know the serials of zones that were first created after it.

@@ -218,6 +218,8 @@ def pointer(model, name, target, sender):
 
 
 def _note_zone(model, zone):
+    if Key("zone", zone) not in model.entered:
+        model.check_former_owners(zone)
     model.entered[Key("zone", zone)] = True
     model.entered[Key("records", zone, zone, "NS")] = NAME_SERVERS
 
@@ -304,11 +306,12 @@ def delegate(model, zone):
     entered, above = model.entered, PARENTS[zone]
     model.say(f"DELEGATE {zone}")
     is_first = Key("managed", above, zone) not in entered
-    if Key("zone", zone) not in entered and Key("grant", above) in entered:
-        entered[Key("grant", zone)] = entered[Key("grant", above)]
     below = [key for key in entered if key.zone == above and is_within(key.name, zone)]
     fitting = [key for key in below if _fits(entered, key, zone)]
     moved = model.forget(lambda key: key in fitting)
+    is_split = Key("zone", zone) not in entered and not all(_is_delegation(k, zone) for k in moved)
+    if is_split and Key("grant", above) in entered:
+        entered[Key("grant", zone)] = entered[Key("grant", above)]
     for key, value in moved.items():
         if not _is_delegation(key, zone):
             entered.setdefault(key._replace(zone=zone), value)
@@ -520,6 +523,7 @@ def toggle_server(model, member):
 @step(2, ACCOUNTS, tuple(ROLES))
 def account(model, name, role):
     rules, domains = ROLES[role]
+    model.note_role(name, role)
     if name in model.tokens:
         model.say(f"ACCOUNT set {name} {rules}")
     else:
@@ -581,6 +585,7 @@ def browse(model, name, host, view):
 def remove_account(model, name):
     require(name in model.tokens)
     model.send(ADMIN, f"DELETE /v1/accounts/{name}")
+    model.note_role(name, None)
     del model.tokens[name], model.access[name], model.entered[Key("account", name=name)]
 
 

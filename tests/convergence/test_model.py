@@ -76,6 +76,10 @@ RARE_SEQUENCES = {
         pool pool.lab.firm.example - admin; delegate lab.firm.example; drop lab.firm.example;
         pool pool.lab.firm.example - console; undelete; toggle_server 192.0.2.102; rest;
         delegate lab.firm.example""",
+    "a former owner loses a zone that is created again, and returns with its own": """
+        account first tenant; sign shop.example separate; drop shop.example;
+        create shop.example admin; account second tenant; rest; undo 1 console; rest
+    """,
     "a zone that is delegated again after a restore continues its serials": """
         delegate lab.firm.example; drop lab.firm.example; back_up; restart 40; restore -;
         delegate lab.firm.example""",

@@ -48,6 +48,7 @@ REMARKS = {
 file of the *zone* if there is one, and otherwise the output of SETTINGS."""
 DERIVED = (
     "secret cookies$",
+    "secret former |key dnssec tenures ",
     "key dns-node/refused/",
     r"setting (id |resolver\.(flush|update-lists|learnt-keys))",
     r"key dnssec \S+$",

@@ -20,7 +20,8 @@ CORE_MODULES = {
         service/access/principals.py service/requests/rights.py service/requests/request.py
         service/reports/readable_answer.py service/requests/zone_grants.py
         cluster/operations/needs.py cluster/operations/rights.py
-        features/references/access_rules.py features/devices/tenants.py
+        features/references/access_rules.py service/requests/tenants.py
+        features/references/former_owners.py features/references/zone_grants.py
     """,
     "preconditions": """
         cluster/operations/conditions.py service/requests/read_set.py service/changes/entry_edits.py

@@ -160,8 +160,8 @@ def test_a_zone_that_comes_back_with_another_key_too_is_signed_only_when_told_to
         nodes = {owner: dict(each) for owner, each in snapshot.walk(snapshot.zone(APEX).zone_id)}
     nodes[APEX][DNSKEY] = msgspec.structs.replace(nodes[APEX][DNSKEY], rdatas=(other, *ours))
     rows = tuple((owner, rrset) for owner, each in nodes.items() for rrset in each.values())
-    done(node, DropZone(APEX))
-    done(node, Import(SourceKey("0", "/file", APEX), "new", rows, (), b""))
+    asyncio.run(node.apply(DropZone(APEX)))  # As before schema 19, the keys stay.
+    asyncio.run(node.apply(Import(SourceKey("0", "/file", APEX), "new", rows, (), b"")))
     answer = change(node, Add(WWW, TXT, 60, (b"\1x",)), options=Options())
     assert isinstance(answer, Refused) and "was signed elsewhere" in answer.reasons[0]
     order(node, "on")

@@ -47,6 +47,7 @@ from dns_node.cluster.operations.secrets import (
 )
 from dns_node.cluster.operations.settings import PutEntries, PutSetting
 from dns_node.cluster.operations.staging import PublishRows, RunStaged, StageRows, StageSlice
+from dns_node.cluster.operations.tenures import PutTenure
 from dns_node.cluster.operations.well_formed import (
     TEXT_OCTETS_MAX,
     U32_MAX,
@@ -81,7 +82,7 @@ Operation = (
     | PutSetting
     | PutEntries
     | FormCluster | PutMember | DropMember | PutToken | DropTokens
-    | PutSecret | PutKeyring | Reseal | PutAccount | NoteExport
+    | PutSecret | PutKeyring | Reseal | PutAccount | NoteExport | PutTenure
     | PutSigned | InView | Hide | PutInOverlay | PutPublished
     | StageSlice | RunStaged | StageRows | PublishRows | Trim | Expire | DropRenewals | RaiseSchema
 )  # fmt: skip

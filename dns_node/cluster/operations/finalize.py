@@ -79,7 +79,7 @@ def finalize(draft: Draft, command: Command, store: ZoneSnapshot) -> tuple[Outco
     settings: tuple[KeyDiff, ...] = ()
     if draft.keys or draft.settings:
         keys, settings = _key_diffs(draft.keys), _key_diffs(draft.settings)
-        effects.keys = {diff.key: diff.after for diff in keys}
+        effects.keys |= {diff.key: diff.after for diff in keys}
         effects.settings = {diff.key: diff.after for diff in settings}
         settings = tuple(as_history(draft, settings))
     notes = tuple(draft.notes)

@@ -33,6 +33,9 @@ REPLACING: Final = "also if it is signed elsewhere"
 DELEGATIONS: Final = f"{SIGNING}delegation "
 """Prefix of the notes that mark delegations as managed. The parent and the child zone follow."""
 
+TENURES: Final = f"{SIGNING}tenures "
+"""Prefix of the notes about the successive owners of zones (`tenures`)."""
+
 ACKNOWLEDGED: Final = "acknowledged:"
 """Begins the last field in the key of a note that acknowledges a finding of a zone's check."""
 ACKNOWLEDGED_SINCE: Final = 9
@@ -160,6 +163,8 @@ def need_of(key: str) -> Need:
         return Need("update", plain(zones[0]), plain(zones[1]), DS)
     if key.startswith(REFUSALS):  # Administrators follow the advice in them.
         return Need("settings")
+    if key.startswith(TENURES):
+        return Need("accounts")
     if key.startswith(SIGNING):
         return Need("apex", key.removeprefix(SIGNING).removesuffix(".") or ".")
     subject = parse_key(key)

@@ -17,6 +17,7 @@ from pathlib import Path
 
 import lmdb
 
+from dns_node.cluster.operations.note_keys import TENURES
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.backups.as_of import wanted_revision
@@ -141,7 +142,8 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
             published = _all_rows(transaction, overlay.published_id) if has_signatures else None
             yield OverlayRows(overlay.name, _all_rows(transaction, overlay.zone_id), published)
     for key, value in transaction.values():
-        yield KeyValue(key, value)
+        if not key.startswith(TENURES):  # They refer to the history, which is not restored.
+            yield KeyValue(key, value)
     for name, value in (
         *transaction.settings(),
         *transaction.access_lists(),

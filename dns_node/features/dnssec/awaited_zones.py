@@ -12,8 +12,10 @@ from dns_node.cluster.operations.conditions import SecretIs, ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import AWAITED, signing_key
+from dns_node.cluster.operations.tenures import PutTenure
 from dns_node.service.keys.zone_keys import ZoneKeys
 from dns_node.service.requests.request import Edits
+from dns_node.service.signing.former_keys import exchange_keys
 from dns_node.service.signing.zone_signing import put_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
@@ -50,4 +52,6 @@ def plan_awaiting(
     name, secret = name_text(apex), secret_name(apex)
     conditions = ZoneIs(apex, None), SecretIs(secret, snapshot.secret(secret))
     operations = PutKey(signing_key(apex), AWAITED), put_keys(snapshot, apex, zone_keys, keys, rng)
-    return Edits(operations, conditions, f"{name} is signed as soon as it is there")
+    former = exchange_keys(snapshot, apex, None, keys, rng)
+    set_aside = (PutTenure(apex, secrets=former),) if former else ()
+    return Edits((*set_aside, *operations), conditions, f"{name} is signed as soon as it is there")

@@ -49,6 +49,7 @@ from dns_node.service.keys.zone_keys import (
 )
 from dns_node.service.requests.request import Edits, LargeZone
 from dns_node.service.signing import zone_digests
+from dns_node.service.signing.former_keys import has_former_keys
 from dns_node.service.signing.signature_life import lifetime_for
 from dns_node.service.signing.zone_signing import (
     NAME_CHARACTERS_MAX,
@@ -192,14 +193,15 @@ def _choose_keys(
     if any(key.is_deprecated for key in wish.given):
         what = "does not publish this key, and SHA-1 keys serve only to take over a signed zone."
         raise InputError([Problem(name_text(apex), what, "Load the signed zone first.")])
-    if snapshot.secret(secret_name(apex)) is not None and not wish.given:
+    is_former = has_former_keys(snapshot, apex)
+    if snapshot.secret(secret_name(apex)) is not None and not wish.given and not is_former:
         had = open_keys(snapshot, apex, keys)
         if had.signing and wish.fits(had) and not any(key.is_deprecated for key in had.signing):
             unlimited = tuple(msgspec.structs.replace(key, lifetime_s=0) for key in had.keys)
             return with_delegation(
                 msgspec.structs.replace(had, keys=unlimited, other_keys=()), UNKNOWN
             )
-    inactive = find_inactive_keys(snapshot, apex, keys)
+    inactive = ZoneKeys(()) if is_former else find_inactive_keys(snapshot, apex, keys)
     others = (*published, *(key.pair.dnskey for key in inactive.keys))
     roles = wish.roles(is_separate=False)
     fresh = wish.given or make_keys(wish.algorithm or P256, roles, others, rng=rng)

@@ -116,7 +116,8 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
                 entry = await run_step(
                     describe, call.api.reactor, is_slow=is_slow_to_describe(step.row)
                 )
-                entry.undoable = entry.undoable and can_undo(snapshot, step.row)
+                is_own = shown.without_former(snapshot, step.row) is step.row
+                entry.undoable = entry.undoable and is_own and can_undo(snapshot, step.row)
                 found.revisions.append(entry)
             scanned += 1
             if is_bounded and scanned == REVISIONS_MAX:
@@ -318,7 +319,10 @@ def _find_revision(call: Call, may_see: Callable[[ReadFilter, HistoryRow], objec
         raise ActionError.of(Code.NOT_FOUND, f"{revision[:40]} is not a revision.")
     with call.api.store.snapshot() as snapshot:
         row = snapshot.history(int(revision))
+        is_own = row is None or call.read_filter().without_former(snapshot, row) is row
+    what = f"see what revision {revision} changed"
+    if not is_own:
+        raise call.forbidden(what, lambda at_ms: False)
     if row is not None and not may_see(call.read_filter(), row):
-        what = f"see what revision {revision} changed"
         raise call.forbidden(what, lambda at_ms: may_see(call.actor.read_filter(at_ms), row))
     return int(revision)

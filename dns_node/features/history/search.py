@@ -109,6 +109,7 @@ def search_history(
         if of_name is not None and rest is not None:
             yield from of_name.rewind(rest)
             part = of_name.part_of(rest)
+        part = part and shown.without_former(snapshot, part)
         part = shown.filter_revision(part, row) if part and has_records else None
         if of_entry and has_entry and (settings := of_entry.changes_in(row)):
             part = replace(part or replace(row, zones=(), keys=(), others=()), settings=settings)

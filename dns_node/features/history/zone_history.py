@@ -148,7 +148,7 @@ async def export_zone(call: Call[FileQuery]) -> Text | Stream:
     slices = Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         revision = await _find_revision(snapshot, "at", call.query.at, call.api.reactor)
-        zone = await _find_past(snapshot, apex, revision, call.api.reactor)
+        zone = await _find_past(call, snapshot, apex, revision)
         if not zone.zone_id:
             raise _missing(apex, snapshot, revision)
         is_plain = call.query.view is None and call.query.at is None
@@ -229,8 +229,8 @@ async def list_differences(call: Call[DifferenceQuery]) -> Differences:
     with call.api.store.snapshot() as snapshot:
         start = await _find_revision(snapshot, "from", query.start, call.api.reactor)
         end = await _find_revision(snapshot, "to", query.to, call.api.reactor)
-        old = await _find_past(snapshot, apex, start, call.api.reactor)
-        new = await _find_past(snapshot, apex, end, call.api.reactor)
+        old = await _find_past(call, snapshot, apex, start)
+        new = await _find_past(call, snapshot, apex, end)
         if not old.zone_id and not new.zone_id:
             raise _missing(apex, snapshot, end)
         page, last = Differences(start, end, []), apex
@@ -304,14 +304,26 @@ async def _find_revision(
         raise ActionError(code, *error.problems) from None
 
 
-async def _find_past(snapshot: LmdbReader, apex: WireName, revision: int, reactor: Any) -> PastZone:
+def _require_same_owner(call: Call, snapshot: LmdbReader, apex: WireName, revision: int) -> None:
+    """Raise ActionError if the caller may not see the zone of a former owner at *revision*."""
+
+    def may_read(at_ms: int) -> bool:
+        return call.actor.read_filter(at_ms).may_read_version(snapshot, apex, revision)
+
+    if not may_read(call.api.store.now_ms()):
+        raise call.forbidden(f"the former zone {plain(apex)}", may_read)
+
+
+async def _find_past(call: Call, snapshot: LmdbReader, apex: WireName, revision: int) -> PastZone:
     """Return the zone as it was at *revision*. Raises ActionError if its contents are no longer
-    kept."""
-    zone, slices = PastZone(snapshot, apex), Slices(reactor)
+    kept, or belonged to a former owner."""
+    zone, slices = PastZone(snapshot, apex), Slices(call.api.reactor)
     for row in search_rows(snapshot, apex, revision):
         await slices.rest()
         if row is not None:
             zone.undo_revision(row)
+    if zone.zone_id:
+        _require_same_owner(call, snapshot, apex, revision)
     if not zone.is_kept:
         what = f"The contents of {name_text(apex)} at revision {revision} are not kept any more."
         raise ActionError.of(Code.COMPACTED, what)
@@ -344,6 +356,7 @@ async def list_deleted_zones(call: Call[DeletedZoneQuery]) -> DeletedZones:
             for apex, (_, dead) in deleted.items():
                 place = place_of(-dead.revision, apex)
                 is_wanted = wanted in name_text(apex) and shown.may_read_zone(apex)
+                is_wanted = is_wanted and shown.may_read_version(snapshot, apex, dead.revision)
                 is_next = is_wanted and (after is None or place > after)
                 yield (place, apex) if is_next else None
 
@@ -394,6 +407,7 @@ async def restore_zone(call: Call[RestoreQuery]) -> Changed:
     if call.query.at is not None:
         with call.api.store.snapshot() as snapshot:
             revision = await _find_revision(snapshot, "at", call.query.at, call.api.reactor)
+            _require_same_owner(call, snapshot, apex, revision)
         return await make(call, BringBack(apex, revision), call.query)
     with call.api.store.snapshot() as snapshot:
         if snapshot.zone(apex) is not None:
@@ -407,6 +421,7 @@ async def restore_zone(call: Call[RestoreQuery]) -> Changed:
     zone_id, revision = deleted[0], deleted[1].revision - 1
 
     def plan(snapshot: LmdbReader) -> Edits:
+        _require_same_owner(call, snapshot, apex, revision)
         operations = (
             RestoreZone(apex, zone_id),
             *restore_access_list(snapshot, apex, revision),

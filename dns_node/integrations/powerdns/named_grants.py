@@ -19,8 +19,13 @@ from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.secondary_servers import PORT, SecondaryServer, parse_secondary
 from dns_node.config.shared_settings import effective_value, is_in_file
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
-from dns_node.integrations.powerdns.tsig_keys import NO_RIGHT
-from dns_node.service.access.rules import TRANSFER_OVER_TLS, Rule, known_rules, plain_pattern
+from dns_node.service.access.rules import (
+    NO_RIGHT,
+    TRANSFER_OVER_TLS,
+    Rule,
+    known_rules,
+    plain_pattern,
+)
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.store.reader import LmdbReader

@@ -21,7 +21,7 @@ from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.changes import answered, make, options_of
 from dns_node.integrations.powerdns.lookup import AnyQuery
 from dns_node.interfaces.http.router import HttpReply
-from dns_node.service.access.rules import Need
+from dns_node.service.access.rules import NO_RIGHT, Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
 from dns_node.store.reader import LmdbReader
@@ -29,8 +29,6 @@ from dns_node.store.rows import AccountRow
 from dns_node.wire.key_names import canonical_key_name, is_key_text
 from dns_node.wire.tsig import algorithm_text
 
-NO_RIGHT: Final = "allow notify on invalid"
-"""A rule that allows nothing useful: every account needs a rule."""
 _MADE_HERE: Final = " (PowerDNS API)"
 """The end of `made_by` for the keys whose secrets this API shows. Others are shown only once."""
 _ACCOUNTS: Final = Need("accounts")

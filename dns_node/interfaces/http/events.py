@@ -98,15 +98,14 @@ class EventStream:
         if last.isascii() and last.isdigit() and len(last) < 19:
             told = max(min(int(last), told), told - CAUGHT_UP_MAX)
         while True:
-            found = []
+            found, shown = [], call.read_filter()
             with call.api.store.snapshot() as snapshot:
                 if rights is None or self._rights(call, snapshot) != rights:
                     return  # The client has to reconnect and authenticate again.
                 for row in snapshot.histories():
                     if row.revision <= told:
                         break
-                    found.append(row)
-            shown = call.read_filter()
+                    found.append(shown.without_former(snapshot, row))
             for row in reversed(found):
                 told = row.revision
                 if part := shown.filter_revision(row):

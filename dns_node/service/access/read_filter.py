@@ -12,9 +12,11 @@ from msgspec.structs import replace
 
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.note_keys import need_of, parse_key, record_key
+from dns_node.cluster.operations.tenures import read_tenures
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.pool_choices import POOL
 from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff
+from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import ANY, PTR
 
@@ -36,6 +38,11 @@ class Rights(Protocol):
 
     def may_somewhere(self, need: Need, now_ms: int) -> bool:
         """Return whether *need* is allowed for some name and type in its zone."""
+
+
+def newcomer_name(account: str) -> str:
+    """Return how `Tenures.newcomers` lists *account*."""
+    return f"account {account}"
 
 
 class ReadFilter:
@@ -84,6 +91,35 @@ class ReadFilter:
         """Return whether one of *verbs* is allowed for some type at *owner* in the zone *apex*."""
         needs = (Need(verb, plain(apex), plain(owner)) for verb in verbs)
         return any(self._rights.may_some_type(need, self._now_ms) for need in needs)
+
+    def may_read_version(self, snapshot: StoreSnapshot, apex: WireName, revision: int) -> bool:
+        """Return False if the zone at *apex* had another owner at *revision*. Only accounts that
+        may read everything see the data of a former owner."""
+        if self.may_read_all:
+            return True
+        known = read_tenures(snapshot, apex)
+        is_newcomer = newcomer_name(self._rights.name) in known.newcomers
+        return known.at(revision) == known.current and not is_newcomer
+
+    def without_former(self, snapshot: StoreSnapshot, row: HistoryRow) -> HistoryRow:
+        """Return *row* without the records and notes that fail `may_read_version`, or *row* itself
+        if it has none. The result has yet to pass `filter_revision`."""
+        if self.may_read_all:
+            return row
+        noted = {each.key: (parse_key(each.key) or (None,))[0] for each in row.keys}
+        apexes = {*(zone.apex for zone in row.zones), *filter(None, noted.values())}
+        created = {zone.apex for zone in row.zones if not zone.zone_id_before}
+        former = {
+            apex
+            for apex in apexes
+            for revision in (row.revision, row.revision - (apex not in created))
+            if not self.may_read_version(snapshot, apex, revision)
+        }
+        if not former:
+            return row
+        zones = tuple(zone for zone in row.zones if zone.apex not in former)
+        keys = tuple(each for each in row.keys if noted[each.key] not in former)
+        return replace(row, zones=zones, keys=keys, reason="")
 
     def filter_zone(self, zone: ZoneDiff) -> ZoneDiff | None:
         """Return the readable part of a change to one *zone*, or None if there is none."""

@@ -62,6 +62,8 @@ VERBS = {
 """The verbs of a rule, each with a description of the permission that it grants."""
 
 PLAIN_HTTP = "plain-http"
+NO_RIGHT = "allow notify on invalid"
+"""The rule of an account that may do nothing; every account needs a rule."""
 
 DAY_S = 86_400
 
@@ -178,6 +180,17 @@ def _hide_inner_dots(name: str) -> str:
 @lru_cache(maxsize=4096)
 def parse_rule(text: str) -> Rule:
     """Parse the rule in *text*. Raises InputError with every problem."""
+    parts, problems = split_clauses(text)
+    fields = _Fields(parts)
+    problems += fields.problems()
+    if problems:
+        raise InputError([Problem(text[:80], problem, _EXAMPLE) for problem in problems])
+    return fields.rule(text)
+
+
+def split_clauses(text: str) -> tuple[dict[str, list[str]], list[str]]:
+    """Return the words of the rule *text* by clause, and the mistakes in its structure. Raises
+    InputError if *text* is not a rule."""
     # No word of a rule has a space, so this one can't be mistaken for a zone or a name.
     first, *others = (each.replace(",", " ").split() for each in PRINCIPALS_CLAUSE.split(text))
     words = [*first, *(word for each in others for word in (" principals", *each))]
@@ -194,11 +207,7 @@ def parse_rule(text: str) -> Rule:
             problems.append(f"{part} is given twice.")
         parts[part] = []
     problems += [f"expected a value after {part}." for part, found in parts.items() if not found]
-    fields = _Fields(parts)
-    problems += fields.problems()
-    if problems:
-        raise InputError([Problem(text[:80], problem, _EXAMPLE) for problem in problems])
-    return fields.rule(text)
+    return parts, problems
 
 
 class _Fields:

@@ -67,6 +67,7 @@ from dns_node.service.requests.request import (
 from dns_node.service.requests.rights import authorize
 from dns_node.service.requests.sealed_settings import seal_settings
 from dns_node.service.requests.zone_grants import grant_for_update
+from dns_node.service.signing.former_keys import with_exchanged_keys
 from dns_node.service.signing.large_zones import compute_restore_loss, find_large
 from dns_node.service.signing.signed_overlays import sign_overlays
 from dns_node.service.signing.zone_signing import evaluate_unsigned, sign_command
@@ -260,7 +261,8 @@ def _sign(
         snapshot, edits.operations, change.settings, change.host, is_name_only=options.is_name_only
     )
     command = compose(change.actor, edits, options, now_ms, operation_id, assumed, *new_zones)
-    signed = sign_command(snapshot, command, change.keys, change.now)
+    with_keys = with_exchanged_keys(snapshot, edits.operations)
+    signed = sign_command(with_keys, command, change.keys, change.now)
     if isinstance(signed, Edits):
         signed = replace(signed, loss=edits.loss or signed.loss)
         return _refuse_mass_removal(change, signed.loss or NO_LOSS) or signed

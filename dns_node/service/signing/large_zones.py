@@ -19,6 +19,7 @@ from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.staging import PublishRows
+from dns_node.cluster.operations.tenures import read_tenures
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
@@ -29,6 +30,7 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.service.keys.zone_keys import EARLY, ZoneKeys, after_caches_ms, own_rrsets
 from dns_node.service.requests.mass_removal import Loss
 from dns_node.service.requests.request import Edits, LargeZone
+from dns_node.service.signing.former_keys import with_exchanged_keys
 from dns_node.service.signing.restored_zones import needs_our_keys, would_go_back
 from dns_node.service.signing.zone_signing import (
     SIGNED_AT_ONCE,
@@ -182,7 +184,8 @@ def _find_restored(
         or (header and is_secondary(header))
     ):
         return None  # Apply refuses it.
-    zone_id = dead.header.zone_id
+    zone_id, secret = dead.header.zone_id, snapshot.secret(secret_name(apex))
+    snapshot = with_exchanged_keys(snapshot, edits.operations)
     if (zone_keys := _find_keys_to_restore(snapshot, apex, zone_id, keys)) is None:
         return None
     changed: dict[WireName, dict[int, RRset]] = {}
@@ -198,9 +201,9 @@ def _find_restored(
         return None  # `sign_command` does it.
     node = changed.setdefault(apex, dict(snapshot.node(zone_id, apex) or {}))
     node[SOA] = with_serial(node[SOA], last_serial(snapshot, apex) or dead.header.serial)
-    secret = snapshot.secret(secret_name(apex))
+    planned_at_ms = None if secret == snapshot.secret(secret_name(apex)) else now.ms
     return LargeZone(
-        apex, zone_id, dead.header.names, zone_keys, secret, dead.header.origin,
+        apex, zone_id, dead.header.names, zone_keys, secret, dead.header.origin, planned_at_ms,
         is_followed=False, changed=changed,
     )  # fmt: skip
 
@@ -215,7 +218,10 @@ def _find_keys_to_restore(
     header, restored = snapshot.zone(apex), snapshot.node(zone_id, apex) or {}
     dead = (parse_dead(value) for _, value in snapshot.rows_of("dead"))
     earlier = sorted((each for each in dead if each.apex == apex), key=lambda each: -each.revision)
-    headers = filter(None, (header, *(each.header for each in earlier)))
+    known, wanted = read_tenures(snapshot, apex), snapshot.dead_zone(zone_id)
+    tenure = wanted and known.at(wanted.revision - 1)  # Another owner's versions don't count.
+    own = (each.header for each in earlier if known.at(each.revision - 1) == tenure)
+    headers = filter(None, (header if tenure == known.current else None, *own))
     versions = [*(snapshot.node(each.zone_id, apex) or {} for each in headers), restored]
     if not is_signed(versions[0]) and not is_signed(restored):
         return None
@@ -270,7 +276,8 @@ def find_current(
         header = snapshot.zone(zone.apex)
         if zone.is_followed and header is not None:
             zone = replace(zone, zone_id=header.zone_id, names=header.names)
-        if not zone.is_followed or zone.edited is not None:
+        has_stored_keys = zone.planned_at_ms is None
+        if (has_stored_keys and not zone.is_followed) or zone.edited is not None:
             secret = snapshot.secret(secret_name(zone.apex))
             zone = replace(zone, keys=open_keys(snapshot, zone.apex, keys), secret=secret)
         if zone.edited is not None:

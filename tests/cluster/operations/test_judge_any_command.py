@@ -30,6 +30,7 @@ from dns_node.cluster.operations.secrets import (
 )
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.staging import PublishRows, RunStaged, StageRows, StageSlice
+from dns_node.cluster.operations.tenures import PutTenure
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.config.cluster_settings import SETTINGS
@@ -88,6 +89,7 @@ OPERATION = st.one_of(
     st.builds(PutKeyring, st.one_of(st.none(), RING), RING, SECRETS),
     st.builds(NoteExport, TEXT),
     st.builds(Reseal, TEXT, SECRETS),
+    st.builds(PutTenure, NAME, TTL, st.tuples(TEXT), st.just(()), SECRETS),
     st.builds(DropRenewals, st.tuples(st.integers(-1, 9))),
     st.builds(Expire, *[st.tuples(st.integers(-1, 9))] * 2, st.integers(-1, 9)),
     st.builds(StageSlice, STAGE, NUMBER, OCTETS),

@@ -174,7 +174,7 @@ def test_a_zone_that_is_deleted_at_the_restored_revision_returns_with_its_last_k
     site.do(f"DNSSEC {ZONE} on")
     signed, token = site.let_pass(), site.add_operator()
     deleted = site.do(f"DROP {ZONE} force")
-    site.do(f"ZONE add {ZONE}", f"DNSSEC {ZONE} on", f"DNSSEC {ZONE} roll")
+    site.do(f"UNDO {deleted}", f"DNSSEC {ZONE} roll")
     site.let_pass(6)
     latest, serial = site.contents(), site.header().serial
     site.restore(site.back_up("first"), deleted)
@@ -262,14 +262,12 @@ def test_a_deleted_zone_rolls_back_across_a_rollover(site, is_recreated):
     site.do(f"DNSSEC {ZONE} on", f"DNSSEC {ZONE} zonemd")
     before, old = site.let_pass(), site.contents(view="office")
     site.do(f"ADD: a.{ZONE} A 192.0.2.4", f"ADD: b.{ZONE} A 10.0.0.2 view=office")
-    if is_recreated:
-        site.do(f"DROP {ZONE} force", f"ZONE add {ZONE}", f"DNSSEC {ZONE} on")
-        site.do(f"ADD: c.{ZONE} A 10.0.0.3 view=office")
     site.do(f"DNSSEC {ZONE} roll")
     site.let_pass(6)
     latest, serial, token = site.contents(), site.header().serial, site.add_operator()
-    if not is_recreated:
-        site.do(f"DROP {ZONE} force")
+    site.do(f"DROP {ZONE} force")
+    if is_recreated:
+        site.do(f"ZONE add {ZONE}", f"DNSSEC {ZONE} on", f"ADD: c.{ZONE} A 10.0.0.3 view=office")
     status, text = site.send(token, f"POST /v1/zones/{ZONE}/restore?at={before}&force=true")
     assert status == 200, text
     for view in ("", "office"):

@@ -1,12 +1,18 @@
 """The zones of name servers vouch for the CDS records of zones without a DS record (RFC 9615)."""
 
+import asyncio
+
 import pytest
 
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.features.dnssec import signing_plans
+from dns_node.features.dnssec.awaited_zones import plan_awaiting
 from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.keys.zone_keys import active_keys
+from dns_node.service.signing.zone_signing import find_keys
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import CDS, DNSKEY, A
+from tests.interfaces.fake_node import ME
 from tests.service.signed_node import DAY_S, HOUR_S, SignedNode
 
 HOST, ZONE = "host.example", "z.example"
@@ -94,7 +100,11 @@ def test_a_zone_for_the_signals_of_a_server_takes_them_over(node):
 def test_a_zone_that_moved_in_gets_signals_only_if_its_parent_has_no_ds(node):
     nodes = node.nodes(ZONE)
     node.parents[ZONE] = ParentDs(problem="timeout")
-    node.do(f"DROP {ZONE} force", f"DNSSEC {ZONE} on")
+    apex, keys = parse_name(ZONE), node.store.keys()
+    given = active_keys(find_keys(node.store.shared_snapshot(), apex, keys).signing)
+    node.do(f"DROP {ZONE} force")
+    awaiting = plan_awaiting(node.store.shared_snapshot(), apex, given, keys, node.rng)
+    assert asyncio.run(node.store.change(ME, awaiting)).has_changed
     node.load(ZONE, nodes, "new")
     node.wait(DAY_S)
     assert not signals(node)

@@ -126,6 +126,7 @@ def test_what_the_history_can_not_tell_is_refused_with_the_reason(client, monkey
 
 
 def test_deleted_zones_are_listed_and_restored(client):
+    reader = Client(client.node, "allow read, create on c.example", name="reader")
     for zone in "abc":
         client.ask("POST", *edit("add", f"www.{zone}.example", 1))
         client.ask("DELETE", f"/v1/zones/{zone}.example")
@@ -137,7 +138,6 @@ def test_deleted_zones_are_listed_and_restored(client):
     assert [zone["name"] for zone in found] == ["b.example.", "c.example.", "a.example."]
     assert found[0]["deleted_at_ms"] == NOW_MS and second["next"] is None
 
-    reader = Client(client.node, "allow read, create on c.example", name="reader")
     _, seen = reader.ask("GET", "/v1/deleted-zones")
     assert [zone["name"] for zone in seen["zones"]] == ["c.example."]
     assert reader.ask("POST", "/v1/zones/b.example/restore")[0] == 403
