@@ -22,6 +22,7 @@ from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.expiry import expire_history
 from dns_node.cluster.operations.note_keys import PREFIX
 from dns_node.cluster.operations.operation import UnknownSchemaError
+from dns_node.config.reverse_records import GRANTS_SINCE, REVERSE_RECORDS, grant_private_networks
 from dns_node.config.route_names import ALIASES_SINCE
 from dns_node.store.layout import EXPIRY_SINCE
 from dns_node.store.outcomes import expire, record
@@ -183,6 +184,10 @@ def _put_schema(transaction: WriteTransaction, schema: int) -> None:
         for key, value in changed:
             transaction.put_value(key, value)
     is_older = transaction.meta().schema < ALIASES_SINCE <= schema
+    if transaction.meta().schema < GRANTS_SINCE <= schema:
+        stored = transaction.setting(REVERSE_RECORDS.name)
+        if (granted := grant_private_networks(stored)) != stored:
+            transaction.put_settings({REVERSE_RECORDS.name: granted})
     transaction.put_schema(schema)
     if is_older and has_alias_addresses(transaction):
         transaction.put_setting(UNCHECKED_ALIASES, "true")

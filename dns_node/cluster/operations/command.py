@@ -54,6 +54,7 @@ from dns_node.cluster.operations.secrets import (
 )
 from dns_node.cluster.operations.settings import PutEntries, PutSetting
 from dns_node.cluster.operations.staging import PublishRows, RunStaged, StageRows, StageSlice
+from dns_node.cluster.operations.tenures import PutTenure
 from dns_node.cluster.operations.well_formed import (
     TEXT_OCTETS_MAX,
     U32_MAX,
@@ -88,7 +89,7 @@ Operation = (
     | PutSetting
     | PutEntries | KeepPrivate | DeriveViews
     | FormCluster | PutMember | DropMember | PutToken | DropTokens
-    | PutSecret | PutKeyring | Reseal | PutAccount | NoteExport
+    | PutSecret | PutKeyring | Reseal | PutAccount | NoteExport | PutTenure
     | PutSigned | InView | Hide | PutInOverlay | PutPublished
     | StageSlice | RunStaged | StageRows | PublishRows | Trim | Expire | DropRenewals | RaiseSchema
     | Redact

@@ -82,8 +82,8 @@ def finalize(draft: Draft, command: Command, store: ZoneSnapshot) -> tuple[Outco
     settings: tuple[KeyDiff, ...] = ()
     if draft.keys or draft.settings:
         keys, settings = _key_diffs(draft.keys), _key_diffs(draft.settings)
-        effects.keys = {diff.key: diff.after for diff in keys}
         effects.settings |= {diff.key: diff.after for diff in settings}
+        effects.keys |= {diff.key: diff.after for diff in keys}
         settings = tuple(as_history(draft, settings))
     notes = tuple(draft.notes)
     if not diffs and not keys and not settings and not draft.others:

@@ -18,6 +18,7 @@ from pathlib import Path
 import lmdb
 
 from dns_node.cluster.operations.derived_marks import UNCHECKED_ALIASES, has_alias_addresses
+from dns_node.cluster.operations.note_keys import TENURES
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.route_names import ALIASES_SINCE
 from dns_node.diagnostics.errors import DnsNodeError
@@ -146,7 +147,8 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
             published = _all_rows(transaction, overlay.published_id) if has_signatures else None
             yield OverlayRows(overlay.name, _all_rows(transaction, overlay.zone_id), published)
     for key, value in transaction.values():
-        yield KeyValue(key, value)
+        if not key.startswith(TENURES):  # They refer to the history, which is not restored.
+            yield KeyValue(key, value)
     for name, value in (
         *transaction.settings(),
         *transaction.access_lists(),
