@@ -40,7 +40,8 @@ Schema 15 keeps routes in a table, and adds settings. Schema 16 adds a setting, 
 root zone no longer encloses names. Schema 17 allows a login in the URL of the webhook, and has new
 rules for the zones of DirectAdmin (`owner.PANEL_RULES_SINCE`). Schema 18 keeps each secondary zone
 of the settings in a row, encrypts DNSSEC keys again in batches, deletes renewals early, and has
-the precondition `MemberHasRole`. Schema 19 records which zones are private, and adds settings."""
+the precondition `MemberHasRole`. Schema 19 records which zones are private and who owned a zone,
+nests views, hides roaming ids and the keys in URLs, and restricts ALIAS and PTR records."""
 
 ROOT_COPY_SINCE = 16
 """The first schema in which a copy of the root zone encloses no names."""

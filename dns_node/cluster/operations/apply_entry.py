@@ -11,19 +11,11 @@ from dns_node.cluster.operations.command import (
     parse_entry,
     parse_outcome,
 )
-from dns_node.cluster.operations.derived_marks import (
-    FIELD_SINCE,
-    UNCHECKED_ALIASES,
-    has_alias_addresses,
-    upgrade_note,
-)
 from dns_node.cluster.operations.effects import Effects, ZoneChange
 from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.expiry import expire_history
-from dns_node.cluster.operations.note_keys import PREFIX
 from dns_node.cluster.operations.operation import UnknownSchemaError
-from dns_node.config.reverse_records import GRANTS_SINCE, REVERSE_RECORDS, grant_private_networks
-from dns_node.config.route_names import ALIASES_SINCE
+from dns_node.cluster.operations.schema_steps import switch_schema
 from dns_node.store.layout import EXPIRY_SINCE
 from dns_node.store.outcomes import expire, record
 from dns_node.store.rows import OperationRow, TaggedOperationRow
@@ -50,7 +42,7 @@ def apply_entry(
     if not meta.cluster_uuid:
         # The schema of the first command becomes the schema of the cluster, whatever this release
         # prefers.
-        _put_schema(transaction, payload[0])
+        switch_schema(transaction, payload[0])
     elif payload[0] > meta.schema:
         what = f"a log entry of schema {payload[0]} in a cluster at schema {meta.schema}"
         raise UnknownSchemaError(f"{what}: the log can't be trusted here.")
@@ -172,22 +164,4 @@ def _write_cluster(transaction: WriteTransaction, effects: Effects) -> None:
     if effects.cluster_uuid is not None:
         transaction.put_cluster_uuid(effects.cluster_uuid)
     if effects.schema is not None:
-        _put_schema(transaction, effects.schema)
-
-
-def _put_schema(transaction: WriteTransaction, schema: int) -> None:
-    """Switch the store to *schema*, and turn the comment marks of schema 8 into the field. Older
-    ALIAS records are left for the leader to check."""
-    if transaction.meta().schema < FIELD_SINCE <= schema:
-        notes = transaction.values(PREFIX)
-        changed = [(key, new) for key, old in notes if (new := upgrade_note(key, old)) != old]
-        for key, value in changed:
-            transaction.put_value(key, value)
-    is_older = transaction.meta().schema < ALIASES_SINCE <= schema
-    if transaction.meta().schema < GRANTS_SINCE <= schema:
-        stored = transaction.setting(REVERSE_RECORDS.name)
-        if (granted := grant_private_networks(stored)) != stored:
-            transaction.put_settings({REVERSE_RECORDS.name: granted})
-    transaction.put_schema(schema)
-    if is_older and has_alias_addresses(transaction):
-        transaction.put_setting(UNCHECKED_ALIASES, "true")
+        switch_schema(transaction, effects.schema)

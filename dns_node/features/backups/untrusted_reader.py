@@ -17,10 +17,9 @@ from pathlib import Path
 
 import lmdb
 
-from dns_node.cluster.operations.derived_marks import UNCHECKED_ALIASES, has_alias_addresses
 from dns_node.cluster.operations.note_keys import TENURES
+from dns_node.cluster.operations.schema_steps import migrate_settings
 from dns_node.config.cluster_settings import VIEWS
-from dns_node.config.route_names import ALIASES_SINCE
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.backups.as_of import wanted_revision
@@ -39,6 +38,7 @@ from dns_node.features.backups.untrusted_rows import (
 )
 from dns_node.store.audit import audit
 from dns_node.store.entry_lists import ROWS_SINCE
+from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.lifted_blocks import drop_lifted_blocks
 from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
 from dns_node.store.reader import LmdbReader
@@ -126,6 +126,7 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
     rewind(transaction, revision)
     if transaction.meta().schema < ROWS_SINCE:
         drop_lifted_blocks(transaction)
+    migrate_settings(transaction, STORE_SCHEMA)
     if views := transaction.setting(VIEWS):
         yield Setting(VIEWS, views)  # The zones' overlays depend on the nesting of the views.
     # Children come first, because a new zone is refused inside a signed zone that does not
@@ -156,8 +157,6 @@ def _rows(transaction: WriteTransaction, as_of: str | None) -> Iterator[RowMessa
         *transaction.set_rows(),
     ):
         yield Setting(name, value)
-    if transaction.meta().schema < ALIASES_SINCE and has_alias_addresses(transaction):
-        yield Setting(UNCHECKED_ALIASES, "true")
     yield End(revision)
 
 

@@ -19,6 +19,7 @@ from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.cluster_settings import VIEWS, parse_setting
+from dns_node.config.private_zones import PRIVATE_PREFIX
 from dns_node.config.reverse_records import REVERSE_RECORDS, read_followed_zones
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.stored_messages import Reason
@@ -82,8 +83,14 @@ def find_inputs(snapshot: StoreSnapshot) -> Inputs:
 @lru_cache(maxsize=2)
 def _inputs(stored: _LongText) -> Inputs:
     if zones := read_followed_zones(str(stored)):
-        return Inputs(frozenset((SETTING, VIEWS)), TREES.union(zones), _is_request)
+        return Inputs(frozenset((SETTING, VIEWS)), TREES.union(zones), _is_concern)
     return Inputs(frozenset((SETTING,)), concerns=_is_request)
+
+
+def _is_concern(operation: Operation) -> bool:
+    """Return whether *operation* is a request, or makes a zone private or public."""
+    is_privacy = isinstance(operation, PutSetting) and operation.name.startswith(PRIVATE_PREFIX)
+    return is_privacy or _is_request(operation)
 
 
 def _is_request(operation: Operation) -> bool:
