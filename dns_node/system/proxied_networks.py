@@ -11,11 +11,13 @@ Behind a published port, a client on the Internet can appear as:
 
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from ipaddress import ip_network
 from typing import Any, Final
 
 from dns_node.config.image import image_name, is_in_docker, is_published_locally
 from dns_node.config.network_ranges import CONNECTED
+from dns_node.config.views_section import ViewSection
 from dns_node.system.lan import ConnectedNetwork, read_connected_networks
 
 LINK_LOCAL: Final = "fe80::/64"
@@ -70,10 +72,28 @@ def recursion_clients(
     The `proxied_networks` are cut out of `connected` and of all wider networks. So a proxy is
     admitted only by its own address, or by an item that admits everybody.
     """
-    proxied = () if is_published_locally() else proxied_networks(connected)
+    proxied = _open_proxies(connected)
     if CONNECTED in items:
         more = (each.network for each in connected if each.network not in proxied)
         items = (*(each for each in items if each != CONNECTED), "127.0.0.0/8", "::1", *more)
+    return _without(items, proxied)
+
+
+def views_without_proxies(
+    views: tuple[ViewSection, ...], connected: Sequence[ConnectedNetwork]
+) -> tuple[ViewSection, ...]:
+    """Return the *views* with the `proxied_networks` cut out of their wider networks, so that
+    hidden clients get neither their private zones nor their recursion."""
+    if not (proxied := _open_proxies(connected)):
+        return views
+    return tuple(replace(view, networks=_without(view.networks, proxied)) for view in views)
+
+
+def _open_proxies(connected: Sequence[ConnectedNetwork]) -> tuple[str, ...]:
+    return () if is_published_locally() else proxied_networks(connected)
+
+
+def _without(items: Sequence[str], proxied: Sequence[str]) -> tuple[str, ...]:
     holes = [ip_network(each) for each in proxied]
     return tuple(dict.fromkeys(part for item in items for part in _cut(item, holes)))
 

@@ -17,7 +17,7 @@ from dns_node.config.worker_settings import WorkerSettings
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.neighbours import Neighbours
 from dns_node.system.lan import ConnectedNetwork, LanEvents, Neighbour, solicit
-from dns_node.system.proxied_networks import recursion_clients
+from dns_node.system.proxied_networks import recursion_clients, views_without_proxies
 from dns_node.transports.answering import Answering, HeldQuery
 from dns_node.transports.clients import LOOPBACK
 
@@ -76,7 +76,9 @@ class LanWatcher:
                 self._open()
         query = self._expand(access.query)
         recursion = recursion_clients(access.recursion, self._connected)
-        return replace(settings, access=replace(access, query=query, recursion=recursion))
+        access = replace(access, query=query, recursion=recursion)
+        views = views_without_proxies(settings.views, self._connected)
+        return replace(settings, access=access, views=views)
 
     def activate(self) -> None:
         """Identify clients under the new settings. Raises OSError if netlink can't be read."""

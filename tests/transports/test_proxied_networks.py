@@ -1,11 +1,15 @@
 """No range of addresses admits the proxies of a container engine."""
 
+import json
+
 import pytest
 
 from dns_node.config.network_ranges import PRIVATE
+from dns_node.config.shared_settings import read_shared
 from dns_node.dns.answer.access import Networks
+from dns_node.dns.answer.views import Views
 from dns_node.system.lan import ConnectedNetwork
-from dns_node.system.proxied_networks import recursion_clients
+from dns_node.system.proxied_networks import recursion_clients, views_without_proxies
 
 DEVICE = "192.168.1.50"
 
@@ -46,6 +50,16 @@ def test_only_its_own_address_admits_a_proxy(connected, proxy):
     wide = (*PRIVATE, "connected")
     assert admits(wide, connected, DEVICE) and not admits(wide, connected, proxy)
     assert admits((*wide, proxy), connected, proxy) and admits(("any",), connected, proxy)
+
+
+@pytest.mark.parametrize(("connected", "proxy"), PROXIES.values(), ids=PROXIES)
+def test_only_its_own_address_puts_a_proxy_into_a_view(connected, proxy):
+    def view_of(address, *networks):
+        views = read_shared("views", json.dumps([{"name": "office", "networks": networks}]))
+        return Views(views_without_proxies(views, connected)).name_of(address)
+
+    assert view_of(DEVICE, *PRIVATE) == "office" and not view_of(proxy, *PRIVATE)
+    assert view_of(proxy, *PRIVATE, proxy) == "office"
 
 
 def test_the_containers_network_admits_other_containers_but_not_the_gateway():
