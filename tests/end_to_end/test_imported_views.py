@@ -127,3 +127,22 @@ def test_clients_get_no_other_view_and_losses_are_reported(newcomer, tmp_path, s
     silent = sorted(each for each in lost if not is_explained(each, report, there))
     assert here.items() & there.items()
     assert not gained and not silent, f"gained: {gained[:6]}\nlost silently: {silent[:6]}"
+
+
+def test_a_public_zone_below_a_private_one_stays_public(newcomer, tmp_path):
+    folder, parent, child = tmp_path / "old", ZONES[0], f"shop.{ZONES[0]}"
+    shared = "".join(
+        f"zone {zone} {{ {primary_zone(folder, zone, 'public')} }};" for zone in (child, OPEN_ZONE)
+    )
+    views = (
+        f"view first {{ match-clients {{ 127.0.9.0/24; }}; {shared}"
+        f"zone {parent} {{ {primary_zone(folder, parent, 'first')} }}; }};"
+        f"view public {{ match-clients {{ any; }}; {shared} }};"
+    )
+    move(newcomer, OldServer(folder, "named.conf", OPTIONS + views, awaited=OPEN_ZONE))
+
+    def is_answered(zone, source):
+        return bool(successful_reply(newcomer.cluster.ports[0], Request(zone, "TXT", source, "")))
+
+    assert is_answered(parent, "127.0.9.1") and is_answered(child, "127.0.9.1")
+    assert is_answered(child, "127.0.0.1") and not is_answered(parent, "127.0.0.1")

@@ -107,14 +107,34 @@ def test_a_private_zone_is_marked_and_becomes_public_only_on_purpose(
     set_views(api, {"name": "office", "networks": ["127.0.1.0/24"], "zones": ["a.test"]})
     person.open("zones")
     person.page.locator(".zone-row", has_text="a.test.").locator(".badge").wait_for()
+    person.open("views")
+    person.choose("Remove", "office")
+    person.answer()
+    wait_answer(person, OFFICE, "www.a.test")
     for is_meant in (False, True):
         wait_answer(person, PARENT, "www.a.test")
-        person.open("views")
-        person.choose("Remove", "office")
-        person.click(person.page.locator(".answers .danger"))
-        person.page.locator("dialog", has_text="a.test").wait_for()
+        person.open("zones", "a.test.", "settings")
+        person.click("Make public")
         person.answer(is_meant=is_meant)
     wait_answer(person, PARENT, "www.a.test", "192.0.2.1")
+
+
+@pytest.mark.usefixtures("office")
+def test_a_new_view_inherits_until_another_choice_is_saved(person: Person) -> None:
+    person.cluster.done(0, "ADD:", "www.a.test", "A", "10.0.0.1", "view=office")
+    page = person.page
+    person.open("views")
+    person.click("New view")
+    page.get_by_label("Name", exact=True).fill("desk")
+    page.get_by_label("Networks").fill(OFFICE)
+    page.get_by_label("Position").select_option("office")
+    person.click("Save")
+    page.locator(".card", has_text="Inherits from").wait_for()
+    wait_answer(person, OFFICE, "www.a.test", "10.0.0.1")
+    person.choose("Edit", "desk")
+    page.get_by_label("Inherits from").select_option("")
+    person.click("Save")
+    wait_answer(person, OFFICE, "www.a.test", "192.0.2.1")
 
 
 @pytest.mark.usefixtures("office")
