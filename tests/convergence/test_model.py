@@ -30,6 +30,7 @@ TOUR = """
     rehearse_restore - unverified; restore -;
     rename_view office; hide db.corp.example A guests; clear_view corp.example guests;
     remove_view guests; add_view guests; toggle_private corp.example office;
+    toggle_private corp.example office;
     pointer 2.2.0.192.in-addr.arpa chosen.example.net. update; undo 1 console;
     load shop.example all 192.0.2.2 console; roll_back shop.example 2; drop shop.example; undelete;
     create 0.10.in-addr.arpa admin; remove www.shop.example A - admin; restart 40; rest;

@@ -26,8 +26,6 @@ from dns_node.store.rows import KEY_OCTETS_MAX, StoreSnapshot
 from dns_node.wire.rrset import WireName
 
 TENURES_SINCE: Final = 19
-KEYS, GRANTS = "keys", "grants"
-"""The two kinds of secrets that a former tenure leaves behind."""
 
 
 class Tenures(msgspec.Struct, frozen=True):
@@ -61,9 +59,14 @@ def is_deleted(snapshot: StoreSnapshot, apex: WireName) -> bool:
     return snapshot.retired_serial(apex) is not None and snapshot.zone(apex) is None
 
 
-def former_secret(kind: str, apex: WireName, tenure: int) -> str:
-    """Return the name of the secret with the `KEYS` or the `GRANTS` of a former *tenure*."""
-    return f"former {kind} {_digest(apex)} {tenure}"
+def former_secret(apex: WireName, tenure: int) -> str:
+    """Return the name of the secret with the DNSSEC keys of a former *tenure*."""
+    return f"former keys {_digest(apex)} {tenure}"
+
+
+def grants_key(apex: WireName, tenure: int) -> str:
+    """Return the key of the note with the rules that were taken from a former *tenure*."""
+    return f"{_key(apex)} {tenure}"
 
 
 def _key(apex: WireName) -> str:
@@ -79,8 +82,8 @@ class PutTenure(LogOperation, frozen=True, tag="tenure"):
     """Put the zone at *apex* into *tenure*, which ends its list of newcomers. If *tenure* is None,
     add the *newcomers* instead.
 
-    *rules* and *secrets* (None: delete) pass the access and the keys from one owner to the other.
-    The node derives the operation from a change, so it needs no right.
+    *rules*, *secrets* and the *grants* by tenure (None: delete) pass the access and the keys from
+    one owner to the other. The node derives the operation from a change, so it needs no right.
     """
 
     apex: WireName
@@ -88,6 +91,7 @@ class PutTenure(LogOperation, frozen=True, tag="tenure"):
     newcomers: tuple[str, ...] = ()
     rules: tuple[PutAccount | PutSetting, ...] = ()
     secrets: tuple[tuple[str, str | None], ...] = ()
+    grants: tuple[tuple[int, str | None], ...] = ()
 
     since = TENURES_SINCE
     is_repeatable = True
@@ -98,7 +102,7 @@ class PutTenure(LogOperation, frozen=True, tag="tenure"):
         return next(errors, "") if is_name(self.apex) else "the zone is malformed"
 
     def may_come_from(self, node: str) -> bool:
-        return not (self.newcomers or self.rules or self.secrets)
+        return not (self.newcomers or self.rules or self.secrets or self.grants)
 
     def execute(self, draft: Draft) -> None:
         for put in self.rules:
@@ -107,6 +111,7 @@ class PutTenure(LogOperation, frozen=True, tag="tenure"):
         if not all(is_in_force(keyring, sealed) for _, sealed in self.secrets if sealed):
             draft.refuse("the cluster's keys have changed meanwhile; try again")
         draft.effects.secrets.update(self.secrets)
+        draft.effects.keys |= {grants_key(self.apex, each): text for each, text in self.grants}
         known = read_tenures(draft.snapshot, self.apex)
         if self.tenure is None:
             known = replace(known, newcomers=tuple(sorted({*known.newcomers, *self.newcomers})))
@@ -125,8 +130,8 @@ class PutTenure(LogOperation, frozen=True, tag="tenure"):
         while len(periods) > 1 and periods[1][0] < draft.meta.history_horizon:
             (_, tenure), periods = periods[0], periods[1:]
             if all(tenure != each for _, each in periods):
-                names = (former_secret(kind, self.apex, tenure) for kind in (KEYS, GRANTS))
-                draft.effects.secrets.update(dict.fromkeys(names))
+                draft.effects.secrets[former_secret(self.apex, tenure)] = None
+                draft.effects.keys[grants_key(self.apex, tenure)] = None
         return periods
 
     def _remove_notes(self, draft: Draft) -> None:

@@ -17,14 +17,12 @@ from dns_node.cluster.operations.conditions import Precondition, ZoneIs
 from dns_node.cluster.operations.derived import Derived
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.records import find_additions
-from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.secrets import PutAccount
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.cluster.operations.tenures import (
-    GRANTS,
     TENURES_SINCE,
     PutTenure,
-    former_secret,
+    grants_key,
     is_deleted,
     read_tenures,
 )
@@ -41,13 +39,11 @@ from dns_node.service.access.rules import Rule, known_rules
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.requests.request import Edits
-from dns_node.service.requests.sealed_settings import seal_for_voters
 from dns_node.service.signing.former_keys import exchange_keys
 from dns_node.store.history import parse_outline
 from dns_node.store.past_zone import search_deleted_zones
 from dns_node.store.rows import OF_PROVIDER, DeadZone
 from dns_node.store.setting_entries import access_name
-from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 _FILES: Final = "file"
@@ -145,17 +141,16 @@ class _Handover:
         secrets = exchange_keys(snapshot, apex, tenure, change.keys, change.rng)
         if tenure == known.current:
             return PutTenure(apex, tenure, (), (), secrets) if secrets or known.newcomers else None
+        grants: list[tuple[int, str | None]] = []
         if revoked := list(self._revoke(apex, {*known.newcomers})):
-            name, text = former_secret(GRANTS, apex, known.current), msgspec.json.encode(revoked)
-            sealed = seal_for_voters(snapshot, name_text(apex), name, text, change.keys, change.rng)
-            secrets += ((name, sealed),)
-        if stored := snapshot.secret(name := former_secret(GRANTS, apex, tenure)):
-            self._grant_again(apex, unseal(stored, name, change.keys) or b"[]")
-            secrets += ((name, None),)
+            grants.append((known.current, msgspec.json.encode(revoked).decode()))
+        if stored := snapshot.value(grants_key(apex, tenure)):
+            self._grant_again(apex, stored)
+            grants.append((tenure, None))
         name, written = access_name(apex), changed_settings(change.edits.operations)
         is_replaced = snapshot.zone(apex) and snapshot.setting(name) and name not in written
         access_list = (PutSetting(name, None),) if is_replaced else ()
-        return PutTenure(apex, tenure, rules=access_list, secrets=secrets)
+        return PutTenure(apex, tenure, rules=access_list, secrets=secrets, grants=tuple(grants))
 
     def _choose_tenure(self, apex: WireName, how: str | RestoreZone) -> int | None:
         """Return the tenure of the arriving zone; None if the version to restore is gone."""
@@ -219,7 +214,7 @@ class _Handover:
         moves = find_changed_names(self._snapshot, self._change.edits.operations).moves
         return {each.target: plain(each.source) for each in moves if each.is_inherited}
 
-    def _grant_again(self, apex: WireName, stored: bytes) -> None:
+    def _grant_again(self, apex: WireName, stored: str) -> None:
         """Give back the *stored* grants. In rules that were edited since, they come last, so that
         all denials apply to them."""
         holders = self._holders

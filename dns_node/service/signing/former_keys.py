@@ -9,7 +9,6 @@ from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import AWAITED, signing_key
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.tenures import (
-    KEYS,
     TENURES_SINCE,
     PutTenure,
     former_secret,
@@ -47,13 +46,16 @@ def exchange_keys(
     def move(source: str, target: str) -> None:
         if sealed := snapshot.secret(source):
             found.setdefault(source, None)
-            if (plain := unseal(sealed, source, keys)) is not None:
-                found[target] = seal_for_voters(snapshot, name_text(apex), target, plain, keys, rng)
+            plain = unseal(sealed, source, keys)
+            # Sealing fails on an edge. Keys that even a voter can't read are lost anyway.
+            moved = seal_for_voters(snapshot, name_text(apex), target, plain or b"", keys, rng)
+            if plain is not None:
+                found[target] = moved
 
     if tenure != current and (snapshot.zone(apex) or has_former_keys(snapshot, apex)):
-        move(name, former_secret(KEYS, apex, current))
+        move(name, former_secret(apex, current))
     if tenure is not None:
-        move(former_secret(KEYS, apex, tenure), name)
+        move(former_secret(apex, tenure), name)
     return tuple(found.items())
 
 

@@ -63,12 +63,6 @@ fn is_public_copy(view: &Overlay<'_, '_>, zone: &Zone, owner: &mut Owner) -> Res
     Ok(!UNDELEGATED.split(' ').any(|label| label.as_bytes() == &apex[1..apex.len() - 1]))
 }
 
-/// Whether *zone* is a copy of the root zone. The resolver needs it only in place of root servers.
-#[inline]
-pub fn is_root_copy(zone: &Zone) -> bool {
-    zone.depth == 0 && zone.header.is_secondary
-}
-
 /// Whether a route is closer to the name at *depth* than *zone*, which encloses it, and than the
 /// delegations there.
 fn has_closer_route(

@@ -4,7 +4,6 @@
 //! All keys here are those of the base zone.  What `Snapshot` keeps from one query to the next is
 //! about the base zone, or is kept under `ZoneHeader::seen_id`.
 
-use crate::closest_zone::is_root_copy;
 use crate::data_file::Damage;
 use crate::name::{Owner, KEY_ROOM};
 use crate::page::Row;
@@ -30,6 +29,12 @@ pub struct Overlay<'v, 'a> {
     view_name: &'v [u8],
     hidden: &'v [Vec<u8>],
     withheld: &'v [Vec<u8>],
+}
+
+/// Whether *zone* is a copy of the root zone. The resolver needs it only in place of root servers.
+#[inline]
+pub fn is_root_copy(zone: &Zone) -> bool {
+    zone.depth == 0 && zone.header.is_secondary
 }
 
 impl<'a> Snapshot<'a> {

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use crate::cached_reply::{CachedReply, PREFETCH};
 use crate::clock::{self, Now};
-use crate::closest_zone::is_root_copy;
 use crate::counters::{uncounted_queries, Counter};
 use crate::decision::Decision;
 use crate::name::Owner;
+use crate::overlay::is_root_copy;
 use crate::query_lines::{Provenance, Source, LOCAL_TAG};
 use crate::recursion::admission::{note_fruitless, release, Asker};
 use crate::resolver::fallback::Fallback;
