@@ -55,4 +55,4 @@ def test_acknowledgements_are_deleted_and_restored_with_their_zone(node, owner):
     do(node, f"UNDO {revision}", "HISTORY", "SHOW a.test")
     assert errors(owner) == [second]
     do(node, "DROP a.test force", *RECORDS)
-    assert errors(owner) == [first, second]
+    assert errors(Client(node, "allow read, update on a.test")) == [first, second]
