@@ -69,7 +69,7 @@ def find_unmatched_devices(
                     f"an id never opens private zones, so the id of {item} counts only at "
                     "addresses that see the zones of this view anyway."
                 )
-                yield Problem(here, what, "For other addresses, use a view without zones.")
+                yield Problem(here, what, "Elsewhere, use a view without zones and without within.")
 
 
 def find_unknown_ignored_clients(

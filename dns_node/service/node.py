@@ -191,6 +191,10 @@ class NodeApi:
         """Take *node* out of the cluster."""
         return answer_to(await self._members.remove(node, str(actor)))
 
+    def find_differing(self, key: str) -> list[str]:
+        """Return the connected nodes whose own configuration gives *key* another value."""
+        return self._member.find_differing(key)
+
     def unfit_nodes(self) -> dict[str, str]:
         """Return the nodes whose storage is unfit, each with the cause in words."""
         return self._replica.storage.unfit_nodes()

@@ -70,6 +70,9 @@ LEFT_OUT = {
         "PUT /v1/zones/{zone}/suspension", "DELETE /v1/zones/{zone}/suspension",
         "PUT /v1/zones/{zone}/lowered-ttls", "DELETE /v1/zones/{zone}/lowered-ttls",
     ),
+    "The oracle has it only through views; tests/features/views/test_zone_privacy.py covers it.": (
+        "PUT /v1/zones/{zone}/privacy",
+    ),
     "Acknowledged findings affect only checks and their alarms.": (
         "GET /v1/zones/{zone}/check/acknowledged", "PUT /v1/zones/{zone}/check/acknowledged/{id}",
         "DELETE /v1/zones/{zone}/check/acknowledged/{id}",

@@ -4,7 +4,7 @@ import dns.message
 import dns.rcode
 import pytest
 
-from tests.end_to_end.cluster import READY
+from tests.end_to_end.cluster import READY, run_program
 from tests.end_to_end.dns_client import exchange, values
 from tests.end_to_end.test_join import joiner, token_of  # noqa: F401
 from tests.end_to_end.waiting import eventually
@@ -34,6 +34,8 @@ def test_the_zones_of_a_file_stay_private_on_a_new_node_and_without_the_file(clu
 
     joiner.start(cluster.raft_ports[0], token_of(cluster, 0)).out.wait_for(READY, deadline_s=40)
     assert answer(joiner.port, "www.example.com", OUTSIDER) == "192.0.2.1"
+    words = "ctl", "--data-dir", joiner.folder / "data-3", "ZONE publish corp.internal"
+    assert run_program(words, joiner.folder, cluster.machines[0]).status == 1
     del cluster.config["views"]
     cluster.write_config()
     cluster.done(0, "RELOAD")

@@ -136,6 +136,7 @@ REFUSED = {
     "PUT /v1/zones/{zone}/check/acknowledged/{id}": Case([READ, UPDATE]),
     "DELETE /v1/zones/{zone}/check/acknowledged/{id}": Case([READ, UPDATE]),
     "GET /v1/zones/{zone}/dnssec": Case([READ]),
+    "PUT /v1/zones/{zone}/privacy": Case([SETTINGS]),
     "DELETE /v1/zones/{zone}/privacy": Case([SETTINGS]),
     "PUT /v1/zones/{zone}/suspension": Case([APEX]),
     "DELETE /v1/zones/{zone}/suspension": Case([APEX]),

@@ -220,6 +220,10 @@ class FakeMember:
         """Return *progress*, which a test may set."""
         return self.progress
 
+    def find_differing(self, key: str) -> list[str]:
+        """Return no node: the other member is not connected."""
+        return []
+
     def is_mute(self, node: str) -> bool:
         """Return False: all members answer DNS."""
         return False

@@ -372,6 +372,11 @@ class LocalMember:
             self._limits = own
             self.links.send_hello()
 
+    def find_differing(self, key: str) -> list[str]:
+        """Return the connected peers whose own configuration gives *key* another value."""
+        peers, own = self.links.peers().values(), self._checksums.get(key)
+        return sorted(p.node for p in peers if key in p.limits and dict(p.settings).get(key) != own)
+
     def is_mute(self, node: str) -> bool:
         """Return whether *node* (this node or a connected peer) reports that it answers no DNS
         queries."""

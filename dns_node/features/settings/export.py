@@ -7,17 +7,19 @@ from typing import Final
 from dns_node.cluster.operations.needs import SIGNING
 from dns_node.cluster.operations.note_keys import REFUSALS
 from dns_node.cluster.operations.settings import ANCHOR
-from dns_node.config.cluster_settings import PRIVATE, VIEWS, shown_value
-from dns_node.config.stored_views import listed_zones
+from dns_node.config.cluster_settings import PRIVATE, shown_value
+from dns_node.config.schema import Settings
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.replies import ScriptOnly, VerbReply
+from dns_node.service.known_views import find_visibility
 from dns_node.service.reading import SettingState, list_settings
 from dns_node.service.requests.sealed_settings import has_stored_passwords
 from dns_node.store.domain_sets import read_sets
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import NOTE_PREFIX
+from dns_node.wire.names import name_text
 
 DOMAINS_PER_LINE: Final = 1000
 _OWN_KEYS: Final = NOTE_PREFIX, SIGNING, REFUSALS
@@ -34,7 +36,8 @@ async def export_settings(call: Call[bool]) -> VerbReply:
             setting_line(each, call) for each in states if call.query or each.stored is not None
         ]
         lines = lines or ["# All settings have their defaults; SETTINGS all lists them."]
-        return VerbReply((*lines, *_set_lines(snapshot), *_remarks(snapshot, states)))
+        private = _privacy_lines(snapshot, settings)
+        return VerbReply((*private, *lines, *_set_lines(snapshot), *_remarks(snapshot, states)))
 
     return await call.api.store.plan(call.actor.name, compose)
 
@@ -44,6 +47,15 @@ def setting_line(state: SettingState, call: Call) -> str:
     if state.setting.name in PRIVATE and state.stored and not call.may(Need("settings")):
         return f"# {state.setting.name} is hidden."
     return f"SETTINGS {state.setting.name} {shown_value(state.setting, state.stored)}"
+
+
+def _privacy_lines(snapshot: LmdbSnapshot, settings: Settings) -> Iterator[str]:
+    """Yield the lines that keep the zones private, even if the line for the views fails. A name
+    that inherits nothing must come before the names above it."""
+    visibility = find_visibility(snapshot, settings)
+    own = sorted(visibility.reserved, key=lambda apex: (-len(apex), apex))
+    for apex in (*own, *sorted(visibility.private - visibility.reserved)):
+        yield ScriptOnly(f"ZONE unpublish {name_text(apex)}")
 
 
 def _set_lines(snapshot: LmdbSnapshot) -> Iterator[str]:
@@ -61,9 +73,6 @@ def _remarks(snapshot: LmdbSnapshot, states: Sequence[SettingState]) -> Iterator
     keys = (key for key, _ in snapshot.values())
     kinds = {
         "zones and their pools": any(snapshot.zones()),
-        "the privacy of zones that no view lists": (
-            snapshot.privacy().own - listed_zones(snapshot.setting(VIEWS))
-        ),
         "accounts and their TSIG keys": snapshot.accounts(),
         "the passwords of servers and lists": has_stored_passwords(snapshot),
         "the ACME certificate": snapshot.secrets("acme "),

@@ -16,6 +16,7 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.devices_section import Devices
+from dns_node.config.private_zones import PRIVATE_PREFIX
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force, is_in_file, read_shared
 from dns_node.config.stored_views import (
@@ -91,11 +92,13 @@ def check_exposure(change: PendingChange) -> Refused | Precondition | None:
     value that was checked. Otherwise return None.
     """
     changed = changed_settings(change.edits.operations)
-    if VIEWS not in changed or change.options.is_forced:
+    is_concerned = any(name == VIEWS or name.startswith(PRIVATE_PREFIX) for name in changed)
+    if not is_concerned or change.options.is_forced:
         return None
-    if problems := tuple(_find_exposure(change.snapshot, changed[VIEWS], change.edits.operations)):
+    stored, operations = change.snapshot.setting(VIEWS), change.edits.operations
+    if problems := tuple(_find_exposure(change.snapshot, changed.get(VIEWS, stored), operations)):
         return Refused(Code.NEEDS_FORCE, problems)
-    return SettingIs(VIEWS, change.snapshot.setting(VIEWS))
+    return SettingIs(VIEWS, stored)
 
 
 def _find_exposure(

@@ -1,6 +1,6 @@
 """Makes the zones that views list private for the whole cluster, and publishes zones."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -15,11 +15,12 @@ from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.cluster_settings import VIEWS
-from dns_node.config.private_zones import OWN, PRIVACY_SINCE, privacy_name
+from dns_node.config.private_zones import INHERITED, OWN, PRIVACY_SINCE, privacy_name
 from dns_node.config.schema import Settings
 from dns_node.config.stored_views import listed_zones
-from dns_node.diagnostics.errors import StoreError
+from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.answer.visibility import ZoneVisibility
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
@@ -35,11 +36,11 @@ from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Done
-from dns_node.service.requests.request import Actor, Edits
+from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.service.requests.resources import Resource
 from dns_node.service.scheduler import task
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
-from dns_node.wire.names import is_subdomain, name_text, parse_name
+from dns_node.wire.names import ROOT, is_subdomain, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 
@@ -123,7 +124,8 @@ class PrivacyRecorder:
 async def publish_zone(call: Call[ChangeOptions]) -> Answer:
     """Serve a private zone to all clients, and take it out of the views' lists. The private zones
     below it stay private, and are listed in its place."""
-    apex, store = call.name("zone"), call.api.store
+    apex, options = call.name("zone"), options_of(call, call.query)
+    doubtful = [] if options.is_forced else call.api.find_differing(VIEWS)
 
     def plan(snapshot: LmdbSnapshot) -> Edits | Done:
         draft = SettingsDraft(snapshot, call.api.settings)
@@ -136,6 +138,10 @@ async def publish_zone(call: Call[ChangeOptions]) -> Answer:
             what = f"A view in the configuration file of this node lists {name_text(apex)}"
             hint = "First remove the zone from the file on every node, and reload."
             raise ActionError.of(Code.CONFLICT, what, hint)
+        if doubtful:
+            what = f"Node {', '.join(doubtful)} has other views in its configuration file"
+            hint = f"Remove {name_text(apex)} from that file, and reload. Then force the change."
+            raise ActionError.of(Code.NEEDS_FORCE, what, hint)
         children = sorted(
             filter(snapshot.zone, visibility.with_children(frozenset([apex])) - {apex})
         )
@@ -144,7 +150,33 @@ async def publish_zone(call: Call[ChangeOptions]) -> Answer:
         draft.rows = {privacy_name(apex): None} | dict.fromkeys(map(privacy_name, children), OWN)
         return draft.edits()
 
-    options = structs.replace(options_of(call, call.query), is_forced=True)
+    return await _change(call, plan, structs.replace(options, is_forced=True))
+
+
+@action("PUT /v1/zones/{zone}/privacy", Changed, right=Need("settings"), query=ChangeOptions)
+async def unpublish_zone(call: Call[ChangeOptions]) -> Answer:
+    """Make a zone private, also before it exists. Below a private zone, the views of that zone get
+    it; elsewhere no client does until a view lists it."""
+    apex = call.name("zone")
+
+    def plan(snapshot: LmdbSnapshot) -> Edits | Done:
+        draft = SettingsDraft(snapshot, call.api.settings)
+        visibility = find_visibility(snapshot, draft.settings)
+        if apex in visibility.private:
+            return Done(snapshot.revision(), has_changed=False)
+        if (schema := snapshot.meta().schema) < PRIVACY_SINCE:
+            raise InputError([Problem("", Reason.TOO_NEW.message(PRIVACY_SINCE, schema))])
+        is_below = visibility.closest_reserved(apex) not in (None, ROOT)
+        draft.rows = {privacy_name(apex): INHERITED if is_below else OWN}
+        return draft.edits()
+
+    return await _change(call, plan, options_of(call, call.query))
+
+
+async def _change(
+    call: Call, plan: Callable[[LmdbSnapshot], Edits | Done], options: Options
+) -> Answer:
+    store = call.api.store
     planning = partial(store.plan, call.actor.name, plan)
     return await store.change_as_planned(call.actor, [Resource.setting(VIEWS)], planning, options)
 

@@ -14,7 +14,7 @@ from dns_node.features.records.change_verbs import change_records
 from dns_node.features.records.lowered_ttls import expiry_text
 from dns_node.features.records.zones import ZoneListing, ZoneQuery
 from dns_node.features.views.actions import ClearQuery, delete_differences
-from dns_node.features.views.privacy import publish_zone
+from dns_node.features.views.privacy import publish_zone, unpublish_zone
 from dns_node.features.zone_files.actions import ZoneUploads
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
@@ -169,6 +169,17 @@ def remove_zone(zone: Zone | None = None, *, view: View = "") -> Invocation:
 )
 def publish(zone: Zone) -> Invocation:
     return Invocation(publish_zone, {"zone": name_text(zone)}, subject=name_text(zone))
+
+
+@form(
+    ZONE,
+    "unpublish ZONE",
+    "make a zone private without listing it in a view",
+    example="ZONE unpublish example.com",
+    writes=NAMES,
+)
+def unpublish(zone: Zone) -> Invocation:
+    return Invocation(unpublish_zone, {"zone": name_text(zone)}, subject=name_text(zone))
 
 
 @form(

@@ -120,6 +120,8 @@ def client_lines(asking: SimulatedClient) -> Iterator[Message]:
         # The reason quotes networks and devices from the settings.
         short = "the client is in {where:public}"
         yield trace_line(short + ": {why}", where, asking.reason, fallback=short)
+        if (section := settings.views.section(client.view_name)) and section.within:
+            yield trace_line("it inherits records and rules from {view:word}", section.within)
     if not settings.query.lists(client.address):
         yield trace_line("{address:word} is not in access.query", client.address)
 

@@ -182,3 +182,31 @@ def test_a_restored_backup_keeps_the_zones_private(filed, tmp_path, keys):
         for zone in CORP, DEV:
             assert audience_in(snapshot, filed.bare_settings, zone) == []
             assert audience_in(snapshot, filed.settings, zone) == ["office"]
+
+
+def test_an_unpublished_zone_is_private_until_an_undo_is_forced(node):
+    create(node, DEV)
+    create(node, "shop.example")
+    node.do(f"ZONE publish {DEV}", f"ZONE unpublish {DEV}", "ZONE unpublish shop.example")
+    assert (audience(node, DEV), audience(node, "shop.example")) == (["office"], [])
+    line = f"UNDO {revision_of(node)}"
+    assert node.say(line).exit_status == 1 and audience(node, "shop.example") == []
+    node.do(f"{line} force")
+    assert audience(node, "shop.example") == EVERYBODY
+
+
+@pytest.mark.parametrize("has_views", [True, False])
+def test_a_copy_of_the_settings_keeps_the_zones_private(node, tmp_path, monkeypatch, has_views):
+    zones = CORP, DEV, HR
+    for zone in DEV, HR:
+        create(node, zone)
+    node.do(f"VIEW set lab zones add {HR}", f"VIEW set lab zones remove {HR}")
+    script = [line for line in node.say("SETTINGS").lines if not line.startswith("#")]
+    (tmp_path / "other").mkdir()
+    with closing(SignedNode(tmp_path / "other", monkeypatch)) as other:
+        other.bare_settings = other.settings
+        for zone in zones:
+            create(other, zone)
+        other.do(*(line for line in script if has_views or not line.startswith("SETTINGS views")))
+        office = ["office"] * has_views
+        assert [audience(other, zone) for zone in zones] == [office, office, []]
