@@ -95,6 +95,9 @@ class Run:
         """The number of zones that `load_zones` has loaded."""
         self.backed_up: dict[str, str] | None = None
         """The promises at the time of the last backup."""
+        self.backup_serials: dict[str, int] = {}
+        self.has_recovered = False
+        """Whether `recover` has raised the serials since the last backup."""
 
     def begin(self) -> None:
         """Start the cluster, and give it its first zones."""

@@ -28,8 +28,9 @@ def _removals(cluster: Cluster) -> list[str]:
         ("SETTINGS list", "settings", "SETTINGS {} default --force"),
         ("ACCOUNT list", "accounts", "ACCOUNT remove {}"),
     )
+    private = (line for line in cluster.say(0, "SETTINGS").lines if line.startswith("ZONE "))
     return [
         removal.format(each["name"])
         for listing, key, removal in kinds
         for each in cluster.document(0, listing)[key]
-    ]
+    ] + [line.replace("unpublish", "publish", 1) for line in private]

@@ -86,7 +86,7 @@ def test_the_soa_is_that_of_all_views(node):
         ("", "127.0.1.1", "certbot", ""),
         ("", "127.0.0.1", None, ""),
         ("office", "127.0.1.1", None, ""),
-        ("office lab", "127.0.1.1", None, "office"),
+        ("office lab", "127.0.1.1", None, ""),
         ("office lab", "127.0.1.1", "dhcp", ""),
     ],
 )

@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from dns_node.config.list_changes import changed_parts
 from dns_node.config.secondary_section import SecondarySection
+from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.owner import (
     RELEASED,
@@ -157,12 +158,13 @@ class SecondaryZoneReconciler:
         return self._listed_settings is self._api.settings.transfers.secondaries
 
     async def look(self, *, is_leading: bool) -> bool:
-        """Deal with some of the changed zones, and return whether more remain."""
+        """Deal with some of the changed zones, and return whether more remain. Raises StoreError if
+        a file can't be written."""
         try:
             return await self._look(is_leading)
-        except OSError:
+        except OSError as error:
             self._reset()
-            raise
+            raise StoreError(str(error)) from error
 
     async def _look(self, is_leading: bool) -> bool:
         settings, is_quiet = self._api.settings, bool(self._api.quiet_reason())

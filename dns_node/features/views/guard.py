@@ -250,9 +250,9 @@ def _find_unlisted(snapshot: StoreSnapshot, apexes: Iterable[WireName]) -> Itera
     if zones := sorted(name_text(apex) for apex in apexes if snapshot.zone(apex)):
         yield Message.warning(
             "private_zones_unlisted",
-            "no view lists the private zones {zones:zone}, so no client gets them",
+            "no view lists the private zones {zones}, so no client gets them",
             Hint("; list them in a view, or make them public with ZONE publish"),
-            zones=tuple(zones),
+            zones=", ".join(zones[:ZONES_NAMED]) + " and more" * (len(zones) > ZONES_NAMED),
         ).replace(fallback="no view lists some private zones, so no client gets them")
 
 

@@ -62,22 +62,25 @@ def _place(change: PendingChange, put: PutSetting, views: list[dict[str, Any]]) 
         for each in read_shared(VIEWS, change.snapshot.setting(VIEWS))
     }
     restored = {each.after for each in put.edits or () if each.id}
-    has_changed = False
+    names, has_changed = {each["name"] for each in views}, False
     for view in views:
         before, outer = old.get(view["name"]), view.get("within")
         has_clients = any(map(view.get, CLIENT_KEYS))
         had_clients = before and any(getattr(before, key) for key in CLIENT_KEYS)
-        if outer is None and before and before.within:
+        if before and before.within and outer in (None, before.within):
             # A program that writes the whole list may not know of this key.
-            outer = before.within if put.edits is None else None
+            is_implied = outer is None and put.edits is None
+            if is_implied or (outer and change.options.is_forced):
+                chain = view_nesting(change.snapshot.setting(VIEWS)).get(before.name, ())
+                outer = next((n for n in reversed(chain) if renamed.get(n, n) in names), None)
         elif outer is None and old and has_clients and not had_clients:
             outer = None if view["name"] in restored else _find_outer(change, view["name"], renamed)
         if outer is False and has_clients:
             outer = None  # The choice has to be remembered only until the first client arrives.
-        if outer and (outer := renamed.get(outer, outer)) not in (each["name"] for each in views):
+        if outer and (outer := renamed.get(outer, outer)) not in names:
             text = "the view {view} lies within {outer}, and there would be no such view."
             what = Message.quoting(text, "a view is missing.", view=view["name"], outer=outer)
-            raise InputError([Problem(VIEWS, what, "Put it within another view, or within none.")])
+            raise InputError([Problem(VIEWS, what, "Change its key within, or force the change.")])
         if outer != view.get("within"):
             has_changed = True
             view.pop("within", None)

@@ -79,11 +79,14 @@ class ViewsSetting:
         self._write(with_listing(present, listing))
         for zone, views in private.items():
             self.remembered.zones[zone].listed = tuple(sorted(views))
+        for zone in sorted(set(children) - listing.keys() - set(public)):
+            self.node.publish(zone)
+        if public and not self.node.is_forced:
+            what = "the zone is private here, and the old server now shows it to all clients."
+            raise InputError([Problem(zone, what, "Add --force to publish it.") for zone in public])
         for zone in public:
             self.node.publish(zone)
             self.remembered.zones[zone].listed = None
-        for zone in sorted(set(children) - listing.keys()):
-            self.node.publish(zone)
 
     def _without_unmatched(self, entry: Entry) -> Entry:
         """Return the view *entry* without the networks that no client can match."""

@@ -13,8 +13,8 @@ from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.members.key_exchange import read_keys
 from dns_node.config.cached_settings import FILE_NAME, compose_cached_settings
-from dns_node.config.stored_views import private_zones
 from dns_node.diagnostics.errors import DamageError
+from dns_node.dns.answer.visibility import effective_visibility
 from dns_node.features.backups.restore import recover, restore
 from dns_node.features.members.lost_changes import LostChanges
 from dns_node.store import backup_file
@@ -180,8 +180,9 @@ def test_a_private_zone_stays_private_when_its_view_is_lost(node, has_copy):
     damage(node, replacing(b"10.7.0.0", bytes(8)))
     assert "views" in recovered(node)
     with reading(node) as snapshot:
-        private = private_zones(snapshot.setting("views"))
-    assert private == ({PRIVATE} if has_copy else {PRIVATE, APEX})
+        visibility = effective_visibility(snapshot, None)
+    assert visibility.private == {PRIVATE}
+    assert visibility.is_visible(PRIVATE, "office") == has_copy
 
 
 @pytest.mark.parametrize(("has_key", "back"), [(True, 0), (True, 1), (False, 1)])

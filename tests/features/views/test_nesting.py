@@ -79,7 +79,7 @@ def test_a_view_inherits_from_the_view_that_had_its_first_clients(node, lines, o
 
 @pytest.mark.parametrize("line", [
     "VIEW add new 10.3.0.0/16 192.168.0.0/16", "VIEW add new 10.3.0.0/16 within=absent",
-    "VIEW set office within site", "VIEW set site within site", "VIEW remove office force",
+    "VIEW set office within site", "VIEW set site within site", "VIEW remove office",
     "VIEW add all any within=office",
 ])  # fmt: skip
 def test_a_nesting_that_is_unclear_or_impossible_or_opens_a_zone_changes_nothing(node, line):
@@ -97,6 +97,14 @@ def test_a_program_that_writes_the_same_list_again_changes_nothing(node):
     before = revision_of(node)
     node.do(f"SETTINGS views {json.dumps(views)}")
     assert revision_of(node) == before and records(node, "site", WWW) == ["10.0.0.7"]
+
+
+@pytest.mark.parametrize("is_whole_list", [False, True])
+def test_a_view_moves_outwards_when_the_view_around_it_goes(node, is_whole_list):
+    node.do("VIEW add site 10.2.0.0/16", "VIEW add room 10.2.3.0/24")
+    kept = [{"name": n, "networks": node.view(n).networks} for n in ("room", "office")]
+    node.do(f"SETTINGS views {json.dumps(kept)}" if is_whole_list else "VIEW remove site force")
+    assert node.view("room").within == "office" and records(node, "room", WWW) == ["10.0.0.7"]
 
 
 def test_undo_brings_a_removed_view_back_as_it_was(node):

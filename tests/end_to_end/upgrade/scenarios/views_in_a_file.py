@@ -1,4 +1,7 @@
-"""A zone that only a node's file made private stays private when the file loses its views."""
+"""A zone that only a node's file made private stays private when the file loses its views.
+
+Clients that don't get the zone get NXDOMAIN from the upstream.
+"""
 
 from typing import Any
 
@@ -18,7 +21,7 @@ def configure(cluster: UpgradeCluster, n: int) -> dict[str, Any]:
 def prepare(cluster: UpgradeCluster) -> None:
     cluster.load_zone("corp.test", "db A 10.0.0.5")
     cluster.expect("10.0.0.5", "db.corp.test", source=INSIDER)
-    cluster.expect("REFUSED", "db.corp.test", source=OUTSIDER)
+    cluster.expect("NXDOMAIN", "db.corp.test", source=OUTSIDER)
 
 
 def check(cluster: UpgradeCluster) -> None:
@@ -28,4 +31,4 @@ def check(cluster: UpgradeCluster) -> None:
     cluster.install(0, is_old=False)
     cluster.done(0, "RELOAD")
     for source in INSIDER, OUTSIDER:
-        cluster.expect("REFUSED", "db.corp.test", source=source)
+        cluster.expect("NXDOMAIN", "db.corp.test", source=source)
