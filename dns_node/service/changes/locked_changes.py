@@ -206,6 +206,9 @@ class LockedChanges:
         if isinstance(request, Done | Refused | Unknown):
             return request
         if callable(source) and not _is_too_large(request):
+            await store.begin(
+                with_keys=isinstance(request, Edits) and has_passwords(request.operations)
+            )
             planned = find_resources(store.shared_snapshot(), request)
             if more := with_derived(store.shared_snapshot(), planned, request) - held:
                 await self._lock(change, locks, more)

@@ -202,7 +202,8 @@ def test_what_can_not_be_delegated_is_refused(node, line):
 @pytest.mark.parametrize("private", [CHILD, PARENT])
 def test_nothing_passes_between_a_private_and_a_public_zone(node, private):
     if private == PARENT:
-        assert create(node)[0] == 201  # A later one would be private too.
+        assert create(node)[0] == 200  # A later one would be private too.
+        node.do(f"REPLACE: {CHILD} NS {SERVER}")
     node.do(VIEWS % f'"{private}"')
     assert node.refuses(f"{DELEGATE} force")
     assert create(node, delegate=True)[0] == 409

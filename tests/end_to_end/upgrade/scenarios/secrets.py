@@ -68,7 +68,11 @@ def ask_as(cluster: UpgradeCluster, device_id: str, name: str) -> set[str]:
 
 
 def expect(cluster: UpgradeCluster, device_id: str, name: str, wanted: str) -> None:
-    eventually(lambda: ask_as(cluster, device_id, name) == {wanted}, DEADLINE_S, f"{name} {wanted}")
+    def is_answered() -> bool:
+        return ask_as(cluster, device_id, name) == {wanted}
+
+    # A restored node opens the port once it has made its certificate.
+    eventually(is_answered, DEADLINE_S, f"{name} {wanted}", ignore=(ConnectionRefusedError,))
 
 
 def prepare(cluster: UpgradeCluster) -> None:

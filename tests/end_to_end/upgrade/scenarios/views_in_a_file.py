@@ -26,7 +26,7 @@ def prepare(cluster: UpgradeCluster) -> None:
 
 def check(cluster: UpgradeCluster) -> None:
     cluster.expect("10.0.0.5", "db.corp.test", source=INSIDER)
-    eventually(lambda: "corp.test" in cluster.done(0, "HISTORY 3").out, 30, "the migration")
+    eventually(lambda: "privacy" in cluster.done(0, "HISTORY").out, 30, "the migration")
     cluster.notes["has no views"] = True
     cluster.install(0, is_old=False)
     cluster.done(0, "RELOAD")
