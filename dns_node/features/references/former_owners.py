@@ -232,7 +232,7 @@ class _Handover:
 @rewrite
 @only_for(PutAccount, PutSetting)
 def note_newcomers(change: PendingChange) -> Edits:
-    """Return the edits, with a record of who gets a first rule for a zone that is deleted."""
+    """Return the edits, which also record the new grantees of deleted zones."""
     edits = change.edits
     if change.snapshot.meta().schema < TENURES_SINCE:
         return edits
