@@ -190,6 +190,11 @@ class Reason(Wording):
     INVALID_NAME = "{owner:name}: {rule:public}"
 
     SECONDARY_ZONE = (
+        "zone {zone:name} belongs to {source}, and is changed there.",
+        "ZONE promote {zone} makes it a zone of this cluster.",
+        "To make it a zone of this cluster, take it out of that list, and resume it.",
+    )
+    SECONDARY_ZONE_BEFORE_20 = (
         "zone {zone:name} belongs to {source}, and is changed there. To make it a zone of this "
         "cluster, take it out of that list first."
     )
@@ -281,6 +286,12 @@ class Note(Wording):
     )
 
     # Features write the following into a command, after checking what its author may read.
+    FILE_UNLISTED = (
+        "zone {zone:name} is suspended, and keeps its data. List its file again",
+        ", or run ZONE resume {zone} or ZONE remove {zone}",
+        ", or resume or delete the zone.",
+    )
+    FILE_LISTED = "zone {zone:name} is served again"
     ALIAS_DECIDES = (
         "the ALIAS record at {owner:name} determines its addresses; remove that record to set them "
         "yourself"
@@ -340,6 +351,12 @@ class StoredWarning(Wording):
         "conflict: {records} was changed both in the file and in the zone. It was {before}, and is "
         "now {after}."
     )
+    FILE_EDIT_HELD = (
+        "conflict: {records} was changed both in the file and in the zone. It stays {served}, and "
+        "the file has {wanted}.",
+        "Make both agree, or see HELP ZONE for ZONE resolve.",
+        "Make both agree.",
+    )
     POOL_OVERRULES = "{owner:name} has a pool, {effect:public}. Change or remove the pool."
     NOT_RESTORED = (
         "the delegation was not restored.",
@@ -375,6 +392,7 @@ _FALLBACKS: Final[dict[Wording, str]] = {
     Reason.VIEW_CONFLICT: "{owner:name} {type:word} has changed since",
     Reason.KEY_CONFLICT: "a key has changed since",
     Reason.SECONDARY_ZONE: "zone {zone:name} belongs to its primary servers, and is changed there.",
+    Reason.SECONDARY_ZONE_BEFORE_20: "zone {zone:name} belongs to its primary servers.",
     Note.TTL_CHANGED: "the TTL of {owner:name} {type:word} is now {ttl:number}",
 }
 _WITHHELD: Final = "the details are shown only to accounts that may read everything"

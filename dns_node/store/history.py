@@ -30,7 +30,8 @@ earlier versions of its zones are gone."""
 
 class FileEvent(msgspec.Struct, frozen=True):
     """A history event for the zone file *source*. *mode* is the mode in which the file was
-    imported, or ``forgotten`` if the cluster stopped tracking the file."""
+    imported, ``unlisted`` if its node stopped listing it, or ``forgotten`` if the cluster stopped
+    tracking the file."""
 
     source: SourceKey
     mode: str

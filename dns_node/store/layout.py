@@ -26,10 +26,17 @@ from typing import NamedTuple
 from msgspec.structs import astuple
 
 from dns_node.dns.zone.node_row import owner_key, parse_owner_key
-from dns_node.dns.zone.snapshot import Overlay, SourceHeader, SourceKey, Tally, ZoneHeader
+from dns_node.dns.zone.snapshot import (
+    FORMER_OCTETS,
+    Overlay,
+    SourceHeader,
+    SourceKey,
+    Tally,
+    ZoneHeader,
+)
 from dns_node.wire.rrset import WireName
 
-STORE_SCHEMA = 19
+STORE_SCHEMA = 20
 """The newest schema that this release reads, for both the store and log entries. Schema 2 preserves
 the letter case of names. Schema 3 adds overlays. Schema 4 lets secondary zones contain the invalid
 data that other secondary servers also accept. Schema 5 moves notes to a table of their own. Schema
@@ -41,7 +48,9 @@ root zone no longer encloses names. Schema 17 allows a login in the URL of the w
 rules for the zones of DirectAdmin (`owner.PANEL_RULES_SINCE`). Schema 18 keeps each secondary zone
 of the settings in a row, encrypts DNSSEC keys again in batches, deletes renewals early, and has
 the precondition `MemberHasRole`. Schema 19 records which zones are private and who owned a zone,
-nests views, hides roaming ids and the keys in URLs, and restricts ALIAS and PTR records."""
+nests views, hides roaming ids and the keys in URLs, and restricts ALIAS and PTR records. Schema
+20 keeps one base for each zone file, suspends zones that have lost their source, narrows the
+exceptions in blocking, and remembers the export of an earlier cluster key."""
 
 ROOT_COPY_SINCE = 16
 """The first schema in which a copy of the root zone encloses no names."""
@@ -188,12 +197,14 @@ def compose_source(key: SourceKey, header: SourceHeader) -> bytes:
 
     The fields are: zone id u32, digest 32 octets, revision u64, listed flag u8; the lengths of node
     u8, path u16 and zone apex u8; then node, path and zone apex. If changes from the file were
-    undone, the digest of the file's contents at that time comes last.
+    undone, the digest of the file's contents at that time follows. Any former digests come
+    last, with their number as u8, which makes the size of these two fields odd.
     """
     node, path = key.node.encode(), key.path.encode()
     sizes = (len(node), len(path), len(key.origin))
     fixed = _SOURCE.pack(header.zone_id, header.digest, header.revision, header.is_listed, *sizes)
-    return b"".join((fixed, node, path, key.origin, header.undone))
+    former = (*header.former, bytes([len(header.former)])) if header.former else ()
+    return b"".join((fixed, node, path, key.origin, header.undone, *former))
 
 
 def parse_source(value: bytes) -> tuple[SourceKey, SourceHeader]:
@@ -203,11 +214,18 @@ def parse_source(value: bytes) -> tuple[SourceKey, SourceHeader]:
     path_at = _SOURCE.size + node_size
     origin_at = path_at + path_size
     undone_at = origin_at + origin_size
-    undone = value[undone_at:]
+    former_at = _former_at(value, undone_at)
+    undone, starts = value[undone_at:former_at], range(former_at, len(value) - 1, FORMER_OCTETS)
+    former = tuple(value[at : at + FORMER_OCTETS] for at in starts)
     assert len(undone) in (0, len(digest))
     node, path = value[_SOURCE.size : path_at].decode(), value[path_at:origin_at].decode()
-    header = SourceHeader(zone_id, digest, revision, bool(is_listed), undone)
+    header = SourceHeader(zone_id, digest, revision, bool(is_listed), undone, former)
     return SourceKey(node, path, value[origin_at:undone_at]), header
+
+
+def _former_at(value: bytes, undone_at: int) -> int:
+    has_former = (len(value) - undone_at) % 2
+    return len(value) - 1 - value[-1] * FORMER_OCTETS if has_former else len(value)
 
 
 class ImportedFile(NamedTuple):
@@ -233,7 +251,7 @@ def parse_import(value: bytes) -> ImportedFile:
     end = origin_at + origin_size
     return ImportedFile(
         value[_SOURCE.size : path_at].decode(), value[path_at:origin_at].decode(),
-        value[origin_at:end], digest if len(value) == end else b"", bool(is_listed),
+        value[origin_at:end], digest if _former_at(value, end) == end else b"", bool(is_listed),
     )  # fmt: skip
 
 

@@ -13,8 +13,8 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.wire.rrset import WireName
 
 _BLOCKED: Final = "recursion.policy.blocked_names"
-_ALLOWED: Final = "recursion.policy.allowed_names"
-SETTINGS_WITH_BLOCKS: Final = (_BLOCKED, _ALLOWED, VIEWS)
+ALLOWED: Final = "recursion.policy.allowed_names"
+SETTINGS_WITH_BLOCKS: Final = (_BLOCKED, ALLOWED, VIEWS)
 
 
 class Settings(Protocol):
@@ -31,20 +31,22 @@ class Settings(Protocol):
 
 def drop_lifted_blocks(transaction: Settings) -> None:
     """Remove each blocked name that an exception in the same section outlasts."""
-    blocked, allowed, views = (_read(transaction, name) for name in SETTINGS_WITH_BLOCKS)
+    blocked, allowed, views = (read_list(transaction, name) for name in SETTINGS_WITH_BLOCKS)
     if (kept := _effective_blocks(blocked, allowed)) != blocked:
-        _write(transaction, _BLOCKED, kept)
+        write_list(transaction, _BLOCKED, kept)
     if isinstance(views, list) and (migrated := list(map(_migrate_view, views))) != views:
-        _write(transaction, VIEWS, migrated)
+        write_list(transaction, VIEWS, migrated)
 
 
-def _read(transaction: Settings, name: str) -> Any:
+def read_list(transaction: Settings, name: str) -> Any:
+    """Return the JSON value of the list setting *name*, or None if it is unreadable."""
     with suppress(ValueError, RecursionError):
         return json.loads(transaction.setting(name) or "[]")
     return None
 
 
-def _write(transaction: Settings, name: str, items: list[Any]) -> None:
+def write_list(transaction: Settings, name: str, items: list[Any]) -> None:
+    """Store *items* as the list setting *name*."""
     transaction.put_setting(name, json.dumps(items, separators=(",", ":")) if items else None)
 
 

@@ -74,7 +74,7 @@ class Keyring(msgspec.Struct, frozen=True, array_like=True):
     *sealed* contains the members' key and the earlier voters' keys, encrypted with the current
     voters' key. *stale* lists the members (id, role) that were removed after they had received
     keys; if there are any, the keys have to be renewed. *is_exported* says whether the voters' key
-    was exported.
+    was exported, and *was_exported* whether an earlier one was.
     """
 
     voters: str
@@ -82,6 +82,12 @@ class Keyring(msgspec.Struct, frozen=True, array_like=True):
     sealed: str
     stale: tuple[tuple[str, str], ...] = ()
     is_exported: bool = False
+    was_exported: bool = False
+
+    @property
+    def is_ever_exported(self) -> bool:
+        """Whether any voters' key was exported. Until then, backups contain the current one."""
+        return self.is_exported or self.was_exported
 
 
 class LoginSession(msgspec.Struct, frozen=True, array_like=True):
@@ -300,6 +306,8 @@ class StoreSnapshot(ZoneSnapshot, Protocol):
 def compose_row(row: msgspec.Struct) -> bytes:
     """Encode *row* as msgpack for storage."""
     if isinstance(row, AccountRow) and not row.links:  # Older members must store the same octets.
+        return _encoder.encode(msgspec.structs.astuple(row)[:-1])
+    if isinstance(row, Keyring) and not row.was_exported:
         return _encoder.encode(msgspec.structs.astuple(row)[:-1])
     return _encoder.encode(row)
 

@@ -4,7 +4,9 @@ The log and the history have only the note, so UNDO and restores treat it like a
 `WriteTransaction` mirrors it in the zone's header, where queries find it without another lookup.
 """
 
+import json
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import lru_cache
 from typing import Final
 
@@ -15,7 +17,10 @@ from dns_node.wire.rrset import WireName
 
 SUSPENSION_SINCE: Final = 15
 SUSPENSION_NOTE: Final = '{"suspended":true}'
+UNLISTED_SECONDARY_NOTE: Final = '{"suspended":true,"unlisted":"secondary"}'
+"""The note of a secondary zone whose entry is gone. Only this suspension ends when it returns."""
 _SUFFIX: Final = " suspended"
+_FILE_HEAD: Final = '{"suspended":true,"file":'
 
 
 @lru_cache(maxsize=64)
@@ -33,6 +38,20 @@ def parse_suspension_key(key: str) -> WireName | None:
     except ParseError:
         return None
     return apex if key == suspension_key(apex) else None
+
+
+def unlisted_file_note(path: str) -> str:
+    """Return the note of a zone whose file *path* is no longer listed. Only this suspension ends
+    when a file for the zone is listed again."""
+    return _FILE_HEAD + json.dumps(path) + "}"
+
+
+def parse_unlisted_file(note: str | None) -> str | None:
+    """Return the path in an `unlisted_file_note`; None for any other note."""
+    with suppress(ValueError):
+        if note and note.startswith(_FILE_HEAD):
+            return str(json.loads(note)["file"])
+    return None
 
 
 def suspensions_in(row: HistoryRow) -> Iterator[WireName]:

@@ -92,7 +92,7 @@ def test_a_backup_restores_notes_as_of_before_the_migration(client, tmp_path, ke
     client.node.close()
     write_keys(tmp_path / "node", KEYS)
     file = backup_of(tmp_path / "node", tmp_path / "backup")
-    restore(file, place(tmp_path / "new"), str(revision), keys)
+    restore(file, place(tmp_path / "new"), str(revision), keys, is_forced=not keys)
     with reading(tmp_path / "new") as snapshot:
         assert list(snapshot.values()) == before
         assert not keys_in(snapshot, "kv") and audit(snapshot) == []

@@ -25,7 +25,8 @@ def may_replace_zone(draft: Draft, zone: DraftZone) -> bool:
     if not zone.is_there or not is_secondary(zone):
         return True
     name = name_text(zone.apex)
-    draft.refuse(Reason.SECONDARY_ZONE.line(name, describe_owner(owner_of(zone))))
+    reason = Reason.SECONDARY_ZONE if draft.meta.schema >= 20 else Reason.SECONDARY_ZONE_BEFORE_20
+    draft.refuse(reason.line(name, describe_owner(owner_of(zone))))
     return False
 
 

@@ -101,7 +101,8 @@ def renew_keyring(
     kept = dict(list(earlier.items())[-EARLIER_KEYS_MAX:]) | {key_id(fresh.members): fresh.members}
     sealed = seal(compose_keys(kept), _NAME, voters, fresh.new_nonce())
     is_exported = keyring is not None and keyring.is_exported and fresh.voters is None
-    after = Keyring(key_id(voters), key_id(fresh.members), sealed, (), is_exported)
+    was_exported = keyring is not None and keyring.is_ever_exported and not is_exported
+    after = Keyring(key_id(voters), key_id(fresh.members), sealed, (), is_exported, was_exported)
 
     def seal_anew(name: str, text: str) -> str | None:
         plain = unseal(text, name, known)

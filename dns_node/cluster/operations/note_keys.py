@@ -44,6 +44,7 @@ REFUSALS: Final = "dns-node/refused/"
 """Prefix of the keys that hold the alarms about refused changes."""
 
 _TTLS: Final = "ttls:"
+_CONFLICT: Final = "conflict:"
 
 Subject = tuple[WireName, WireName | None, int | None]
 """The subject of a note: (apex, None, None) for a zone, or (apex, owner, type) for an RRset."""
@@ -78,6 +79,17 @@ def acknowledgement_key(apex: WireName, finding_id: str = "") -> str:
     """Return the key of the note that acknowledges a finding in the zone at *apex*; without
     *finding_id*, the prefix of all these keys."""
     return f"{zone_key(apex)} {ACKNOWLEDGED}{finding_id}"
+
+
+def conflict_prefix(apex: WireName) -> str:
+    """Return the prefix of the notes about conflicts between a zone and its files."""
+    return f"{zone_key(apex)} {_CONFLICT}"
+
+
+def is_conflict_key(key: str) -> bool:
+    """Return whether *key* begins with a `conflict_prefix`."""
+    fields = key.split(" ")
+    return key.startswith(PREFIX) and len(fields) == 3 and fields[2].startswith(_CONFLICT)
 
 
 def ttls_key(apex: WireName, view_name: str = "") -> str:
@@ -144,7 +156,7 @@ def parse_key(key: str) -> Subject | None:
     """Return the (apex, owner, type) that the note at *key* is about; owner and type are None for a
     whole zone. Return None if *key* is not a note key."""
     fields = key.split(" ")
-    if len(fields) == 3 and (fields[2].startswith(ACKNOWLEDGED) or is_state_key(key)):
+    if len(fields) == 3 and (fields[2].startswith((ACKNOWLEDGED, _CONFLICT)) or is_state_key(key)):
         del fields[2]
     if not key.startswith(PREFIX) or len(fields) not in (2, 4):
         return None

@@ -3,8 +3,9 @@ keys.
 
 A sealed text is ``v1.``, the key's id (16 hexadecimal digits), ``.``, and base64 of a 12-octet
 nonce and the AES-256-GCM ciphertext; the associated data is the name of the secret.  Each node
-keeps its keys in a separate file (mode 0600) next to its store; backups never contain that file.
-`keyring` describes the keys, `members.key_exchange` how nodes exchange them.
+keeps its keys in a separate file (mode 0600) next to its store. A backup contains the voters' key
+only until the first export. `keyring` describes the keys, `members.key_exchange` how nodes
+exchange them.
 """
 
 import base64

@@ -38,6 +38,10 @@ LINKS_MAX = 2
 PEOPLE_SINCE = 14
 """The first schema with stored links, the right `exceptions`, and mail addresses as account names
 that are too long for DNS."""
+EARLIER_EXPORTS_SINCE = 20
+"""The first schema with `Keyring.was_exported`."""
+KEY_EXPORTED = "cluster key exported"
+"""The line that an export leaves in the history."""
 
 _OF_ACCOUNTS = TSIG_SECRETS, totp_secret("")
 
@@ -100,7 +104,8 @@ class PutKeyring(LogOperation, frozen=True, tag="keyring"):
         if not all(is_in_force(self.after, each) for each in secrets.values() if each is not None):
             draft.refuse("a secret has changed while the keys were renewed; try again")
             return
-        draft.effects.keyring = self.after
+        was_exported = self.after.was_exported and draft.meta.schema >= EARLIER_EXPORTS_SINCE
+        draft.effects.keyring = msgspec.structs.replace(self.after, was_exported=was_exported)
         removed = ", ".join(node for node, _ in self.before.stale) if self.before else ""
         is_replaced = self.before is not None and draft.meta.schema >= 8
         why = "replaced" if is_replaced else "created"
@@ -217,7 +222,7 @@ class NoteExport(LogOperation, frozen=True, tag="exported"):
             draft.note("the cluster key was exported before")
         else:
             draft.effects.keyring = msgspec.structs.replace(keyring, is_exported=True)
-            draft.others.append("cluster key exported")
+            draft.others.append(KEY_EXPORTED)
 
 
 def mark_stale(draft: Draft, node: str, role: str) -> None:

@@ -21,7 +21,7 @@ from dns_node.cluster.operations.staged_rows import (
     parse_rows,
 )
 from dns_node.cluster.operations.well_formed import find_bad_row, is_name, is_source, is_stage
-from dns_node.cluster.operations.zone_files import CREATING
+from dns_node.cluster.operations.zone_files import CREATING, next_header
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone import apex as zone_apex
 from dns_node.dns.zone.check import check_node
@@ -291,7 +291,7 @@ def _record_source(
         return
     if known is not None:
         draft.release_rows(known.zone_id)
-    is_listed = change.is_listed or (known is not None and known.is_listed)
-    header = SourceHeader(stage.shadow_zone_id, stage.tally.digest, draft.revision, is_listed)
+    zone_id, digest = stage.shadow_zone_id, stage.tally.digest
+    header = next_header(draft, known, zone_id, digest, is_listed=change.is_listed)
     draft.effects.sources.append(SourceChange(key, header, {}))
     draft.others.append(str(FileEvent(key, change.mode)))

@@ -18,7 +18,7 @@ from dns_node.cluster.operations.conditions import (
 from dns_node.cluster.operations.derived_marks import FIELD_SINCE, restoring_value, upgrade_note
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import SIGNING, secret_name
-from dns_node.cluster.operations.note_keys import zone_key
+from dns_node.cluster.operations.note_keys import is_conflict_key, zone_key
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
@@ -34,6 +34,7 @@ from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
 from dns_node.store.history import (
     HistoryRow,
+    KeyDiff,
     OverlayDiff,
     RRsetDiff,
     SecretChanged,
@@ -82,17 +83,20 @@ def _changes_signing_keys(row: HistoryRow) -> bool:
     return any(isinstance(one, SecretChanged) and one.name.startswith(SIGNING) for one in events)
 
 
+def _changes_keys_of(row: HistoryRow, apex: WireName) -> bool:
+    return str(SecretChanged(secret_name(apex))) in row.others
+
+
 def can_undo(snapshot: LmdbSnapshot, row: HistoryRow) -> bool:
     """Cheaply predict whether UNDO of *row* would succeed.  Return False if UNDO does not cover
     this kind of change, or if the data has changed again since.  Rights are not checked."""
     if row.is_expired:
         return False
-    is_signing = _changes_signing_keys(row)
     for zone in row.zones[:CHECKED_MAX]:
         header = snapshot.zone(zone.apex)
         if header is not None and is_secondary(header):
             return False
-        if is_signing and zone.zone_id_before and zone.zone_id_after:
+        if zone.zone_id_before and zone.zone_id_after and _changes_keys_of(row, zone.apex):
             return False
     edited = (len(overlay.edited) for zone in row.zones for overlay in zone.overlays)
     if len(row.keys) + sum(edited) + sum(1 + len(zone.diff) for zone in row.zones) > CHECKED_MAX:
@@ -142,7 +146,7 @@ def _reverse(
                 for entry in overlay.edited
             )
     has_field = snapshot.meta().schema >= FIELD_SINCE
-    for key in row.keys:
+    for key in _undone_keys(row):
         value = restoring_value(key.key, key.before, key.after) if has_field else key.before
         operations.append(DeleteKey(key.key) if value is None else PutKey(key.key, value))
         preconditions.append(_key_is(snapshot, key.key, key.after))
@@ -159,6 +163,11 @@ def _reverse(
             Message.error("not_undoable", text, revision=row.revision, what=what), Hint(hint)
         )
     return tuple(operations), tuple(preconditions)
+
+
+def _undone_keys(row: HistoryRow) -> Iterator[KeyDiff]:
+    """Yield the keys that UNDO restores. A conflict stays, because UNDO does not edit the file."""
+    return (each for each in row.keys if not (each.after and is_conflict_key(each.key)))
 
 
 def _check_released(snapshot: StoreSnapshot, row: HistoryRow) -> None:
@@ -178,7 +187,7 @@ def _check_released(snapshot: StoreSnapshot, row: HistoryRow) -> None:
                     "UNDO can't make {zone:zone} a secondary zone again.",
                     zone=name_text(apex),
                 )
-                raise _refusal(what, "Change its kind through the PowerDNS API.")
+                raise _refusal(what, "Delete the zone, and add it as a secondary zone.")
 
 
 def _key_is(snapshot: StoreSnapshot, key: str, value: str | None) -> KeyIs:
@@ -193,7 +202,9 @@ def is_undone(snapshot: LmdbSnapshot, revision: int) -> bool:
     row = snapshot.history(revision)
     if row is None or row.is_expired:
         return False
-    before: list[Precondition] = [_key_is(snapshot, key.key, key.before) for key in row.keys]
+    before: list[Precondition] = [
+        _key_is(snapshot, key.key, key.before) for key in _undone_keys(row)
+    ]
     if not SettingsUndo(snapshot, row).is_reverted():
         return False
     for zone in row.zones:
@@ -372,7 +383,7 @@ def _undo_zone(
     if not before:
         operations.append(DropZone(zone.apex))
         return
-    if after and _changes_signing_keys(row):
+    if after and _changes_keys_of(row, zone.apex):
         name = name_text(zone.apex)
         text = "that revision changed how {zone:zone} is signed."
         hint = Hint(
@@ -434,6 +445,10 @@ def _undo_in_sources(
     modes = {event.source: event.mode for event in row.file_events()}
     sources = [(key, header) for key, header in snapshot.sources() if key.origin == zone.apex]
     told = {h.digest: modes[k] for k, h in sources if k in modes}
+    paths = {key.path: mode for key, mode in modes.items() if key.origin == zone.apex}
+    for key, header in sorted(sources, key=lambda source: -source[1].revision):
+        if key.path in paths:  # Another node may have loaded a later version, which is the base.
+            told.setdefault(header.digest, paths.pop(key.path))
     for key, header in sources:
         if header.digest not in told:
             continue

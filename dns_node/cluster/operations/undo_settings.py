@@ -126,6 +126,8 @@ class SettingsUndo:
         """Return whether all that the row changed in the settings is as it was before."""
         try:
             for name, (diff, *_) in self._diffs.items():
+                if name == _TIME_ZONE and self._diffs.keys() & {VIEWS, DEVICE_RULES}:
+                    continue  # It may have stayed for later schedules.
                 if name in MERGED:
                     self._revert(name, is_redo=True)
                 elif name.startswith(SET_ROW_PREFIX):

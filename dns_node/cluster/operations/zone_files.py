@@ -11,11 +11,12 @@ import msgspec
 from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.effects import SourceChange
 from dns_node.cluster.operations.foreign_zones import may_replace_zone
+from dns_node.cluster.operations.key_values import set_key
 from dns_node.cluster.operations.needs import AuthorizationContext, Need, ZoneFound
 from dns_node.cluster.operations.operation import ITEM_OCTETS, SLOW, LogOperation, NewZone
 from dns_node.cluster.operations.records import add_to, put_soa, remove_from
 from dns_node.cluster.operations.well_formed import find_bad_row, is_name, is_source
-from dns_node.cluster.operations.wording import LINES_MAX
+from dns_node.cluster.operations.wording import LINES_MAX, add_line
 from dns_node.diagnostics.stored_messages import Note, Reason
 from dns_node.dns.zone import apex as zone_apex
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
@@ -29,9 +30,10 @@ from dns_node.dns.zone.owner import (
     parse_owner,
 )
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.snapshot import AUTO, SourceHeader, SourceKey
+from dns_node.dns.zone.snapshot import AUTO, FORMER_OCTETS, SourceHeader, SourceKey
 from dns_node.store.history import FileEvent
 from dns_node.store.rows import StoreSnapshot
+from dns_node.store.suspension import suspension_key, unlisted_file_note
 from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import CNAME, DNAME, NS, SOA
@@ -46,6 +48,10 @@ CREATING: Final = ("new", "merge", "replace", "copy")
 _DIFFERENCES: Final = ("update", "undo")
 """The import modes that carry a difference from the last import; the others carry the whole
 file."""
+SHARED_BASE_SINCE: Final = 20
+"""From this schema on, nodes share the base of a file, and an unlisted file can keep its base."""
+FORMER_MAX: Final = 32
+"""Number of earlier versions of a file that are recognized, for each node."""
 
 _Nodes = dict[WireName, dict[int, RRset]]
 
@@ -58,7 +64,8 @@ class Import(LogOperation, frozen=True, tag="import"):
 
     - ``new``: create the zone (rejected if it exists by then)
     - ``update``: apply the difference from a known source (see `features.zone_files.merging`)
-    - ``adopt``: record *adds* as the source's last import without changing the zone
+    - ``adopt``: record *adds* as the source's last import without changing the zone; with
+      *is_noted*, as an outdated copy that does not become the base
     - ``merge``: add to the existing records
     - ``replace``: replace the zone's contents with the file
     - ``undo``: update only the record of the last import, while other operations of the same
@@ -80,6 +87,9 @@ class Import(LogOperation, frozen=True, tag="import"):
 
     *respelled* are RRsets whose records changed only in letter case since the last import.  Records
     that are still in the zone get the new case; removed records are not added back.
+
+    If another node has the base of the file (`SourceHeader`), an update is relative to that base.
+    *missed* then has the base's RRsets at each name where the source's last import may differ.
     """
 
     source: SourceKey
@@ -91,6 +101,7 @@ class Import(LogOperation, frozen=True, tag="import"):
     is_listed: bool = False
     is_noted: bool = False
     respelled: tuple[tuple[WireName, RRset], ...] = ()
+    missed: tuple[tuple[WireName, tuple[RRset, ...]], ...] = ()
 
     is_for_voters = False
 
@@ -105,7 +116,10 @@ class Import(LogOperation, frozen=True, tag="import"):
     def validation_error(self) -> str:
         if not _is_source_key(self.source):
             return "the source is malformed"
-        written = (*self.adds, *self.respelled)
+        if not all(is_name(owner) for owner, _ in self.missed):
+            return "an owner is malformed"
+        missed = ((owner, rrset) for owner, rrsets in self.missed for rrset in rrsets)
+        written = (*self.adds, *self.respelled, *missed)
         return find_bad_row((*written, *self.removes), written)
 
     def execute(self, draft: Draft) -> None:
@@ -129,6 +143,8 @@ class Import(LogOperation, frozen=True, tag="import"):
             _copy_zone(draft, self)
             return
         known = draft.snapshot.source(self.source)
+        if known is None and self.missed and draft.meta.schema >= SHARED_BASE_SINCE:
+            known = SourceHeader(draft.new_zone_id(), bytes(32), 0)
         if known is None and self.mode in _DIFFERENCES:
             path = self.source.path
             draft.refuse(Reason.FILE_NOT_KNOWN.line(path))
@@ -158,6 +174,16 @@ class Import(LogOperation, frozen=True, tag="import"):
         """Return the owners of the RRsets in this import, each once."""
         return list(dict.fromkeys(o for o, _ in (*self.removes, *self.adds, *self.respelled)))
 
+    def base_nodes(
+        self, snapshot: StoreSnapshot, owners: Iterable[WireName]
+    ) -> dict[WireName, Node]:
+        """Return the RRsets to which this difference is relative, at *owners* and at the names in
+        *missed*."""
+        known = snapshot.source(self.source)
+        nodes = {o: (known and snapshot.node(known.zone_id, o)) or {} for o in owners}
+        missed = self.missed if snapshot.meta().schema >= SHARED_BASE_SINCE else ()
+        return nodes | {o: {each.rrtype: each for each in rrsets} for o, rrsets in missed}
+
     def applied_to(self, nodes: Mapping[WireName, Node]) -> _Nodes:
         """Return a copy of *nodes*, which has all `changed_names`, with this difference applied."""
         after = {owner: dict(node) for owner, node in nodes.items()}
@@ -170,7 +196,7 @@ class Import(LogOperation, frozen=True, tag="import"):
         return after
 
     def count_items(self) -> int:
-        return 1 + len(self.adds) + len(self.removes) + len(self.respelled)
+        return 1 + len(self.adds) + len(self.removes) + len(self.respelled) + len(self.missed)
 
     def find_read(self) -> tuple[WireName, bool] | None:
         return (self.source.origin, True) if self.mode == "replace" else None
@@ -231,10 +257,15 @@ def hand_over(apex: WireName, owner: Owner) -> Import:
 
 class ForgetSource(LogOperation, frozen=True, tag="forget"):
     """Forget a zone file that its node's configuration no longer lists.  If no member has another
-    file for the zone, the zone is removed too, unless *is_kept* is set."""
+    file for the zone, the zone is removed too, unless *is_kept* is set.
+
+    With *suspends*, the file is only marked as unlisted, and the zone is suspended instead of
+    removed. The import also stays while another member lists the path, because it may be the base.
+    """
 
     source: SourceKey
     is_kept: bool = False
+    suspends: bool = False
 
     is_for_voters = False
 
@@ -246,29 +277,46 @@ class ForgetSource(LogOperation, frozen=True, tag="forget"):
         known = draft.snapshot.source(key)
         if known is None or key in draft.imported:
             return
-        draft.imported.add(key)
         if draft.other_sources is None:
             draft.other_sources = sources_of_members(draft.snapshot)
         others = draft.other_sources.get(key.origin, {})
         others.pop(key, None)
-        draft.release_rows(known.zone_id)
-        draft.effects.sources.append(SourceChange(key, None, {}))
-        draft.others.append(str(FileEvent(key, "forgotten")))
-        zone = draft.zone_at(key.origin)
-        if self.is_kept or not zone.is_there or is_secondary(zone):
+        zone, name = draft.zone_at(key.origin), name_text(key.origin)
+        is_own = not self.is_kept and zone.is_there and not is_secondary(zone)
+        may_stay = is_own and draft.meta.schema >= SHARED_BASE_SINCE
+        copies = [other for other in others if may_stay and other.path == key.path]
+        if may_stay and (self.suspends or any(others[each] for each in copies)):
+            _unlist(draft, key, msgspec.structs.replace(known, is_listed=False))
+        else:
+            for each in key, *copies:
+                others.pop(each, None)
+                _unlist(draft, each, None)
+        if not is_own:
             return
-        if not others:
+        if may_stay and self.suspends and not any(others.values()):
+            if draft.value(suspension_key(key.origin)) is None:
+                set_key(draft, suspension_key(key.origin), unlisted_file_note(key.path))
+                add_line(draft.notes, Note.FILE_UNLISTED.line(name))
+        elif not others:
             zone.drop()
             draft.note_zone_set_changed(zone)
         elif not any(is_listed and other.node == key.node for other, is_listed in others.items()):
             # Otherwise the file has only moved.
             where = ", ".join(f"node {other.node} has {other.path}" for other in sorted(others))
-            name = name_text(key.origin)
             draft.notes.append(Note.STILL_SERVED.line(name, where))
 
     def needs(self, authorization: AuthorizationContext) -> Iterator[Need]:
         if not self.is_kept:
             yield from authorization.zone_needs(self.source.origin)
+
+
+def _unlist(draft: Draft, key: SourceKey, header: SourceHeader | None) -> None:
+    """Give the file *key* the unlisted *header*, or forget the file."""
+    if header is None and (known := draft.snapshot.source(key)):
+        draft.release_rows(known.zone_id)
+    draft.imported.add(key)
+    draft.effects.sources.append(SourceChange(key, header, {}))
+    draft.others.append(str(FileEvent(key, "unlisted" if header else "forgotten")))
 
 
 def _is_source_key(key: SourceKey) -> bool:
@@ -379,7 +427,6 @@ def _respell(node: dict[int, RRset], model: RRset) -> None:
 
 def _remember(draft: Draft, change: Import, known: SourceHeader | None) -> None:
     """Record the current contents of the file as the source's last import."""
-    is_listed = change.is_listed or (known is not None and known.is_listed)
     if known is None or change.mode not in _DIFFERENCES:
         if change.removes:
             draft.refuse(f"{change.source.path}: only an update of a known source may remove")
@@ -391,20 +438,20 @@ def _remember(draft: Draft, change: Import, known: SourceHeader | None) -> None:
             _add_rrset(fresh.setdefault(owner, {}), rrset)
         digest = sum(node_hash(owner, node) for owner, node in fresh.items())
         zone_id = draft.new_zone_id()
-        _record(draft, change, zone_id, digest, fresh, is_listed)
+        _record(draft, change, known, zone_id, digest, fresh)
         return
-    before = {o: draft.snapshot.node(known.zone_id, o) or {} for o in change.changed_names()}
-    after = change.applied_to(before)
+    after = change.applied_to(change.base_nodes(draft.snapshot, change.changed_names()))
     digest = int.from_bytes(known.digest, "big")
     for owner, node in after.items():
-        digest += node_hash(owner, node) - node_hash(owner, before[owner])
+        before = draft.snapshot.node(known.zone_id, owner) or {}
+        digest += node_hash(owner, node) - node_hash(owner, before)
     undone = (known.undone or known.digest) if change.mode == "undo" else b""
-    _record(draft, change, known.zone_id, digest, after, is_listed, undone)
+    _record(draft, change, known, known.zone_id, digest, after, undone)
 
 
 def _record(
-    draft: Draft, change: Import, zone_id: int, digest: int, rows: _Nodes, is_listed: bool,
-    undone: bytes = b"",
+    draft: Draft, change: Import, known: SourceHeader | None, zone_id: int, digest: int,
+    rows: _Nodes, undone: bytes = b"",
 ) -> None:  # fmt: skip
     octets = (digest % DIGEST_MODULUS).to_bytes(32, "big")
     if change.digest and change.digest != octets:
@@ -412,9 +459,30 @@ def _record(
         return
     draft.imported.add(change.source)
     undone = b"" if undone == octets else undone  # Undoing an UNDO clears the marker.
-    header = SourceHeader(zone_id, octets, draft.revision, is_listed, undone)
+    header = next_header(draft, known, zone_id, octets, is_listed=change.is_listed)
+    revision = header.revision
+    if draft.meta.schema >= SHARED_BASE_SINCE:  # An outdated copy must not become the base.
+        if known and (
+            change.mode == "undo" or (change.mode == "update" and not change.changed_names())
+        ):
+            revision = known.revision
+        elif change.mode == "adopt" and change.is_noted:
+            revision = 0
+    header = msgspec.structs.replace(header, revision=revision, undone=undone)
     draft.effects.sources.append(SourceChange(change.source, header, rows))
     draft.others.append(str(FileEvent(change.source, change.mode)))
+
+
+def next_header(
+    draft: Draft, known: SourceHeader | None, zone_id: int, digest: bytes, *, is_listed: bool
+) -> SourceHeader:
+    """Return the header for the import of a file that follows its import *known*."""
+    if known is None:
+        return SourceHeader(zone_id, digest, draft.revision, is_listed)
+    former = known.former
+    if known.digest != digest and draft.meta.schema >= SHARED_BASE_SINCE:
+        former = (known.digest[:FORMER_OCTETS], *former)[:FORMER_MAX]
+    return SourceHeader(zone_id, digest, draft.revision, is_listed or known.is_listed, b"", former)
 
 
 def _copy_zone(draft: Draft, change: Import) -> None:

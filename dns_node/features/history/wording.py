@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from dns_node.cluster.operations.comments import shown_zone_of, zone_of
 from dns_node.cluster.operations.derived_marks import shown_comment
-from dns_node.cluster.operations.note_keys import PREFIX, split_variant, ttls_key
+from dns_node.cluster.operations.note_keys import PREFIX, is_conflict_key, split_variant, ttls_key
 from dns_node.cluster.operations.note_values import RecordNote, parse_note
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.private_zones import PRIVATE_PREFIX
@@ -65,6 +65,10 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
             continue
         if apex := shown_zone_of(key):
             yield from _state_lines(apex, key)
+            continue
+        if is_conflict_key(key.key):
+            state = "has a" if key.after else "has one less"
+            yield f"    {key.key.split(' ')[1]} {state} conflict with its file"
             continue
         before, after = _shorten(key.before or "absent"), _shorten(key.after or "absent")
         yield f"    key {_shorten(key.key)}: {before} -> {after}"

@@ -280,8 +280,8 @@ pub struct QuestionLimitsSection {
     /// Questions about one name and type that the node resolves at once, over all workers.
     pub questions_per_name: u32,
     /// Negative answers and failures that one client may cause per second in one zone. Above that,
-    /// it gets only cached answers for the zone. Raise it for a mail server that queries block
-    /// lists.
+    /// it gets only cached answers for the zone. Of these, 100 or 2 %, whichever is more, may be
+    /// failures.
     pub negative_answers_per_s: u32,
     /// A slower answer over UDP is cached but not sent, since the client has retried or asked
     /// elsewhere by then.
@@ -304,7 +304,7 @@ impl Default for QuestionLimitsSection {
             questions_per_client: 200,
             questions_per_known_client: 2000,
             questions_per_name: 100,
-            negative_answers_per_s: 100,
+            negative_answers_per_s: 5000,
             discard_ms: 1900,
             queries: 50,
             queries_per_alias: None,
@@ -425,8 +425,8 @@ pub struct PolicySection {
     /// Until this time, block lists and `blocked_names` block nothing, in any view. Schedules, safe
     /// search and `zones` stay in force.
     pub paused_until: Option<String>,
-    /// Keep the rules of views and devices in force while blocking is paused.
-    pub pause_keeps_own_rules: bool,
+    /// If this is false, a pause also lifts the rules of views and devices.
+    pub pause_keeps_own_rules: Option<bool>,
     /// Remove AAAA records from all resolved answers, so that clients use IPv4.
     pub filter_aaaa: bool,
     /// Make search engines and YouTube hide adult content.
@@ -436,7 +436,8 @@ pub struct PolicySection {
     /// Tell clients with blocking not to bypass the resolver through Firefox's DNS over HTTPS or
     /// iCloud Private Relay.
     pub canary_domains: bool,
-    /// Schedules follow this time zone, such as `Europe/Oslo`. The default is UTC.
+    /// Schedules follow this time zone, such as `Europe/Oslo`. The first schedule sets it to the
+    /// machine's time zone.
     pub time_zone: Option<String>,
     /// Apply block lists and policy zones even if a client asks for signatures (DO). Otherwise any
     /// client can reach blocked names in signed zones.
@@ -454,7 +455,7 @@ impl Default for PolicySection {
             services_url: None,
             blocking_mode: "nxdomain".to_owned(),
             paused_until: None,
-            pause_keeps_own_rules: false,
+            pause_keeps_own_rules: None,
             filter_aaaa: false,
             safe_search: false,
             safe_search_youtube: true,

@@ -23,10 +23,12 @@ def run(scenarios: list[Scenario], folder: Path, old_release: Path) -> Outcomes:
             folder / UPGRADE, scenarios[0].size, old_release, configures, upstreams
         )
         with _running(old, outcomes, UPGRADE):
-            _upgrade(old, outcomes, is_shared=scenarios[0].cluster_name == SHARED)
+            is_shared = scenarios[0].cluster_name == SHARED
+            is_restored = any("restored" in each.stages for each in scenarios)
+            _upgrade(old, outcomes, is_shared=is_shared, is_restored=is_restored)
         restores = {
             "restored": ["--key", old.folder / "cluster.key"],
-            "unverified": ["--unverified"],
+            "unverified": ["--unverified", "--force"],
         }
         for stage, options in restores.items():
             if any(stage in each.stages for each in scenarios):
@@ -47,13 +49,16 @@ def _running(cluster: UpgradeCluster, outcomes: Outcomes, step: str) -> Iterator
             cluster.stop()
 
 
-def _upgrade(cluster: UpgradeCluster, outcomes: Outcomes, *, is_shared: bool) -> None:
+def _upgrade(
+    cluster: UpgradeCluster, outcomes: Outcomes, *, is_shared: bool, is_restored: bool
+) -> None:
     _found(cluster)
     if is_shared:
         cluster.done(0, "SETTINGS access.recursion 127.0.0.0/16")
     outcomes.run_hooks("before", cluster)
     cluster.wait_applied()
-    for words in ("key", "export", "cluster.key"), ("backup", "before.backup"):
+    exports = [("key", "export", "cluster.key")] if is_restored else []
+    for words in (*exports, ("backup", "before.backup")):
         done = cluster.command(*words, *cluster.place(0), is_old=True)
         assert done.status == 0, done
 
@@ -166,3 +171,5 @@ def _restore(cluster: UpgradeCluster, backup: Path, *options: object) -> None:
     _start(cluster, 0, is_old=False)
     _wait_for_new_schema(cluster)
     cluster.done_with_keys(0, "SETTINGS quiet false")
+    done = cluster.command("key", "export", "new.key", *cluster.place(0), is_old=False)
+    assert done.status == 0, done

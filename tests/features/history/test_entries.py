@@ -45,7 +45,7 @@ def test_a_name_is_found_in_all_layers_but_a_tenant_sees_only_its_records(node, 
     revisions = [change(node, f"ADD: {name} A 192.0.2.1")]
     for layer in ("", "view=kids", "device=Tablet"):
         do(node, f"BLOCK add other.example {layer}")
-        revisions.append(change(node, f"BLOCK add {name} {layer}"))
+        revisions.append(change(node, f"BLOCK add {name} {layer} force"))
         revisions.append(change(node, f"ALLOW add {name} for 1h {layer}"))
     found = history(client, name)
     assert list(found) == revisions and "other" not in str(found)
@@ -56,6 +56,7 @@ def test_a_name_is_found_in_all_layers_but_a_tenant_sees_only_its_records(node, 
 
 def test_a_device_has_its_rules_and_its_former_name(node, client):
     name = "Zoë's pad..."
+    do(node, "SETTINGS recursion.policy.time_zone Europe/Oslo")
     revisions = [
         change(node, "DEVICE add Tablet 10.0.0.7"),
         change(node, "BLOCKING schedule add 21:00-07:00 all device=Tablet"),
