@@ -3,6 +3,7 @@
 from dns.rdatatype import CDS, DNSKEY, DS, SOA
 
 from dns_node.features.dnssec.rollovers import FIRST_PAUSE_S
+from dns_node.service.keys.parent_ds import FORMER_TTL_S
 from dns_node.service.keys.zone_keys import ENDING, waits_for_parent
 from dns_node.service.signing.zone_signing import find_keys
 from dns_node.wire.names import name_text, parse_name
@@ -207,7 +208,8 @@ class SigningInvariants:
         now_ms = int(self._site.now_s() * 1000)
         for zone, keys in self._stored_keys().items():
             began_ms = [keys.since_ms, *(each.since_ms for each in keys.keys)]
-            ends_ms = keys.until_ms, keys.delegation_ms
+            unseen_ms = FORMER_TTL_S * 1000 if keys.ds_ttl_s == FORMER_TTL_S else 0
+            ends_ms = keys.until_ms - unseen_ms, keys.delegation_ms - unseen_ms
             is_true = max(began_ms) <= now_ms and max(ends_ms) <= now_ms + WAIT_S_MAX * 1000
             details = f"{zone} at {now_ms}: began {began_ms}, ends {ends_ms}"
             check(is_true, "no rollover waits for a false date", details)

@@ -15,7 +15,6 @@ import dns.query
 import dns.rcode
 import pytest
 
-from dns_node.service.status import AWAY_S
 from tests.end_to_end import test_key_rollover
 from tests.end_to_end.test_key_rollover import NEAR_S, STEP_S, Scene
 from tests.end_to_end.waiting import eventually
@@ -100,12 +99,8 @@ def test_no_resolver_fails_from_the_first_signature_to_the_last(tmp_path: Path) 
         cluster.done(0, "ADD:", f"www.{CHILD}", "60", "A", "192.0.2.7")
         cluster.done(0, "ADD:", f"long.{CHILD}", "3600", "A", "192.0.2.8")
         cluster.done_with_keys(1, "DELEGATE", CHILD, "wait=all")
-        assert life.ask() == {"insecure"}
-
-        # After a longer stride, members seem to have been away, which may restart the wait.
-        life.order("on", "wait=all")
-        life.pass_time(SIGNING_S + STEP_S, stride_s=int(AWAY_S / 2))
-        seen = [eventually(life.ds, 60, "the first DS record")]
+        assert life.ask() == {"secure"}
+        seen = [life.ds()]
         life.pass_time(SIGNING_S)
         for words in (["roll"], ["roll", "ED25519", "separate"]):
             life.order(*words)

@@ -30,7 +30,7 @@ def test_all_machines_lost_and_a_backup_with_the_exported_key_brings_everything_
     passphrase.write_text("correct horse battery staple\n")
     how = "--passphrase-file", str(passphrase)
     said = command(old, "key", "export", str(exported), *how, *of_node(old, 0))
-    assert "STATUS no longer reminds you" in said
+    assert "KEY-EXPORTED" not in said
     for n in old.ports:
         eventually(lambda: "reminder" not in old.status(n), 10, "the reminder to end")  # noqa: B023
     back_up(old, 1, file)

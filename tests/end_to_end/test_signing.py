@@ -115,7 +115,7 @@ def test_changes_that_are_signed_on_top_of_each_other_survive_a_new_leader(
 
 def test_cuts_wildcards_and_undo_keep_the_zone_valid(cluster: Cluster, tmp_path: Path) -> None:
     for words in (
-        ("ADD:", "b.c.s.example", "NS", "ns.other.example"),  # It hides a.b.c.
+        ("ADD:", "b.c.s.example", "NS", "ns.other.example", "force"),  # It hides a.b.c.
         ("REMOVE:", "sub.s.example", "NS"),  # What was glue is signed now.
         ("REMOVE:", "*.wild.s.example", "TXT"),
         ("REPLACE:", "s.example", "SOA", *SOA.split()),
@@ -135,7 +135,7 @@ def test_names_can_be_hidden_and_shown_again(cluster: Cluster, tmp_path: Path) -
     verify(cluster, 0, tmp_path)
     for words in (
         ("ADD:", "p.q.r.s.example", "A", "192.0.2.8"),
-        ("ADD:", "q.r.s.example", "NS", "ns.other.example"),
+        ("ADD:", "q.r.s.example", "NS", "ns.other.example", "force"),
         ("REMOVE:", "q.r.s.example", "NS"),
         ("REMOVE:", "p.q.r.s.example", "A"),
     ):

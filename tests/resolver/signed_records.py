@@ -54,6 +54,7 @@ class SignedRecords:
     skips: tuple[tuple[str, int], ...] = ()
     is_signed: bool = True
     has_signatures: bool = True
+    serial: int = 1
     nodes: dict[WireName, dict[int, RRset]] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -63,7 +64,9 @@ class SignedRecords:
             label = f"{self.apex} "
             self.ksks = tuple(key(number, label + "ksk", 257) for number in self.algorithms)
             self.zsks = tuple(key(number, label + "zsk", 256) for number in self.algorithms)
-        text = f"$TTL {self.ttl_s}\n@ SOA ns hostmaster 1 3600 600 604800 300\n@ NS ns\n"
+        text = (
+            f"$TTL {self.ttl_s}\n@ SOA ns hostmaster {self.serial} 3600 600 604800 300\n@ NS ns\n"
+        )
         text += "\n".join(line.strip() for line in self.lines.splitlines()) + "\n"
         for child in self.children:
             text += f"{child.apex} NS ns.{child.apex.lstrip('.')}\n"

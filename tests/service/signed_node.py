@@ -95,6 +95,11 @@ class SignedNode(FakeNode):
         """Return the reply to a *line* of the console."""
         return ask(self._console, line)
 
+    def refuses(self, line):
+        """Return whether the console refuses *line*, and nothing changes."""
+        before = self.store.shared_snapshot().revision()
+        return self.say(line).exit_status == 1 and self.store.shared_snapshot().revision() == before
+
     def do(self, *lines):
         """Have *lines* of the console carried out; return what the last one prints."""
         for line in lines:

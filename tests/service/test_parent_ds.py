@@ -90,6 +90,13 @@ def test_the_parent_is_asked_over_ipv4_and_ipv6(network, addresses):
 
 
 @needs_network
+@pytest.mark.parametrize(("reply", "may_be_cached"), [([], True), (dns.rcode.NXDOMAIN, False)])
+def test_only_a_zone_that_is_delegated_may_have_had_a_ds_record(network, reply, may_be_cached):
+    network.records["z.example. DS"] = reply
+    assert bool(network.ask("::1").cached_s) == may_be_cached
+
+
+@needs_network
 def test_a_lame_server_does_not_prove_that_there_is_no_ds_record(network):
     network.records["z.example. DS"] = []
     assert network.ask("::1") == LACKS

@@ -130,9 +130,9 @@ async def delegate(
         call.require(Need("read", above))
         for rrtype in (NS, DS):
             call.require(Need("update", above, plain(apex), rrtype))
-        creation = plan_creation(snapshot)
+        creation, rng = plan_creation(snapshot), call.api.rng
         return plan_delegation(
-            snapshot, apex, creation, settings, keys, call.may, is_forced=options.is_forced
+            snapshot, apex, creation, settings, keys, call.may, rng, is_forced=options.is_forced
         )
 
     return await _change(call, apex, options, plan)

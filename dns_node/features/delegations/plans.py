@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from random import Random
 from typing import Final
 
 from dns_node.cluster.operations.command import Operation
@@ -14,7 +15,13 @@ from dns_node.cluster.operations.conditions import (
 )
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import Need
-from dns_node.cluster.operations.note_keys import delegation_key, parse_delegation_key, ttls_key
+from dns_node.cluster.operations.note_keys import (
+    AWAITED,
+    delegation_key,
+    parse_delegation_key,
+    signing_key,
+    ttls_key,
+)
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.wording import rrset_name
 from dns_node.cluster.operations.zone_files import Import
@@ -40,6 +47,7 @@ from dns_node.features.delegations.moving import (
     search_below,
 )
 from dns_node.features.delegations.reverse_records import inherit_reverse_records
+from dns_node.features.dnssec.awaited_zones import delete_signing_request
 from dns_node.features.dnssec.hosted_parent import (
     Cut,
     DelegationNote,
@@ -48,17 +56,19 @@ from dns_node.features.dnssec.hosted_parent import (
     find_managed_cut,
     find_obstacle,
 )
+from dns_node.features.dnssec.signing_plans import choose_child_keys
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.hidden_records import NO_ROWS
-from dns_node.service.keys.zone_keys import KEY_TTL_S
+from dns_node.service.keys.zone_keys import ENDING, KEY_TTL_S, ds_rdata
 from dns_node.service.reports.answer import Refused
 from dns_node.service.requests.compose import zone_template
 from dns_node.service.requests.mass_removal import HINT, NO_LOSS
 from dns_node.service.requests.name_servers import PLACEHOLDER_SERVERS, has_configured_servers
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.zone_templates import DEFAULT, SETTING
-from dns_node.service.signing.zone_signing import is_ours
+from dns_node.service.signing.zone_signing import NAME_CHARACTERS_MAX, find_keys, is_ours, put_keys
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, DS, NS, SOA, A
@@ -113,8 +123,8 @@ def plan_new_zone(
 
 
 def plan_delegation(
-    snapshot: LmdbSnapshot, apex: WireName, creation: Edits, settings: Settings,
-    keys: Mapping[str, bytes], may: Callable[[Need], bool], *, is_forced: bool,
+    snapshot: LmdbReader, apex: WireName, creation: Edits, settings: Settings,
+    keys: Mapping[str, bytes], may: Callable[[Need], bool], rng: Random, *, is_forced: bool,
 ) -> Edits | Refused:  # fmt: skip
     """Return the edits that delegate the zone at *apex* from the zone above it, move the hidden
     records into it, and mark the delegation as managed. They begin with *creation*, which creates
@@ -147,19 +157,24 @@ def plan_delegation(
         _check_movable(snapshot, cut)
     glue = _require_glue(cut, child, move, needed)
     due = compute_due_ds(snapshot, cut, keys)
-    note = DelegationNote(servers.rdatas, tuple(sorted(due.own)))
+    signing, first_ds = _plan_signing(snapshot, cut, child, keys, rng)
+    note = DelegationNote(servers.rdatas, tuple(sorted(due.own | first_ds)))
     operations = (
         *creation.operations,
         *move.operations,
         *_edit_glue(snapshot, cut, glue, copied, move),
         *([] if cut.servers == servers.rdatas else [put_rrset(cut.above, apex, servers)]),
-        *_edit_ds(cut, due.records),
+        *_edit_ds(cut, due.records | first_ds),
         *_edit_note(cut, note),
+        *signing,
         *_move_inner_notes(snapshot, cut, move),
         *(DeleteKey(key) for key in _find_notes(snapshot, apex) if key != cut.key),
     )
     conditions = (*creation.preconditions, *move.preconditions, *_unchanged(snapshot, cut))
     notes = (*creation.notes, *_describe(snapshot, cut, child, move, has_stray_ds=bool(due.stray)))
+    if signing:
+        text, above = "{child:name} is signed, like {zone:name}", name_text(cut.above)
+        notes += (Message.note("child_signed", text, child=name_text(apex), zone=above),)
     # The records that leave the parent zone are not lost.
     edits = replace(
         creation, operations=operations, preconditions=conditions, loss=NO_LOSS, notes=notes,
@@ -168,6 +183,24 @@ def plan_delegation(
     if move.has_addresses and not cut.is_managed:
         return inherit_reverse_records(snapshot, cut, edits, may)
     return edits
+
+
+def _plan_signing(
+    snapshot: LmdbReader, cut: Cut, child: Child, keys: Mapping[str, bytes], rng: Random
+) -> tuple[tuple[Operation, ...], frozenset[bytes]]:
+    """Return the operations that sign a new *child* whose names the parent has signed so far (see
+    `sign_new_zones`), and the DS records that the parent gets in the same change."""
+    above, apex = find_keys(snapshot, cut.above, keys), cut.apex
+    is_split = child.header is None and child.is_editable and not cut.servers
+    is_secure = above is not None and above.delegation != ENDING
+    if above is None or not (is_split and is_secure) or len(name_text(apex)) > NAME_CHARACTERS_MAX:
+        return (), frozenset()
+    zone_keys = choose_child_keys(snapshot, apex, above, keys, rng)
+    put = put_keys(snapshot, apex, zone_keys, keys, rng)
+    if not child.nodes:  # The leader signs a large upload afterwards, and then adds its DS record.
+        return (PutKey(signing_key(apex), AWAITED), put), frozenset()
+    records = frozenset(ds_rdata(apex, key) for key in zone_keys.for_parent)
+    return (*delete_signing_request(snapshot, apex), put), records
 
 
 def _check_delegable(
@@ -323,19 +356,6 @@ def _describe(
             example=example,
             child=name,
             why=why,
-        )
-    is_above_signed = is_signed(snapshot.node(cut.header.zone_id, cut.above))
-    if is_above_signed and not cut.servers and not is_signed(child.node(cut.apex)):
-        risk = (
-            "Resolvers that have cached the absence of this delegation may reject the zone's "
-            f"answers for {cut.header.negative_ttl_s} seconds."
-        )
-        yield Message.warning(
-            "child_unsigned",
-            "{zone:name} is signed, but {child:name} is not",
-            Hint(f"; DNSSEC {name} on signs it. {risk}", page=f". {risk}"),
-            zone=above,
-            child=name,
         )
     if has_stray_ds:
         yield Message.warning(

@@ -18,8 +18,9 @@ DELEGATE: Final = Verb(
     "DELEGATE",
     "delegate a zone from the zone above it",
     "Delegating creates the zone unless it exists, adds its NS records and glue to the zone above "
-    "it, and moves the records that it hides there into it. UNDO reverses all of that. From then "
-    "on, the DS record follows the zone's keys, and removing the zone removes the delegation.\n\n"
+    "it, and moves the records that it hides there into it. A new zone below a signed one is "
+    "signed too. UNDO reverses all of that. From then on, the DS record follows the zone's keys, "
+    "and removing the zone removes the delegation.\n\n"
     "Repeat the command after a change of the zone's name servers. It needs force to replace a "
     "delegation to other servers.",
     rank=155,

@@ -100,10 +100,11 @@ class Signing(Struct):
 class SigningOrder(Struct, forbid_unknown_fields=True):
     """A DNSSEC command for a zone.
 
-    `on` signs the zone, `roll` replaces its keys, and `off` unsigns it as soon as the parent zone
-    has no DS record. `nsec`, `nsec3` and `opt-out` (NSEC3 with opt-out for unsigned delegations)
-    select the denial of existence. After `manual`, each rollover step waits for `step`; `automatic`
-    reverts that. `zonemd` adds a digest of the whole zone, and `no-zonemd` removes it.
+    `on` signs the zone, `roll` replaces its keys, and `off` unsigns it as soon as neither the
+    parent zone nor a cache has a DS record. `nsec`, `nsec3` and `opt-out` (NSEC3 with opt-out for
+    unsigned delegations) select the denial of existence. After `manual`, each rollover step waits
+    for `step`; `automatic` reverts that. `zonemd` adds a digest of the whole zone, and `no-zonemd`
+    removes it.
 
     `resign` replaces all signatures and key records, with the keys that the cluster has stored.
 

@@ -16,9 +16,9 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.owner import BlockList, OwnCatalog, is_secondary, owner_of
 from dns_node.dns.zone.signed import is_signed
-from dns_node.features.dnssec.commands import warn_of_children
+from dns_node.features.dnssec.guards import find_undelegated
 from dns_node.features.dnssec.key_options import KeyOptions
-from dns_node.features.dnssec.other_signers import WARNINGS_MAX, find_foreign_keys
+from dns_node.features.dnssec.other_signers import find_foreign_keys
 from dns_node.features.dnssec.signing_plans import plan_signing
 from dns_node.features.dnssec.zone_batches import change_zones
 from dns_node.service.access.rules import plain_pattern
@@ -51,7 +51,6 @@ class BulkSigning:
     def __init__(self, call: Call, wish: KeyOptions, options: Options):
         self._call, self._store, self._wish, self._options = call, call.api.store, wish, options
         self._skipped: dict[WireName, str] = {}
-        self._warnings: dict[Message, None] = {}
 
     async def sign(self, pattern: str) -> Done:
         """Sign the zones that match *pattern*. Raises ActionError if there are none, or if some
@@ -98,8 +97,6 @@ class BulkSigning:
         if why := self._why_skipped(snapshot, apex, now.ms):
             self._skipped[apex] = why
             return None
-        if len(self._warnings) < WARNINGS_MAX:
-            self._warnings |= dict.fromkeys(warn_of_children(snapshot, apex))
         if self._options.is_dry_run:
             return None
         edits = plan_signing(snapshot, apex, self._wish, keys, now, self._call.api.rng)
@@ -115,6 +112,8 @@ class BulkSigning:
             return "secondary zone" if is_secondary(header) else "block list or catalog"
         if is_signed(snapshot.node(header.zone_id, apex)):
             return "signed already"
+        if find_undelegated(snapshot, apex):
+            return "does not delegate a zone below it"
         return "has keys of another signer" if find_foreign_keys(snapshot, apex, {}) else ""
 
     def _describe(self, signed: int) -> Iterator[Message]:
@@ -130,4 +129,3 @@ class BulkSigning:
                 names=", ".join(islice(zones, ZONES_NAMED))
                 + (", …" if count > ZONES_NAMED else ""),
             )
-        yield from self._warnings

@@ -1,27 +1,23 @@
 """Carries out DNSSEC commands from users: signing a zone, rolling its keys, and unsigning it."""
 
-import logging
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from itertools import islice, takewhile
 from typing import Final
 
-from dns_node.diagnostics.errors import InputError, StoreError
-from dns_node.diagnostics.messages import Hint, Message
+from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.hosted_parent import (
     compute_due_ds,
     find_cut,
     find_managed_cut,
+    find_obstacle,
     join_hosted,
 )
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions
 from dns_node.features.dnssec.key_schedule import plan_lifetime
 from dns_node.features.dnssec.other_signers import (
-    WARNINGS_MAX,
     find_foreign_keys,
     plan_adding_key,
     plan_off_if_alone,
@@ -40,7 +36,7 @@ from dns_node.features.dnssec.signing_plans import (
 )
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.jobs import ProgressCallback, ignore_progress
-from dns_node.service.keys.parent_ds import ParentDs, ask_parent
+from dns_node.service.keys.parent_ds import FORMER_TTL_S, ParentDs, ask_parent
 from dns_node.service.keys.zone_keys import ENDING, WANTED, ParentSet, ds_rdata
 from dns_node.service.node import NodeApi
 from dns_node.service.own_lookups import find_parent_servers, is_private
@@ -48,19 +44,16 @@ from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options
 from dns_node.service.requests.resources import Resource
 from dns_node.service.signing.zone_signing import find_keys, is_ours
-from dns_node.store.cached_ttls import cached_ttl_s
+from dns_node.store.cached_ttls import cached_ttl_s, find_old_ttls
 from dns_node.store.reader import LmdbReader
 from dns_node.system.threads import run_in_pool
-from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
+from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import NS
 
 Plan = Callable[[LmdbReader], Edits | None]
 KEY_ORDERS: Final = ("add-key", "remove-key")
 DS_TTL_S: Final = 86_400
 """The TTL assumed for the parent's DS record when a forced rollover step skips the DS query."""
-
-_log = logging.getLogger("dns_node.changes")
 
 
 async def change_signing(
@@ -74,8 +67,9 @@ async def change_signing(
 ) -> Answer:
     """Carry out *order* (see `SigningOrder`) for the zone at *apex*, with the key options *wish*.
 
-    After ``off``, a zone stays signed until its parent has no DS record, unless the order is
-    forced. Signing a large zone takes minutes; *note_progress* receives the number of names done.
+    After ``off``, a zone stays signed until neither its parent nor a cache has a DS record, unless
+    the order is forced. Signing a large zone takes minutes; *note_progress* receives the number of
+    names done.
     """
     store = api.store
     await store.begin()
@@ -83,13 +77,11 @@ async def change_signing(
         return refusal
     now, keys, rng = store.signing_time(), store.keys(), api.rng
     plan: Plan
-    is_abrupt = False
     if order == "off" and (options.is_forced or _is_without_our_signatures(api, apex)):
         plan = partial(plan_unsigning, apex=apex, keys=keys)
     elif order == "off":
         found = await find_parent_ds(api, apex)
         plan = partial(_plan_off, api=api, apex=apex, now=now, found=found)
-        is_abrupt = _ends_at_once(api, apex, found)
     elif order in ("nsec", "nsec3", "opt-out"):
         plan = partial(plan_denial, apex=apex, how=order, keys=keys, now=now, rng=rng)
     elif order in ("zonemd", "no-zonemd"):
@@ -122,16 +114,10 @@ async def change_signing(
         answer = await change_zone(store, actor, apex, plan, options, note_progress)
     except InputError as error:
         return Refused(Code.CONFLICT, error.problems)
-    if is_abrupt:
-        answer = warn_of_cached_ds(answer, actor, apex, options, has_keys=True)
     if foreign and isinstance(answer, Done):
         with store.snapshot() as snapshot:
             removed = warn_of_removed(snapshot, apex, foreign)
         answer = answer.with_notes(*map(store.message_filter(actor).filter, removed))
-    if order == "on" and isinstance(answer, Done):
-        with suppress(StoreError):
-            warnings = await store.plan(actor.name, partial(warn_of_children, apex=apex))
-            answer = answer.with_notes(*map(store.message_filter(actor).filter, warnings))
     return answer
 
 
@@ -141,37 +127,6 @@ def _is_repair(api: NodeApi, apex: WireName, wish: KeyOptions, options: Options)
         return False
     zone_keys = find_keys(api.store.shared_snapshot(), apex, api.store.keys())
     return zone_keys is not None and zone_keys.delegation != ENDING
-
-
-def _ends_at_once(api: NodeApi, apex: WireName, found: ParentDs) -> bool:
-    """Return whether ``off`` removes signatures without waiting for the parent zone and caches."""
-    snapshot = api.store.shared_snapshot()
-    zone_keys = find_keys(snapshot, apex, api.store.keys())
-    if zone_keys is None or zone_keys.delegation == ENDING:
-        return False
-    return not found.ttl_s and not with_due_ds(snapshot, api, apex, found).records
-
-
-def warn_of_cached_ds(
-    answer: Answer, actor: Actor, apex: WireName, options: Options, *, has_keys: bool
-) -> Answer:
-    """Add a warning to the *answer* to a change that has unsigned a zone at once. The cluster can't
-    know when the parent last had a DS record. *has_keys* says whether the keys are still stored."""
-    if not isinstance(answer, Done):
-        return answer
-    name = name_text(apex)
-    advice = "In that case, sign the zone again until then, which uses the same keys"
-    warning = Message.warning(
-        "ds_may_be_cached",
-        "if the DS record of {zone:name} was removed only recently, resolvers that have cached it "
-        "reject the unsigned zone until its TTL has run out, usually after a day.",
-        Hint(f"{advice}: DNSSEC {name} on", page=f"{advice}.") if has_keys else "",
-        zone=name,
-    )
-    if not options.is_dry_run and actor.interface != "console":
-        # Replies of the PowerDNS API have no place for a warning.
-        _log.warning("revision %d by %s: %s", answer.revision, actor, warning.text)
-    return answer.with_notes(warning)
 
 
 def _plan_off(
@@ -188,38 +143,6 @@ def with_due_ds(snapshot: LmdbReader, api: NodeApi, apex: WireName, found: Paren
     if cut := find_managed_cut(snapshot, apex, api.settings, keys):
         found = replace(found, records=found.records | compute_due_ds(snapshot, cut, keys).own)
     return found
-
-
-def warn_of_children(snapshot: LmdbReader, apex: WireName) -> list[Message]:
-    """Return a warning for each hosted child zone that the zone at *apex* does not delegate. Once
-    signed, the parent would prove that the child does not exist."""
-    header = snapshot.zone(apex)
-    if header is None:
-        return []
-    zones = (child for child, _ in filter(None, snapshot.search_zones(b"", apex)))
-
-    def lacks_delegation(child: WireName) -> bool:
-        above = None if child == apex else snapshot.enclosing_zone(parent(child))
-        between = takewhile(lambda name: name != apex, ancestors(child))
-        is_delegated = any(NS in (snapshot.node(header.zone_id, name) or {}) for name in between)
-        return above is not None and above[0] == apex and not is_delegated
-
-    found = filter(lacks_delegation, takewhile(lambda child: is_subdomain(child, apex), zones))
-    return [
-        Message.warning(
-            "child_not_delegated",
-            "{zone:name} does not delegate the zone {child:found}, so validating resolvers will "
-            "reject its answers. Add the delegation, which everybody can see",
-            Hint(
-                f": ADD: zone={name_text(apex)} {name_text(child)} NS SERVER, or for a public "
-                f"zone: DELEGATE {name_text(child)}",
-                page=".",
-            ),
-            zone=name_text(apex),
-            child=name_text(child),
-        )
-        for child in islice(found, WARNINGS_MAX)
-    ]
 
 
 async def change_zone(
@@ -266,7 +189,11 @@ async def find_parent_ds(api: NodeApi, apex: WireName) -> ParentDs:
         joined = found if cut is None else join_hosted(cut, found)
         if (cut := find_cut(snapshot, apex)) is None:
             return joined
-        return replace(joined, ttl_s=max(found.ttl_s, cached_ttl_s(snapshot, cut.above, now, apex)))
+        ttl_s = max(found.ttl_s, cached_ttl_s(snapshot, cut.above, now, apex))
+        _, lost_ms = find_old_ttls(snapshot, cut.above, now, apex)
+        is_own = find_obstacle(snapshot, cut, api.settings, api.store.keys()) is None
+        is_in_history = is_own and lost_ms < now.ms - FORMER_TTL_S * 1000
+        return replace(joined, ttl_s=ttl_s, is_past_known=found.is_past_known or is_in_history)
 
     return await api.store.plan(name_text(apex), join)
 
@@ -276,7 +203,8 @@ async def ask_about_ds(api: NodeApi, apex: WireName) -> ParentDs:
     name of a private zone, so only a parent zone in the store counts for it."""
     if is_private(api, apex):
         cut = find_cut(api.store.shared_snapshot(), apex)
-        return ParentDs() if cut is None else join_hosted(cut, ParentDs())
+        records = frozenset() if cut is None else cut.ds
+        return ParentDs(records, records, is_past_known=True)
     try:
         servers = await find_parent_servers(api, apex)
     except LookupError as error:

@@ -37,15 +37,15 @@ def plan_off(
     if parent.problem and (zone_keys is not None or snapshot.zone(apex) is not None):
         hint = "add force if you are sure that the parent zone has no DS record for it"
         raise InputError([Problem("", f"{parent.problem}; {hint}")])
-    if not parent.records and not (zone_keys and parent.ttl_s):
+    if not parent.records and not (zone_keys and parent.cached_s):
         return plan_unsigning(snapshot, apex, keys)
     if snapshot.zone(apex) is None or not knows_delegations(snapshot):
         what = (
-            "the parent zone has a DS record for it. Remove that first, and wait as long as its "
-            "TTL: until then, validating resolvers need the signatures"
+            "the parent zone or a cache may have a DS record for it. Remove that first, wait as "
+            "long as its TTL, and then add force"
         )
         raise InputError([Problem("", what)])
-    ending = begin_ending(require_zone_keys(snapshot, apex, keys), parent.ttl_s, now.ms)
+    ending = begin_ending(require_zone_keys(snapshot, apex, keys), parent, now.ms)
     reason = f"{name} asks the parent zone to remove its DS record"
     return plan_keys(snapshot, apex, ending, keys, now, reason, rng, is_whole=False)
 

@@ -1,6 +1,6 @@
 """Declares the parts of the ``dnssec`` feature."""
 
-from dns_node.features.dnssec import other_signers, verbs, zone_verification
+from dns_node.features.dnssec import guards, other_signers, verbs, zone_verification
 from dns_node.features.dnssec.actions import SigningActions
 from dns_node.features.dnssec.renewal import SignatureRenewer
 from dns_node.features.dnssec.rollovers import RolloverSteps
@@ -13,6 +13,7 @@ FEATURE = Feature(
     "dnssec",
     (
         SigningActions,
+        guards,
         other_signers,
         verbs,
         zone_verification,

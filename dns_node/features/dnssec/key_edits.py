@@ -22,7 +22,6 @@ from dns_node.features.dnssec.awaited_zones import is_awaited
 from dns_node.features.dnssec.commands import (
     change_zone,
     find_parent_ds,
-    warn_of_cached_ds,
     with_due_ds,
 )
 from dns_node.features.dnssec.key_options import KeyOptions
@@ -37,13 +36,12 @@ from dns_node.features.dnssec.signing_plans import (
     plan_unsigning,
 )
 from dns_node.service.keys.custom_keys import entry_keys, state_of, with_keys
-from dns_node.service.keys.delegation import with_delegation
+from dns_node.service.keys.delegation import cancel_ending
 from dns_node.service.keys.parent_ds import ParentDs
 from dns_node.service.keys.zone_keys import (
     ACTIVE,
     EARLY,
     ENDING,
-    OFFERED,
     ZoneKeys,
     ZoneSigningKey,
     describe_step,
@@ -52,7 +50,8 @@ from dns_node.service.keys.zone_keys import (
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Refused
 from dns_node.service.requests.request import Actor, Edits, Options
-from dns_node.service.signing.zone_signing import find_keys, is_ours, open_keys, put_keys
+from dns_node.service.signing.zone_signing import is_ours, open_keys, put_keys
+from dns_node.store.cached_ttls import cached_ttl_s
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.dnssec_codes import RSASHA1
 from dns_node.wire.names import name_text
@@ -89,11 +88,16 @@ class _ParentNeededError(Exception):
     """The edit can't be planned without the DS records of the parent zone."""
 
 
+class _CachedDsError(InputError):
+    """The parent zone has no DS record, but caches may have one that needs the key."""
+
+
 async def edit_key(
     api: NodeApi, actor: Actor, apex: WireName, edit: KeyEdit, options: Options
 ) -> Answer:
     """Apply *edit* to the zone at *apex*, which is signed as long as it has an active key. A forced
-    edit disregards the DS records of the parent zone."""
+    edit disregards the DS records of the parent zone; the code `NEEDS_FORCE` means that only caches
+    may still have one."""
     store = api.store
     await store.begin()
     if refusal := await store.refuse_if_behind():
@@ -108,13 +112,12 @@ async def edit_key(
         try:
             return await change_zone(store, actor, apex, partial(plan, None), options)
         except _ParentNeededError:  # The zone must not stay locked while other servers are asked.
-            found = ParentDs() if options.is_forced else await find_parent_ds(api, apex)
-        answer = await change_zone(store, actor, apex, partial(plan, found), options)
+            is_forced = options.is_forced
+            found = ParentDs(is_past_known=True) if is_forced else await find_parent_ds(api, apex)
+        return await change_zone(store, actor, apex, partial(plan, found), options)
     except InputError as error:
-        return Refused(Code.CONFLICT, error.problems)
-    if options.is_forced or find_keys(store.shared_snapshot(), apex, store.keys()):
-        return answer
-    return warn_of_cached_ds(answer, actor, apex, options, has_keys=False)
+        code = Code.NEEDS_FORCE if isinstance(error, _CachedDsError) else Code.CONFLICT
+        return Refused(code, error.problems)
 
 
 def _refusal(apex: WireName, what: str, hint: str | Hint = "") -> InputError:
@@ -138,6 +141,8 @@ def _plan_edit(
         raise _refusal(apex, "is about to be signed.", "Try again when it has its keys.")
     else:
         before = find_inactive_keys(snapshot, apex, keys)
+    if before.delegation == ENDING and edit.added and edit.is_active:
+        before = cancel_ending(before, cached_ttl_s(snapshot, apex, now), now.ms)
     if (after := _edited(apex, before, edit, now)) is None:
         return None
     if (schema := snapshot.meta().schema) < CUSTOM_KEYS_SINCE and after.is_custom and after.keys:
@@ -186,8 +191,6 @@ def _edited(apex: WireName, before: ZoneKeys, edit: KeyEdit, now: SigningTime) -
     old = next((key for key in keys if key.pair.tag == edit.tag), None)
     if edit.added:
         keys.append(_new_key(apex, before, edit.added, edit.state, now_ms))
-        if before.delegation == ENDING and edit.is_active:
-            before = with_delegation(before, OFFERED)
     elif old is None:
         hint = Hint("For a key of another signer, see remove-key in HELP DNSSEC.")
         raise _refusal(apex, f"has no private key with the tag {edit.tag}.", hint)
@@ -251,9 +254,13 @@ def _check_parent(
     if parent.problem:
         hint = "Add force=true if you are sure that no DS record depends on this key."
         raise _refusal(apex, f"its DS records can't be checked: {parent.problem}.", hint)
+    hint = 'To end signing safely, set "dnssec" of the zone to false.'
     if parent.records and not left:
         what = "the parent zone has a DS record, so the zone needs an active key."
-        raise _refusal(apex, what, 'To end signing safely, set "dnssec" of the zone to false.')
+        raise _refusal(apex, what, hint)
+    if not parent.records and parent.cached_s and not any(key.is_sep for key in left):
+        what = "caches may still have a DS record for this key."
+        raise _CachedDsError([Problem(name_text(apex), what, f"{hint} force=true does not wait.")])
     is_needed = any(refers_only_to(apex, [ds], [key]) for ds in parent.records for key in lost)
     is_replaced = any(refers_only_to(apex, [ds], [key]) for ds in parent.common for key in left)
     if is_needed and not is_replaced:

@@ -30,13 +30,19 @@ from dns_node.features.dnssec.awaited_zones import (
     is_awaited,
     plan_awaiting,
 )
+from dns_node.features.dnssec.hosted_parent import find_cut
 from dns_node.features.dnssec.key_options import ANY_KEYS, KeyOptions, make_keys
 from dns_node.service.keys.custom_keys import begin_beside
-from dns_node.service.keys.delegation import begin_early, describe_ending, with_delegation
+from dns_node.service.keys.delegation import (
+    begin_early,
+    cancel_ending,
+    describe_ending,
+    with_delegation,
+)
 from dns_node.service.keys.waits import restart_waits
 from dns_node.service.keys.zone_keys import (
     ENDING,
-    OFFERED,
+    SECURE,
     UNKNOWN,
     ParentSet,
     ZoneKeys,
@@ -125,11 +131,19 @@ def plan_signing(
     had = find_keys(snapshot, apex, keys)
     if had is not None and had.delegation == ENDING and not wish.given and wish.fits(had):
         reason = f"{name_text(apex)} stays signed"
-        kept = with_delegation(had, OFFERED)
+        kept = cancel_ending(had, cached_ttl_s(snapshot, apex, now), now.ms)
         return plan_keys(snapshot, apex, kept, keys, now, reason, rng, is_whole=False)
     given = {key.dnskey[2:] for key in wish.given}
     if had and had.delegation != ENDING and given and given <= {k.dnskey[2:] for k in had.signing}:
         return None
+    if (
+        had
+        and not given
+        and wish.fits(had)
+        and (cut := find_cut(snapshot, apex))
+        and cut.is_managed
+    ):
+        return None  # DELEGATE may have signed it.
     wish = _reusable_keys(snapshot, apex, header, keys) if wish == ANY_KEYS else wish
     _check_signable(snapshot, apex, header, keys, is_known=bool(wish.given) or is_forced)
     is_known = not {key.dnskey[2:] for key in wish.given}.isdisjoint(key[2:] for key in published)
@@ -206,6 +220,15 @@ def _choose_keys(
     roles = wish.roles(is_separate=False)
     fresh = wish.given or make_keys(wish.algorithm or P256, roles, others, rng=rng)
     return begin_beside(inactive, fresh) if inactive.keys else active_keys(fresh)
+
+
+def choose_child_keys(
+    snapshot: LmdbReader, apex: WireName, above: ZoneKeys, keys: Mapping[str, bytes], rng: Random
+) -> ZoneKeys:
+    """Return the keys for a new zone at *apex* that is split off from a zone with the keys *above*.
+    Its names were signed all along, so it needs no wait, and they stay as hidden as they were."""
+    chosen = with_delegation(_choose_keys(snapshot, apex, ANY_KEYS, keys, rng), SECURE)
+    return msgspec.structs.replace(chosen, is_hashed=above.is_hashed, has_opt_out=above.has_opt_out)
 
 
 def find_inactive_keys(snapshot: LmdbReader, apex: WireName, keys: Mapping[str, bytes]) -> ZoneKeys:
@@ -518,7 +541,10 @@ def _check_signable(
         problems.append(Problem(name, "is signed already.", hint))
     elif is_signed(snapshot.node(header.zone_id, apex)) and not is_known:
         what = "was signed elsewhere, with another key."
-        hint = "Give its keys to dns-node import-keys, or add force to replace its signatures."
+        hint = (
+            "Give its keys to dns-node import-keys. Or remove its DS record from the parent zone, "
+            "wait for that record's TTL, and add force to replace its signatures."
+        )
         if is_secondary(header):
             what = "is signed by its primary server, with another key."
             hint = f"Have it sent without signatures. {hint}"

@@ -51,8 +51,9 @@ DNSSEC: Final = Verb(
     "nsec3 hashes the names of the zone, against zone walking; nsec makes smaller answers. opt-out "
     "is nsec3 without records for delegations that have no DS.\n\n"
     "After off, CDS records ask the parent zone to remove its DS record, and the signatures stay "
-    "until no cache has it; on cancels that. off force removes them at once: validating resolvers "
-    "that have the DS record can't resolve the zone then.",
+    "until no cache has it; on cancels that. If the record is gone already, they stay for two "
+    "days. off force removes them at once: validating resolvers that have the DS record can't "
+    "resolve the zone then.",
     rank=370,
     topic=Topic.ZONES,
 )
@@ -362,12 +363,14 @@ def _describe(report: actions.SigningReport, call: Call) -> VerbReply:
     if not state.ds:
         return VerbReply((f"{name} is not signed; {progress or f'DNSSEC {name} on signs it'}",))
     offer = f"The parent zone is here too. To have its DS record maintained: DELEGATE {name}"
+    shortcut = f"If the zone never had a DS record, you need not wait: DNSSEC {name} off force"
     return VerbReply((
         f"{name} is signed here. {_introduce_ds(state)}",
         state.ds,
         *filter(None, (state.step, progress, state.warning)),
         *map(str, state.schedule),
-        *([offer] if state.may_delegate else []),
+        *([offer] if state.may_delegate and not state.is_ending else []),
+        *([shortcut] if state.is_ending and not state.is_waiting else []),
         *(f"Key of another signer: DNSKEY {key}" for key in state.other_keys),
         *(["Its names are hidden (NSEC3)"] if state.is_hashed else []),
         *(["It has a ZONEMD record"] if state.has_digest else []),

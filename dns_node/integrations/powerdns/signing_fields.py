@@ -89,6 +89,5 @@ def _read_denial(given: object, current: str) -> str:
 async def apply_signing_orders(call: Call, apex: WireName, orders: Sequence[Order]) -> None:
     """Carry out the result of `read_signing_orders`. Raises ActionError if that is refused."""
     for order, wish in orders:
-        is_forced = order == "off" and options_of(call).is_forced
-        options = Options(wait="all", is_forced=is_forced, reason=REASON)
+        options = Options(wait="all", is_forced=options_of(call).is_forced, reason=REASON)
         answered(await change_signing(call.api, call.actor, apex, order, wish, options))

@@ -9,6 +9,7 @@ A zone becomes secure in three steps:
 
 A zone that is becoming insecure is ``ending``: CDS and CDNSKEY ask the parent to delete the DS
 record (RFC 8078 section 4). The signatures are removed once that record has expired from caches.
+A parent without a DS record may have had one a moment ago, so the zone waits in that case too.
 
 A zone that was imported already signed, or signed by an earlier release, is ``unknown``: it has CDS
 and CDNSKEY records, but no signals until the parent is seen to have no DS record.
@@ -40,11 +41,21 @@ def begin_early(keys: ZoneKeys, longest_ttl_s: int, now_ms: int) -> ZoneKeys:
     return replace(keys, delegation=EARLY, delegation_ms=until_ms, since_ms=now_ms)
 
 
-def begin_ending(keys: ZoneKeys, ds_ttl_s: int, now_ms: int) -> ZoneKeys:
-    """Return *keys* in the state that asks the parent to delete the zone's DS records."""
+def begin_ending(keys: ZoneKeys, parent: ParentDs, now_ms: int) -> ZoneKeys:
+    """Return *keys* in the state that asks the *parent* to delete the zone's DS records. If it has
+    none, the wait for caches begins."""
     keys = restart_waits(keys, now_ms, 0)  # The wait of a rollover shares `since_ms`.
-    ds_ttl_s = max(ds_ttl_s, keys.ds_ttl_s)
-    return replace(keys, delegation=ENDING, delegation_ms=0, ds_ttl_s=ds_ttl_s, since_ms=now_ms)
+    ds_ttl_s = max(parent.cached_s, keys.ds_ttl_s)
+    keys = replace(keys, delegation=ENDING, delegation_ms=0, ds_ttl_s=ds_ttl_s, since_ms=now_ms)
+    return follow_parent(keys, now_ms, parent)
+
+
+def cancel_ending(keys: ZoneKeys, longest_ttl_s: int, now_ms: int) -> ZoneKeys:
+    """Return the *keys* of a zone that stays signed after all. If the parent has no DS record, the
+    zone may have been signed only just now, so it waits like a new one."""
+    if keys.delegation_ms:
+        return begin_early(keys, longest_ttl_s, now_ms)
+    return with_delegation(keys, OFFERED)
 
 
 def with_delegation(keys: ZoneKeys, delegation: str) -> ZoneKeys:

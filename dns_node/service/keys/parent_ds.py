@@ -22,6 +22,9 @@ TIMEOUT_S: Final = 3.0
 SERVERS_MAX: Final = 13
 ADDRESSES_MAX: Final = 2
 """Maximum number of addresses queried per server and IP version."""
+FORMER_TTL_S: Final = 2 * 86_400
+"""The TTL assumed for a DS record that may have been removed unseen. Most registries use a day or
+less, and a few use two."""
 _NO_ROUTE: Final = (errno.ENETUNREACH, errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL)
 """The errno values that mean that this machine has no IPv4 or no IPv6 connectivity."""
 
@@ -32,12 +35,19 @@ class ParentDs:
 
     *records* is the RDATA (wire format) returned by any server, *common* the RDATA returned by all
     of them, and *ttl_s* the longest TTL. *problem* says why the lookup failed, or is '' on success.
+    *is_past_known* means that *ttl_s* also covers all former records that caches may still need.
     """
 
     records: frozenset[bytes] = frozenset()
     common: frozenset[bytes] = frozenset()
     ttl_s: int = 0
     problem: str = ""
+    is_past_known: bool = False
+
+    @property
+    def cached_s(self) -> int:
+        """How long caches may keep a DS record that the parent no longer has, or removes now."""
+        return self.ttl_s if self.records or self.is_past_known else max(self.ttl_s, FORMER_TTL_S)
 
     @property
     def agreed(self) -> tuple[frozenset[bytes], int] | None:
@@ -73,7 +83,8 @@ def join_replies(replies: Mapping[str, Sequence[ParentDs]]) -> ParentDs:
         return ParentDs(problem="no server of the parent zone can be reached from this node")
     sets = [each.records for each in good]
     ttl_s = max(each.ttl_s for each in good)
-    return ParentDs(frozenset().union(*sets), frozenset.intersection(*sets), ttl_s)
+    records, common = frozenset().union(*sets), frozenset.intersection(*sets)
+    return ParentDs(records, common, ttl_s, is_past_known=all(each.is_past_known for each in good))
 
 
 def _ask_server(
@@ -102,6 +113,8 @@ def _ask_address(world: World, name: dns.name.Name, address: str, source: str) -
     if not reply.flags & dns.flags.AA:
         # A referral has no DS record either, but proves nothing.
         return ParentDs(problem="it is not authoritative")
+    if reply.rcode() == dns.rcode.NXDOMAIN:
+        return ParentDs(is_past_known=True)  # Without a delegation, no resolver is sent here.
     found = [each for each in reply.answer if each.rdtype == DS and each.name == name]
     records = frozenset(bytes(record.to_wire()) for each in found for record in each)
     return ParentDs(records, records, max((each.ttl for each in found), default=0))

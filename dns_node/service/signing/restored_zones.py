@@ -35,6 +35,12 @@ def needs_our_keys(versions: Sequence[Node], zone_keys: ZoneKeys, *, is_awaited:
     return is_signed_by(next(filter(is_signed, versions)), zone_keys)
 
 
+def is_counted_from_restore(snapshot: StoreSnapshot, apex: WireName) -> bool:
+    """Return whether the serial of the zone at *apex* has only been counted up since a restore."""
+    restored, last = snapshot.retired_serial(apex), last_serial(snapshot, apex)
+    return restored is not None and last is not None and (last - restored) % (1 << 32) < COUNTED_MAX
+
+
 def would_go_back(snapshot: StoreSnapshot, apex: WireName, serial: int, now_ms: int) -> bool:
     """Return whether *serial* counts as later than that of the zone at *apex* only because a
     restore has raised the zone's serial far beyond today's date.
@@ -46,5 +52,5 @@ def would_go_back(snapshot: StoreSnapshot, apex: WireName, serial: int, now_ms: 
     today = serial_floor(now_ms)
     if restored is None or last is None or not today or not is_later(restored, today):
         return False
-    is_counted = (last - restored) % (1 << 32) < COUNTED_MAX
+    is_counted = is_counted_from_restore(snapshot, apex)
     return is_counted and is_later(serial, last) and is_later(today, serial)

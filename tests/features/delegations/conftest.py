@@ -66,11 +66,6 @@ class ParentNode(SignedNode):
         with self.store.snapshot() as snapshot:
             return snapshot.revision()
 
-    def refuses(self, line):
-        """Return whether the console refuses *line*, and nothing changes."""
-        before = self.revision()
-        return self.say(line).exit_status == 1 and self.revision() == before
-
 
 @pytest.fixture
 def node(tmp_path, monkeypatch):

@@ -24,9 +24,9 @@ DELEGATE, PATH = f"DELEGATE {CHILD}", f"/v1/zones/{CHILD}/delegation"
 FILE = "$TTL 60\n@ SOA ns h 1 1 1 1 1\n@ NS ns\nns A 192.0.2.54\n"
 
 
-def create(node, **more):
+def create(node, query="", **more):
     """Create the child over HTTP; return the status and the reply."""
-    return Client(node, "allow all").ask("POST", "/v1/zones", {"name": CHILD, **more})
+    return Client(node, "allow all").ask("POST", f"/v1/zones{query}", {"name": CHILD, **more})
 
 
 def hand_to(node, zone, owner):
@@ -58,7 +58,7 @@ def test_everything_below_the_cut_moves_in_one_change_that_undo_reverses(
     )
     before, revision = node.contents(), node.revision()
     preview = node.do(f"{DELEGATE} dry-run")
-    assert sum(line.startswith("warning") for line in preview) == is_signed, preview
+    assert not any(line.startswith("warning") for line in preview), preview
     if is_over_http:
         status, reply = client.ask("POST", "/v1/zones", {"name": CHILD, "delegate": True})
         assert status == 200, reply
@@ -66,8 +66,8 @@ def test_everything_below_the_cut_moves_in_one_change_that_undo_reverses(
     else:
         notes = node.do(DELEGATE)
     assert node.revision() == revision + 1
-    assert sum(line.startswith("warning") for line in notes) == is_signed, notes
-    assert node.below() == {"@ NS"}
+    assert not any(line.startswith("warning") for line in notes), notes
+    assert node.below() == ({"@ NS", "@ DS"} if is_signed else {"@ NS"})
     assert node.records(PARENT, CHILD, "NS") == node.records(CHILD, CHILD, "NS") == [SERVER]
     keys, records = node.contents()
     apex = parse_name(CHILD)
@@ -80,13 +80,15 @@ def test_everything_below_the_cut_moves_in_one_change_that_undo_reverses(
     assert old["disabled"] == ["192.0.2.9"] and len(keys) == len(before[0]) + 1
     node.do(DELEGATE)
     assert node.revision() == revision + 1
+    assert client.ask("GET", "/v1/history")[1]["revisions"][0]["undoable"]
     node.do(f"UNDO {revision + 1}")
     assert node.contents() == before
 
 
 def test_a_program_that_does_not_ask_leaves_the_parent_alone(node):
     before = node.nodes(PARENT)
-    assert create(node)[0] == 200
+    assert create(node)[0] == 409, "the empty zone would hide the parent's records"
+    assert create(node, "?force=true")[0] == 200
     node.do(f"DNSSEC {CHILD} on")
     node.wait(86_400)
     node.do(f"DROP {CHILD}")
@@ -180,7 +182,7 @@ def test_no_record_of_the_child_is_overwritten_and_none_of_the_parent_is_lost(no
 
 
 def test_a_delegation_to_other_servers_is_replaced_only_with_force(node):
-    node.do(f"ADD: {CHILD} NS ns.example.net.")
+    node.do(f"ADD: {CHILD} NS ns.example.net. force")
     assert node.refuses(DELEGATE)
     node.do(f"{DELEGATE} force")
     assert node.records(PARENT, CHILD, "NS") == [SERVER]
@@ -202,7 +204,7 @@ def test_what_can_not_be_delegated_is_refused(node, line):
 @pytest.mark.parametrize("private", [CHILD, PARENT])
 def test_nothing_passes_between_a_private_and_a_public_zone(node, private):
     if private == PARENT:
-        assert create(node)[0] == 200  # A later one would be private too.
+        assert create(node, "?force=true")[0] == 200  # A later one would be private too.
         node.do(f"REPLACE: {CHILD} NS {SERVER}")
     node.do(VIEWS % f'"{private}"')
     assert node.refuses(f"{DELEGATE} force")

@@ -4,13 +4,14 @@ import dns.dnssec
 import dns.rdata
 import pytest
 
+from dns_node.features.zone_files import import_plan
 from dns_node.service.keys.parent_ds import ParentDs
 from dns_node.service.keys.zone_keys import MARGIN_S
 from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrtypes import DS
-from tests.features.delegations.conftest import CHILD, PARENT, VIEWS
+from tests.features.delegations.conftest import CHILD, PARENT, SERVER, VIEWS
 from tests.interfaces.http.conftest import Client
-from tests.service.signed_node import DAY_S, HOUR_S, SignedNode
+from tests.service.signed_node import DAY_S, HOUR_S, VERIFIERS, SignedNode
 
 FOREIGN = f"1 13 2 {'ab' * 32}"
 STEP_S = MARGIN_S
@@ -19,7 +20,7 @@ STEP_S = MARGIN_S
 @pytest.fixture
 def early(node):
     """A signed parent, and a child that has just been signed. No name server can be asked."""
-    node.do(f"DNSSEC {PARENT} on", f"DELEGATE {CHILD}", f"DNSSEC {CHILD} on")
+    node.do(f"DELEGATE {CHILD}", f"DNSSEC {PARENT} on", f"DNSSEC {CHILD} on")
     node.parents[CHILD] = ParentDs(problem="timeout")
     return node
 
@@ -59,6 +60,43 @@ def assert_never_bogus(seen, ds_ttl_s=HOUR_S):
         for key_s, _, keys in seen:
             if records and ds_s - HOUR_S <= key_s <= ds_s + ds_ttl_s:
                 assert set(records) & set(map(ds_of, keys)), (ds_s, key_s)
+
+
+@pytest.mark.needs(*VERIFIERS)
+@pytest.mark.parametrize("denial", ["nsec", "nsec3"])
+@pytest.mark.parametrize(
+    "earlier",
+    [(), (f"DNSSEC {CHILD} on ED25519",), (f"DELEGATE {CHILD}", f"DROP {CHILD}")],
+    ids=["new", "awaited", "deleted"],
+)
+def test_a_zone_that_is_split_off_a_signed_zone_is_secure_at_once(node, denial, earlier):
+    node.do(f"DNSSEC {PARENT} on", f"DNSSEC {PARENT} {denial}", *earlier)
+    node.do(f"ADD: www.{CHILD} A 192.0.2.1", f"DELEGATE {CHILD}")
+    first = ds(node)
+    assert first == [ds_of(*dnskeys(node))]
+    assert node.state(CHILD).is_hashed == (denial == "nsec3")
+    node.verify(PARENT)
+    node.verify(CHILD)
+    node.do(f"DNSSEC {CHILD} on", f"ADD: new.{CHILD} A 192.0.2.1")
+    node.wait(DAY_S)
+    assert ds(node) == first and not node.alarms.texts()
+
+
+def test_a_large_upload_below_a_signed_zone_is_signed_afterwards(node, monkeypatch):
+    monkeypatch.setattr(import_plan, "STAGED_NAMES_MIN", 1)
+    node.do(f"DNSSEC {PARENT} on")
+    file = f"@ 60 SOA {SERVER} h 1 60 60 60 60\n@ 60 NS {SERVER}\n"
+    zone = {"name": CHILD, "delegate": True, "file": file}
+    assert Client(node, "allow all").ask("POST", "/v1/zones", zone)[0] == 200
+    assert not ds(node)
+    node.wait()
+    node.wait(DAY_S)
+    assert ds(node) == [ds_of(*dnskeys(node))]
+
+
+def test_a_child_that_never_had_a_ds_record_here_is_unsigned_at_once(early):
+    early.do(f"DNSSEC {CHILD} off")
+    assert not dnskeys(early)
 
 
 def test_the_first_ds_record_waits_until_no_cache_has_unsigned_answers(early):

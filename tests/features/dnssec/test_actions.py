@@ -2,7 +2,6 @@
 
 import base64
 import json
-from contextlib import closing
 
 import dns.dnssec
 import dns.rdata
@@ -15,9 +14,7 @@ from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.service.keys.parent_ds import ParentDs
 from tests.cluster.operations.keyrings import first_keyring
 from tests.interfaces.fake_node import ask
-from tests.interfaces.http.conftest import Client
 from tests.service.background import run_tasks
-from tests.service.signed_node import SignedNode
 from tests.worlds import WORLD
 
 PATH = "/v1/zones/example.com/dnssec"
@@ -106,13 +103,6 @@ def test_off_asks_nobody_about_a_private_zone(client, node, console, has_ds):
     assert ask(console, f"DNSSEC {zone} off").exit_status == 0
     shown = client.ask("GET", f"/v1/zones/{zone}/dnssec")[1]
     assert (shown["signed"], shown["ending"]) == ("here" if has_ds else "no", has_ds)
-
-
-def test_off_without_a_ds_record_warns_a_limited_account_of_caches(tmp_path, monkeypatch):
-    with closing(SignedNode(tmp_path, monkeypatch)) as node:
-        node.do("ADD: www.example.com A 192.0.2.1", "DNSSEC example.com on")
-        _, reply = Client(node, "allow all on example.com").ask("POST", PATH, {"order": "off"})
-        assert [each["code"] for each in reply["messages"]] == ["ds_may_be_cached"]
 
 
 def test_keys_where_none_are_wanted_are_refused(client):

@@ -78,7 +78,7 @@ def test_signals_follow_a_new_key(node):
         (f"ADD: _signal.ns2.{HOST} 60 NS ns.other.example.", {FIRST}),
         (f"REMOVE: ns2.{HOST} A", {FIRST}),
         (f"DNSSEC {ZONE} off", set()),
-        (f"DNSSEC {HOST} off", set()),
+        (f"DNSSEC {HOST} off force", set()),
         (f"DROP {ZONE} force", set()),
     ],
 )

@@ -182,7 +182,7 @@ def test_ttls_that_have_run_out_take_no_memory(node):
 @pytest.fixture
 def ds(node):
     """The DS record of a secure child, whose TTL of a day has just been lowered."""
-    node.do(f"DNSSEC {PARENT} on", f"DELEGATE {CHILD}", f"DNSSEC {CHILD} on")
+    node.do(f"DNSSEC {PARENT} on", f"DELEGATE {CHILD}")
     node.wait(DAY_S)
     [record] = node.records(PARENT, CHILD, "DS")
     node.do(*(f"REPLACE: zone={PARENT} {CHILD} {ttl_s} DS {record} force" for ttl_s in (DAY_S, 60)))
@@ -203,7 +203,7 @@ def test_the_old_key_stays_for_a_former_ttl_of_its_ds_record(node, ds, order):
 def test_signing_ends_only_after_a_ds_record_that_was_removed_by_hand(node):
     child = f"kid.{ZONE}"
     node.load(child, {parse_name(child): node.nodes(ZONE)[parse_name(ZONE)]})
-    node.do(f"DNSSEC {ZONE} on", f"DNSSEC {child} on", f"ADD: zone={ZONE} {child} NS ns.test.")
+    node.do(f"ADD: zone={ZONE} {child} NS ns.test.", f"DNSSEC {ZONE} on", f"DNSSEC {child} on")
     node.do(f"ADD: zone={ZONE} {child} {DAY_S} DS 1 13 2 {'ab' * 32} force")
     node.do(f"REMOVE: zone={ZONE} {child} DS force", f"DNSSEC {child} off")
     node.wait()

@@ -10,7 +10,7 @@ import pytest
 from dns_node.cluster.operations.members import RaiseSchema
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.sealing import unseal
-from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.keys.parent_ds import FORMER_TTL_S, ParentDs
 from dns_node.service.keys.zone_keys import MARGIN_S
 from dns_node.service.signing.zone_signing import find_signed_zones, open_keys
 from dns_node.wire.names import parse_name
@@ -150,25 +150,34 @@ def test_on_cancels_the_end_and_a_rollover_does_not(secure):
     assert asked_for(secure) == before
 
 
-def test_off_is_at_once_without_a_ds_and_refused_if_that_is_not_known(node):
+def test_off_is_at_once_without_a_delegation_and_refused_if_that_is_not_known(node):
     node.parents[ZONE] = ParentDs(problem="timeout")
     assert node.say(f"DNSSEC {ZONE} off").exit_status != 0
-    del node.parents[ZONE]
+    node.parents[ZONE] = ParentDs(is_past_known=True)
     node.do(f"DNSSEC {ZONE} off")
     assert not node.state(ZONE).ds
 
 
-def test_off_warns_of_a_ds_that_was_just_removed_and_on_brings_back_its_key(secure):
-    def warnings(order):
-        return [line for line in secure.do(f"DNSSEC {ZONE} {order}") if "warning:" in line]
+@pytest.mark.parametrize("age_s", [0, DAY_S], ids=["just signed", "signed long ago"])
+@pytest.mark.parametrize("orders", [("off",), ("off", "off"), ("off", "on", "off")], ids=" ".join)
+def test_off_waits_for_a_ds_that_may_have_been_removed_unseen(node, age_s, orders):
+    node.wait(age_s)
+    node.do(*(f"DNSSEC {ZONE} {order}" for order in orders))
+    assert not node.state(ZONE).is_waiting
+    node.wait(DAY_S)
+    node.restart_tasks()
+    node.wait(FORMER_TTL_S - DAY_S)
+    assert asked_for(node) == DELETE and not node.alarms.texts()
+    node.wait(MARGIN_S)
+    assert not node.rdatas(ZONE, "DNSKEY")
 
-    ds = secure.state(ZONE).ds
-    assert not warnings("off dry-run")
-    del secure.parents[ZONE]
-    (warning,) = warnings("off dry-run")
-    assert warnings("off") == [warning] and f"DNSSEC {ZONE}. on" in warning
-    secure.do(f"DNSSEC {ZONE} on")
-    assert secure.state(ZONE).ds == ds
+
+def test_a_cancelled_off_is_no_short_cut_to_the_first_ds(node):
+    node.do(f"DNSSEC {ZONE} off", f"DNSSEC {ZONE} on")
+    node.wait(LONGEST_S)
+    assert asked_for(node) == []
+    node.wait(FORMER_TTL_S)
+    assert asked_for(node) not in ([], DELETE)
 
 
 def test_at_schema_1_keys_and_zone_stay_as_the_previous_release_knows_them(tmp_path, monkeypatch):

@@ -9,7 +9,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from dns_node.features.dnssec import signing_plans
-from dns_node.service.keys.parent_ds import ParentDs
+from dns_node.service.keys.parent_ds import FORMER_TTL_S, ParentDs
 from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrtypes import DS, A
@@ -68,18 +68,19 @@ def panel(tmp_path, monkeypatch, request):
     node.close()
 
 
-@pytest.mark.parametrize("way", ["field", "deletion", "deactivation"])
-def test_unsigning_at_once_logs_a_warning_about_cached_ds_records(panel, caplog, way):
-    key = panel.add("csk")
-    caplog.clear()
+@pytest.mark.parametrize("keytypes", [("csk",), ("ksk", "zsk"), ("zsk", "ksk")], ids=" ".join)
+@pytest.mark.parametrize("way", ["field", "deletion"])
+def test_the_signatures_outlast_a_ds_record_that_was_just_removed(panel, keytypes, way):
+    keys = {keytype: panel.add(keytype) for keytype in keytypes}
+    assert panel.put(entry := keys.get("csk") or keys["ksk"], active=False) == 422
     if way == "field":
-        panel.ask("PUT", ZONE, {"dnssec": False})
-    elif way == "deletion":
-        panel.delete(key)
+        assert panel.ask("PUT", ZONE, {"dnssec": False})[0] == 204
     else:
-        panel.put(key, active=False)
-    (warning,) = [each for each in caplog.records if each.levelname == "WARNING"]
-    assert NAME in warning.getMessage() and not panel.node.rdatas(NAME, "DNSKEY")
+        assert {panel.delete(key) for key in keys.values()} == {204}
+    panel.node.wait(FORMER_TTL_S)
+    assert panel.listed()[entry]["active"] and panel.node.rdatas(NAME, "DNSKEY")
+    panel.node.wait(DAY_S)
+    assert not panel.listed() and not panel.node.rdatas(NAME, "DNSKEY")
 
 
 def test_a_zsk_is_published_ahead_and_then_replaces_the_old_one(panel):
@@ -213,7 +214,7 @@ def test_an_account_that_only_edits_records_can_not_change_keys(panel):
 def test_custom_key_sets_wait_for_schema_9(panel):
     key = panel.add("csk")
     assert panel.ask("POST", KEYS, {"active": True})[0] == 422
-    assert panel.delete(key) == 204 and not panel.listed()
+    assert panel.delete(key, "?force=true") == 204 and not panel.listed()
 
 
 def test_nsec3_parameters_are_applied_or_refused(panel):

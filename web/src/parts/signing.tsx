@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { ask, get, may, type Changed, type Signing } from "../api";
 import { alarms, changes } from "../live";
 import { open } from "../route";
+import { confirmingForce } from "../settings";
 import { t } from "../texts";
 import { texts as delegationTexts } from "../texts/delegations";
 import { readable } from "../wording";
@@ -101,7 +102,7 @@ export function ZoneSigning({ zone }: { zone: string }) {
       const question = { title: t.signing.offSure(zone), lines: [t.signing.offMeans], yes: t.signing.off };
       if (word === "off" && !(await isConfirmed(question))) return;
       setResigned("");
-      await ask<Changed>("POST", `${path}?wait=all`, { order: word });
+      await confirmingForce((force) => ask<Changed>("POST", `${path}?wait=all${force ? "&force=true" : ""}`, { order: word }));
       if (word === "resign") setResigned(zone);
       loaded.reload();
     });
