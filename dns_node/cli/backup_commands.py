@@ -69,7 +69,7 @@ def restore_command(words: list[str], world: World) -> int:
     parser = new_parser(
         "dns-node restore",
         "Start a new cluster in an empty data directory, with the records of a backup.\n"
-        "--key verifies the backup and restores its secrets too; otherwise pass --unverified.\n"
+        "A backup from after the first `dns-node key export` needs --key.\n"
         "Exit status: 0 done, 78 failed.",
     )
     from dns_node.features.backups import restore
@@ -79,6 +79,10 @@ def restore_command(words: list[str], world: World) -> int:
         "--unverified", action="store_true",
         help="restore only zones and the key-value store, without authenticating the backup",
     )  # fmt: skip
+    parser.add_argument(
+        "--force", action="store_true",
+        help="restore even if accounts, DNSSEC keys or damaged data are lost",
+    )  # fmt: skip
     parser.add_argument("file", metavar="FILE", help="the backup")
     add_node_options(parser)
     parser.add_argument(
@@ -87,12 +91,15 @@ def restore_command(words: list[str], world: World) -> int:
     )  # fmt: skip
     _add_serial_gap(parser)
     options = parser.parse_args(words)
-    if (options.key is None) == (not options.unverified):
+    if options.key is not None and options.unverified:
         what = "choose --key FILE (from `dns-node key export`) to verify it and restore everything,"
         hint = "or --unverified to restore only zones and the key-value store."
         raise InputError([Problem("restore", what, hint)])
     first_node, keys = _first_node(options), _named_keys(options)
-    lines = restore.restore(options.file, first_node, options.as_of, keys, world=world)
+    lines = restore.restore(
+        options.file, first_node, options.as_of, keys, world=world,
+        is_unverified=options.unverified, is_forced=options.force,
+    )  # fmt: skip
     say_report("\n".join(lines))
     return 0
 
@@ -107,7 +114,11 @@ def key_command(words: list[str], world: World) -> int:
         "Exit status: 0 done, 78 failed.",
     )
     parser.add_argument("action", choices=("export", "import"))
-    parser.add_argument("file", metavar="FILE", help="the exported key")
+    parser.add_argument(
+        "file",
+        metavar="FILE",
+        help="the exported key; `import` also takes a backup that contains the key",
+    )
     add_node_options(parser)
     from dns_node.cli import key_command as keys
 

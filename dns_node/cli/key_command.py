@@ -22,7 +22,9 @@ from dns_node.config.secret_input import STANDARD_INPUT, SecretSpec, read_secret
 from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem
 from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.features.backups.awaited_key import NoKeyYetError, with_key
+from dns_node.features.backups.backup import enclosed_keys
 from dns_node.interfaces.console.ctl import run_ctl
+from dns_node.store.backup_file import read_tail
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import Keyring
 from dns_node.system.privileges import acting_as, service_user
@@ -57,9 +59,9 @@ def export(
     _write_new(file, compose_key_file(keys, cluster_uuid, passphrase, salt, nonce))
     output = io.StringIO()
     if run_ctl(data_dir, ["KEY-EXPORTED", keyring.voters], output, output, world=world) == 0:
-        reminder = "STATUS no longer reminds you to export the key."
+        reminder = "New backups do not contain the key, so you need this file to restore them."
     else:
-        reminder = f"No node runs here. To end STATUS's reminder, run KEY-EXPORTED {keyring.voters}"
+        reminder = f"No node runs here. To record the export, run KEY-EXPORTED {keyring.voters}"
     return [
         f"{file}: key {keyring.voters} of cluster {cluster_uuid}, encrypted with the passphrase.",
         "Store it away from the nodes, and keep the passphrase in a separate place.",
@@ -86,13 +88,18 @@ def _find_keys(data_dir: str, node: str, user: str | None) -> tuple[Keyring, str
 def import_keys(
     data_dir: str, file: str, passphrase_file: str | None, user: str | None = None
 ) -> list[str]:
-    """Copy the key that the store in *data_dir* needs from the exported *file* into that directory,
-    acting as the configured *user*. Return the lines to print. Raises InputError if *file* does not
-    contain that key."""
+    """Copy the key that the store in *data_dir* needs from *file*, an export or a backup, into that
+    directory, acting as the configured *user*. Return the lines to print. Raises InputError if
+    *file* does not contain that key."""
     directory, owner = Path(data_dir), service_user(data_dir, user)
     with acting_as(owner):
         keyring, cluster_uuid, _ = _keyring_in(directory)
-    exported = read_exported(file, passphrase_file)
+    try:
+        tail = read_tail(Path(file))
+    except InputError:
+        exported = read_exported(file, passphrase_file)
+    else:
+        exported = enclosed_keys(file, tail) if tail.manifest.cluster_key else {}
     if keyring is None or keyring.voters not in exported:
         what = f"does not contain the current key of cluster {cluster_uuid or '(none)'}."
         raise InputError([Problem(file, what, "Use a later export, or one of that cluster.")])

@@ -18,7 +18,7 @@ class BackupsSection:
     )
     keep: int = setting(
         whole(1, 1000),
-        "How many backups a node keeps. After each new one, it deletes the oldest.",
+        "How many scheduled backups a node keeps. It never deletes those that you make.",
         7,
         is_live=True,
     )

@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Annotated, BinaryIO
+from typing import Annotated, BinaryIO, NamedTuple
 
 import msgspec
 
@@ -51,7 +51,9 @@ class BackupManifest(msgspec.Struct, frozen=True, kw_only=True):
     It names the *release* that made the backup, the time (Unix time), the *node*, the cluster, and
     the state of the store. *size_octets* and *sha256* describe the LMDB environment as a whole.
     *chunks* has the SHA-256 of each piece of *chunk_octets* (the last piece may be shorter). *key*
-    is the id of the key that authenticates the backup, or '' for none.
+    is the id of the key that authenticates the backup, or '' for none. *cluster_key* is that
+    key itself (hexadecimal), if no key of the cluster had ever been exported. *is_scheduled* says
+    that nobody asked for this backup, so that the node may delete it.
     """
 
     release: str
@@ -70,6 +72,8 @@ class BackupManifest(msgspec.Struct, frozen=True, kw_only=True):
     chunk_octets: Annotated[int, msgspec.Meta(ge=4096, le=64 << 20)]
     chunks: tuple[_Sha256, ...]
     key: Annotated[str, msgspec.Meta(pattern=r"\A([0-9a-f]{16})?\Z")] = ""
+    cluster_key: Annotated[str, msgspec.Meta(pattern=r"\A([0-9a-f]{64})?\Z")] = ""
+    is_scheduled: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,9 +90,17 @@ class Tail:
         return hmac.compare_digest(hmac.digest(key, self.covered, "sha256"), self.mac)
 
 
-FindKey = Callable[[LmdbReader], tuple[str, bytes]]
-"""Returns (key id, HMAC key) for authenticating a backup of the given snapshot, or ('', b'') for an
-unauthenticated backup. May raise InputError."""
+class BackupKey(NamedTuple):
+    """The id of a cluster key, the HMAC key that is derived from it, and the cluster key itself if
+    the backup is to contain it. All are empty for an unauthenticated backup."""
+
+    key_id: str = ""
+    mac_key: bytes = b""
+    enclosed: bytes = b""
+
+
+FindKey = Callable[[LmdbReader], BackupKey]
+"""Returns the key for a backup of the given snapshot. May raise InputError."""
 
 
 def write_backup(
@@ -102,6 +114,7 @@ def write_backup(
     find_key: FindKey,
     owner: User | None = None,
     reserve_mib: int = 0,
+    is_scheduled: bool = False,
 ) -> BackupManifest:
     """Write a consistent copy of the store of *data_directory* to *path* (mode 0600); return the
     manifest.
@@ -125,7 +138,7 @@ def write_backup(
                 is_own_disk = space.total == space_at(data_directory).total
                 reserve_octets = space.reserve_octets(reserve_mib) if is_own_disk else 0
                 copy_store(world, store, file, reserve_octets, DamageReport(store))
-            return _append_tail(file, node, release, now_ms, find_key)
+            return _append_tail(file, node, release, now_ms, find_key, is_scheduled)
     except DamageError as error:
         hint = "No backup was made. Back up another node, or see STATUS"
         raise DamageError(f"{error.what}. {hint}") from error
@@ -160,11 +173,11 @@ def _new_backup(path: Path) -> Iterator[BinaryIO]:
 
 
 def _append_tail(
-    file: BinaryIO, node: str, release: str, now_ms: int, find_key: FindKey
+    file: BinaryIO, node: str, release: str, now_ms: int, find_key: FindKey, is_scheduled: bool
 ) -> BackupManifest:
     with opened(Path(file.name)) as snapshot:
         meta = snapshot.meta()
-        key_id, key = find_key(snapshot)
+        key = find_key(snapshot)
         headers = [header for _, header in snapshot.zones()]
     size_octets, sha256, chunks = _measure(file)
     manifest = BackupManifest(
@@ -183,9 +196,11 @@ def _append_tail(
         sha256=sha256,
         chunk_octets=CHUNK_OCTETS,
         chunks=chunks,
-        key=key_id,
+        key=key.key_id,
+        cluster_key=key.enclosed.hex(),
+        is_scheduled=is_scheduled,
     )
-    file.write(compose_tail(manifest, key))
+    file.write(compose_tail(manifest, key.mac_key))
     return manifest
 
 

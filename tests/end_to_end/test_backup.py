@@ -7,11 +7,13 @@ from pathlib import Path
 import pytest
 
 from dns_node.cluster.members.membership_driver import DISCOVERY_S
+from dns_node.store.backup_file import read_tail
 from tests.end_to_end.cluster import ROOT, Cluster, run_program
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import NOT_YET
 from tests.end_to_end.waiting import always, eventually, repeating
 from tests.features.backups.places import is_sound
+from tests.simulator.running import simulation
 
 pytestmark = [pytest.mark.simulated, pytest.mark.long]
 
@@ -70,9 +72,9 @@ def test_a_running_cluster_is_backed_up_and_restored_as_a_new_one_that_others_jo
     for n in old.ports:
         stop(old, n)
 
-    # Nobody has exported a key: records come back without one.
+    # Nobody has exported the key, so the backup contains it.
     new = cluster_of("new")
-    said = command(new, "restore", str(file), "--unverified", *of_node(new, 0), "--as-of", revision)
+    said = command(new, "restore", str(file), *of_node(new, 0), "--as-of", revision)
     assert f"restored revision {revision}" in said
     new.start(0, zones=[])
     new.wait_ready(0)
@@ -152,3 +154,27 @@ def test_emptied_nodes_that_start_first_found_no_cluster_beside_the_one_that_is_
     for n in (1, 2):
         cluster.wait_answer(n, "kept.example.com", "A", ["192.0.2.5"], 40)
     cluster.wait_equal()
+
+
+def test_only_scheduled_backups_of_this_cluster_are_deleted(cluster_of: ClusterOf) -> None:
+    cluster = cluster_of(nodes=1)
+    folder = cluster.data_dir(0) / "backups"
+
+    def next_backup() -> Path:
+        before = set(folder.glob("0-*"))
+        simulation().skip(3600)
+        return eventually(lambda: set(folder.glob("0-*")) - before, 60, "a backup", 1).pop()
+
+    cluster.start_all(zones=False)
+    cluster.done_with_keys(0, "SETTINGS backups.keep 1")
+    folder.mkdir()
+    back_up(cluster, 0, by_hand := folder / "0-20200101T000000Z.backup")
+    cluster.done(0, "SETTINGS backups.every 1h")
+    of_old_cluster = next_backup()
+    assert read_tail(of_old_cluster).manifest.cluster_key
+    stop(cluster, 0)
+    command(cluster, "recover", "--force-new-cluster", "--yes", *of_node(cluster, 0))
+    cluster.restart(0)
+    surplus, latest = next_backup(), next_backup()
+    eventually(lambda: not surplus.exists(), 30, "the deletion", 1)
+    assert set(folder.glob("0-*")) == {by_hand, of_old_cluster, latest}

@@ -1,5 +1,8 @@
-"""API actions for the backups stored on this node. A backup contains all of the cluster's data, so
-only administrators may download one."""
+"""API actions for the backups stored on this node. A backup contains all of the cluster's data, and
+may contain the cluster key. So only administrators may download one; they could also get the key by
+adding a voter."""
+
+from dataclasses import asdict
 
 from msgspec import Struct
 
@@ -19,19 +22,22 @@ ADMINISTRATOR = Need("all")
 class Backup(Struct):
     """A backup file. *created_at_ms* is its creation time (Unix time in milliseconds) and
     *revision* the store revision in it; both are null if the file is damaged. Administrators also
-    get the shell *commands* that restore it on this node."""
+    get the shell *commands* that restore it on this node. Anyone with a backup that
+    *has_cluster_key* can read all secrets. `backups.keep` applies only if it *is_scheduled*."""
 
     name: str
     size_octets: int
     created_at_ms: int | None
     revision: int | None
+    has_cluster_key: bool
+    is_scheduled: bool
     commands: Restoring | None = None
 
 
 class BackupList(Struct):
-    """The backups of one node, newest first. A full restore needs the exported cluster key;
-    *key_exported* says whether it has been exported. *export_command* exports it, and is shown only
-    to administrators on a node that has the key."""
+    """The backups of one node, newest first. *key_exported* says whether the current cluster key
+    has been exported. *export_command* exports it, and is shown only to administrators on a node
+    that has the key."""
 
     backups: list[Backup]
     key_exported: bool = True
@@ -51,16 +57,15 @@ class BackupActions:
         self._backups = backups
 
     def _shown(self, call: Call, backup: KeptBackup) -> Backup:
-        shown = Backup(backup.name, backup.size_octets, backup.created_at_ms, backup.revision)
+        shown = Backup(**asdict(backup))
         if backup.revision is not None and call.may(ADMINISTRATOR):
             path = self._backups.directory / backup.name
-            shown.commands = restore_commands(call.api.launch, path)
+            shown.commands = restore_commands(call.api.launch, path, has_key=backup.has_cluster_key)
         return shown
 
     @action("POST /v1/backups", Backup, right=ADMINISTRATOR, is_long=True)
     async def make_backup(self, call: Call) -> Backup:
-        """Make a backup of this node, which must be a voter.  The oldest ones beyond `backups.keep`
-        are deleted."""
+        """Make a backup of this node, which must be a voter.  It stays until it is deleted."""
         try:
             return self._shown(call, await self._backups.make(call.progress))
         except InputError as error:

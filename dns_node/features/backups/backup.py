@@ -11,6 +11,7 @@ from dns_node import __version__
 from dns_node.cluster.members.identity import FILE_NAME as IDENTITY
 from dns_node.cluster.members.identity import open_identity
 from dns_node.cluster.members.key_exchange import read_keys
+from dns_node.cluster.operations.schema_steps import is_export_in_history
 from dns_node.cluster.operations.sealing import authentication_key
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.printable import counted
@@ -18,13 +19,28 @@ from dns_node.features.backups.awaited_key import NoKeyYetError, with_key
 from dns_node.features.backups.untrusted_rows import printable_start
 from dns_node.features.backups.untrusted_store import summary_of
 from dns_node.store.audit_process import audit_directory
-from dns_node.store.backup_file import BackupManifest, Tail, copy_out, read_tail, write_backup
+from dns_node.store.backup_file import (
+    BackupKey,
+    BackupManifest,
+    Tail,
+    copy_out,
+    read_tail,
+    write_backup,
+)
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.system.privileges import acting_as, service_user
 from dns_node.system.world import World
 
 WITHOUT_KEY = "Restore it with --unverified: zones and the key-value store only, no secrets."
+HAS_KEY = (
+    "CONTAINS THE CLUSTER KEY, which had never been exported: anyone with this file can read "
+    "all secrets. After `dns-node key export FILE`, new backups leave the key out."
+)
+NEEDS_EXPORT = (
+    "EXPORT THE CLUSTER KEY AGAIN with `dns-node key export FILE`. It has changed, and no earlier "
+    "export can restore the secrets in this backup."
+)
 
 
 def back_up(
@@ -37,6 +53,7 @@ def back_up(
     world: World,
     reserve_mib: int = 0,
     is_node: bool = False,
+    is_scheduled: bool = False,
 ) -> list[str]:
     """Write a backup of *node*'s store to *file*, and return a report. When run as root, the store
     is accessed as the configured *user*. On the node's own disk, *reserve_mib* stays free.
@@ -59,10 +76,12 @@ def back_up(
                     find_key(snapshot)  # Without the key, the store would be copied in vain.
         return write_backup(
             world, directory, path, node=node, release=__version__, now_ms=now_ms,
-            find_key=find_key, owner=owner, reserve_mib=reserve_mib,
+            find_key=find_key, owner=owner, reserve_mib=reserve_mib, is_scheduled=is_scheduled,
         )  # fmt: skip
 
-    def find_key(snapshot: LmdbSnapshot) -> tuple[str, bytes]:
+    notices: list[str] = []
+
+    def find_key(snapshot: LmdbSnapshot) -> BackupKey:
         if not snapshot.cluster_uuid():
             what = "this node belongs to no cluster yet: there is nothing to back up."
             raise InputError([Problem("", what)])
@@ -70,13 +89,17 @@ def back_up(
             keys = read_keys(directory)
         keyring = snapshot.keyring()
         if keyring is not None and keyring.voters in keys:
-            return keyring.voters, authentication_key(keys[keyring.voters])
+            key = keys[keyring.voters]
+            is_exported = keyring.is_ever_exported or is_export_in_history(snapshot)
+            if not keyring.is_exported:
+                notices.append(NEEDS_EXPORT if is_exported else HAS_KEY)
+            return BackupKey(keyring.voters, authentication_key(key), b"" if is_exported else key)
         if is_unverified:
-            return "", b""
+            return BackupKey()
         raise _without_key(snapshot, node)
 
     manifest = with_key(world.clock, attempt)
-    lines = [f"{file}: {describe(manifest)}"]
+    lines = [f"{file}: {describe(manifest)}", *notices]
     return lines if manifest.key else [*lines, f"NOT AUTHENTICATED. {WITHOUT_KEY}"]
 
 
@@ -102,6 +125,8 @@ def verify(file: str, keys: Mapping[str, bytes] | None) -> list[str]:
     manifest = tail.manifest
     copy_out(path, manifest, None)
     origin = _unchecked_origin(manifest) if keys is None else authenticate_backup(file, tail, keys)
+    if manifest.cluster_key:
+        origin = HAS_KEY, *origin
     found = summary_of(path, file)
     stated = (manifest.cluster_uuid, manifest.revision, manifest.applied_index, manifest.digest)
     if (found.cluster_uuid, found.revision, found.applied_index, found.digest) != stated:
@@ -144,6 +169,18 @@ def authenticate_backup(file: str, tail: Tail, keys: Mapping[str, bytes]) -> tup
             "may have leaked: make sure that you know where the file comes from",
         )
     return (f"authentic: made by a voter with key {key_id}",)
+
+
+def enclosed_keys(file: str, tail: Tail) -> dict[str, bytes]:
+    """Return the cluster key that the backup *file* contains, by its id. Raises InputError if it
+    contains none, or if the key does not fit the backup."""
+    if not tail.manifest.cluster_key:
+        what = "does not contain the cluster key."
+        hint = "Add --key FILE (from `dns-node key export`), or --unverified to do without secrets."
+        raise InputError([Problem(file, what, hint if tail.manifest.key else WITHOUT_KEY)])
+    keys = {tail.manifest.key: bytes.fromhex(tail.manifest.cluster_key)}
+    authenticate_backup(file, tail, keys)
+    return keys
 
 
 def describe(manifest: BackupManifest) -> str:

@@ -1,5 +1,6 @@
 """Backups that a running node creates and retains in its backup directory."""
 
+import logging
 import os
 import re
 from collections.abc import AsyncGenerator, Callable, Iterable, Iterator
@@ -27,6 +28,8 @@ CHUNK_OCTETS: Final = 256 * 1024
 NICENESS: Final = 10
 _TIME: Final = "%Y%m%dT%H%M%SZ"
 
+_log = logging.getLogger("dns_node.backups")
+
 
 @dataclass(frozen=True, slots=True)
 class KeptBackup:
@@ -37,6 +40,8 @@ class KeptBackup:
     size_octets: int
     created_at_ms: int | None = None
     revision: int | None = None
+    has_cluster_key: bool = False
+    is_scheduled: bool = False
 
 
 def find_surplus(
@@ -74,11 +79,15 @@ class BackupDirectory:
             return Path(self._api.launch.node.data_dir) / "backups"
         return Path(for_node(named, self._api.node_id))
 
-    async def make(self, note: ProgressCallback = ignore_progress) -> KeptBackup:
-        """Create a backup and delete the oldest ones, after waiting for any backup in progress.
-        *note* receives the progress in octets. Raises InputError if this node can't make backups,
-        and StoreError if writing fails or space is short."""
-        made: KeptBackup = await self._lock.run(lambda: ensureDeferred(self._make(note)))
+    async def make(
+        self, note: ProgressCallback = ignore_progress, *, is_scheduled: bool = False
+    ) -> KeptBackup:
+        """Create a backup, after waiting for any backup in progress. If it *is_scheduled*, delete
+        the oldest scheduled ones. *note* receives the progress in octets. Raises InputError if this
+        node can't make backups, and StoreError if writing fails or space is short."""
+        made: KeptBackup = await self._lock.run(
+            lambda: ensureDeferred(self._make(note, is_scheduled))
+        )
         return made
 
     async def write(self, path: Path) -> None:
@@ -134,15 +143,16 @@ class BackupDirectory:
 
     # Creating a backup
 
-    async def _make(self, note: ProgressCallback) -> KeptBackup:
+    async def _make(self, note: ProgressCallback, is_scheduled: bool) -> KeptBackup:
         self._check_role()
         total, _ = measure_octets(self._api.store.open_machine().writer.tables)
         path = await self._in_thread(lambda: self._prepare(total))
-        await self._copy(path, lambda done: note(min(done, total), total))
-        # In quiet mode, which follows a restore, the directory may hold backups of the old cluster,
-        # whose nodes had the same names.
-        keeps_all = bool(self._api.quiet_reason())
-        return await self._in_thread(lambda: self._finish(path, keeps_all=keeps_all))
+        await self._copy(
+            path, lambda done: note(min(done, total), total), is_scheduled=is_scheduled
+        )
+        if is_scheduled:
+            await self._in_thread(lambda: self._delete_surplus(path))
+        return await self._in_thread(lambda: self._describe(path.name))
 
     def _check_role(self) -> None:
         with self._api.store.snapshot() as snapshot:
@@ -168,36 +178,48 @@ class BackupDirectory:
         return path
 
     async def _copy(
-        self, path: Path, note: Callable[[int], None], *, is_unverified: bool = False
+        self,
+        path: Path,
+        note: Callable[[int], None],
+        *,
+        is_unverified: bool = False,
+        is_scheduled: bool = False,
     ) -> None:
         """Write a backup to *path* in a thread. Raises StoreError."""
         api, reserve_mib = self._api, self._api.settings.limits.disk_reserve_mib
         arguments = api.launch.node.data_dir, api.node_id, str(path), is_unverified
 
-        def write() -> None:
+        def write() -> list[str]:
             os.nice(NICENESS)  # This affects only this thread, and the processes that it starts.
-            back_up(*arguments, world=api.world, reserve_mib=reserve_mib, is_node=True)
+            return back_up(
+                *arguments, world=api.world, reserve_mib=reserve_mib, is_node=True,
+                is_scheduled=is_scheduled,
+            )  # fmt: skip
 
         writing = run_in_thread(api.world, api.reactor, write)
         while not writing.called:
             await deferLater(api.reactor, POLL_S)
             note(await self._in_thread(self._written_octets))
         try:
-            await writing
+            _log.info("backup %s", ". ".join(await writing))
         except InputError as error:
             raise StoreError(str(error)) from error
 
-    def _finish(self, path: Path, *, keeps_all: bool) -> KeptBackup:
-        """Delete the oldest backups beyond `backups.keep`, unless *keeps_all* is true, and return a
-        description of the new backup at *path*."""
+    def _delete_surplus(self, path: Path) -> None:
+        """Delete the oldest scheduled backups beyond `backups.keep`; *path* is the new one. Those
+        of another cluster stay: after a restore or a new installation, nodes have the same ids."""
         directory, keep = self.directory, self._api.settings.backups.keep
-        names = [] if keeps_all else self._names()
+        cluster, names = read_tail(path).manifest.cluster_uuid, []
+        for name in self._names():
+            with suppress(InputError):
+                manifest = read_tail(directory / name).manifest
+                if manifest.is_scheduled and manifest.cluster_uuid == cluster:
+                    names.append(name)
         surplus = find_surplus(
             names, path.name, keep, lambda each: is_sound(self._api.world, directory / each)
         )
         for name in surplus:
             (directory / name).unlink(missing_ok=True)
-        return self._describe(path.name)
 
     # The directory
 
@@ -239,7 +261,10 @@ class BackupDirectory:
             manifest = read_tail(path).manifest
         except InputError:
             return KeptBackup(name, size_octets)
-        return KeptBackup(name, size_octets, manifest.created_at_ms, manifest.revision)
+        made = manifest.created_at_ms, manifest.revision
+        return KeptBackup(
+            name, size_octets, *made, bool(manifest.cluster_key), manifest.is_scheduled
+        )
 
     async def _in_thread(self, step: Callable[[], Any]) -> Any:
         """Run *step* in a thread, because the directory may be on a slow disk or a network mount.

@@ -40,7 +40,7 @@ from dns_node.config.image_clients import predates_release_2
 from dns_node.config.shared_settings import LIVE
 from dns_node.diagnostics.errors import DamageError, InputError, Problem, StoreError, user_name
 from dns_node.diagnostics.printable import counted, to_copy
-from dns_node.features.backups.backup import authenticate_backup, describe
+from dns_node.features.backups.backup import authenticate_backup, describe, enclosed_keys
 from dns_node.features.backups.restored_signatures import RestoredSignatures
 from dns_node.features.backups.restored_store import (
     renew_keys,
@@ -70,6 +70,7 @@ ACCOUNTS_RESTORED = (
     "ACCOUNTS, passwords, tokens and TSIG keys are back as in the backup, even those that were "
     "changed or removed since: check them with ACCOUNT list"
 )
+OWN_KEY_USED = "opened with the cluster key that it contains, which does not prove who made it"
 LINKS_ENDED = "all invitations, reset links and sessions have ended"
 
 IGNORED_FILES = {"lock", "lost+found", damaged_files.DIRECTORY, data_directory.RESTORING}
@@ -102,18 +103,24 @@ def restore(
     keys: Mapping[str, bytes] | None,
     *,
     world: World,
+    is_unverified: bool = False,
+    is_forced: bool = False,
 ) -> list[str]:
     """Start a new cluster in the empty or missing data directory of *place*, with the contents of
     the backup *file* at the revision or time *as_of*; return a report.
 
     With the voters' *keys* (by id), the backup is authenticated and the secrets are restored. With
-    None, the file is untrusted, so only zones, settings and the key-value store are restored. After
-    an InputError, a StoreError or an interruption, it can be repeated.
+    None, the backup must contain its key, unless *is_unverified*: then the file is untrusted, so
+    only zones, settings and the key-value store are restored. A restore that would lose accounts,
+    DNSSEC keys or damaged data is refused unless *is_forced*. After an InputError, a StoreError or
+    an interruption, it can be repeated.
     """
     _check_gap(place)
     path = Path(file).absolute()
     tail = read_tail(path)
     manifest, origin = tail.manifest, () if keys is None else authenticate_backup(file, tail, keys)
+    if keys is None and not is_unverified:
+        keys, origin = enclosed_keys(file, tail), (OWN_KEY_USED,)
     with _locked_directory(place, world.clock) as directory:
         left = sorted(set(os.listdir(directory)) - IGNORED_FILES)
         if left and not data_directory.is_restore_unfinished(place.data_dir):
@@ -128,7 +135,7 @@ def restore(
             shutil.rmtree(scratch, ignore_errors=True)
             try:
                 scratch.mkdir(DIRECTORY_MODE)
-                report = _restore(world, path, manifest, scratch, place, as_of, keys)
+                report = _restore(world, path, manifest, scratch, place, as_of, keys, is_forced)
             except BaseException:
                 shutil.rmtree(scratch, ignore_errors=True)
                 raise
@@ -155,6 +162,7 @@ def _restore(
     place: FirstNode,
     as_of: str | None,
     keys: Mapping[str, bytes] | None,
+    is_forced: bool,
 ) -> list[str]:
     now_ms = world.clock.time_ns() // 1_000_000
     fingerprint = open_key(directory, world.rng).fingerprint
@@ -165,6 +173,10 @@ def _restore(
         done = take_rows(world.rng, path, manifest, directory, as_of, seed)
     else:
         done = restore_authenticated(world, path, manifest, directory, as_of, seed, keys)
+    if done.losses and not is_forced:
+        whole = "Leave out --unverified" if manifest.cluster_key else "Use --key FILE"
+        hint = f"{'Use another backup' if keys else whole}, or add --force to accept the loss."
+        raise InputError([Problem(str(path), f"was not restored: {'; '.join(done.losses)}.", hint)])
     is_since_2 = manifest.store_schema >= _SCHEMA_OF_RELEASE_2
     replace_identity(directory, NodeIdentity(seed.cluster_uuid, place.node, is_since_2=is_since_2))
     sync_directory(generation_path(directory, 1))
@@ -248,8 +260,8 @@ def _check_replay(store: SoundStore, journal: OldJournal) -> None:
 
 def _restore_hint(place: FirstNode, kept: list[Path]) -> str:
     newest = f" The newest kept backup is {kept[0]}." if kept else ""
-    command = f"dns-node restore BACKUP --key FILE{place.options}"
-    return f"Move the directory away, and run: {command} (or --unverified without a key).{newest}"
+    command = f"dns-node restore BACKUP{place.options}"
+    return f"Move the directory away, and run: {command} (with --key FILE, if exported).{newest}"
 
 
 def _has_identity(directory: Path) -> bool:
@@ -353,8 +365,8 @@ def _key_warning(directory: Path, keyring: Keyring | None) -> list[str]:
     if keyring is None or not keyring.voters or keyring.voters in read_keys(directory):
         return []
     return [
-        "  The cluster key is missing here: secrets that only voters can open will be LOST. If it "
-        f"was exported, run `{to_copy('dns-node key import FILE')}` first.",
+        "  The cluster key is missing here: secrets that only voters can open will be LOST. If an "
+        f"export or a backup has it, run `{to_copy('dns-node key import FILE')}` first.",
     ]
 
 

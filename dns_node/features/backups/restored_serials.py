@@ -82,9 +82,8 @@ def _added_soa(load: Import) -> RRset | None:
 
 def _imported_soa(snapshot: LmdbSnapshot, load: Import) -> RRset | None:
     """Return the SOA record in the last import of the file, which an update does not repeat."""
-    source = snapshot.source(load.source) if load.mode == "update" and load.has_serial else None
-    node = source and snapshot.node(source.zone_id, load.source.origin)
-    return node.get(SOA) if node else None
+    apex, has_base = load.source.origin, load.mode == "update" and load.has_serial
+    return load.base_nodes(snapshot, [apex])[apex].get(SOA) if has_base else None
 
 
 def _without_serial(operation: Operation, apex: WireName, soa: RRset) -> list[Operation]:

@@ -12,6 +12,7 @@ from dns_node.cluster.members.new_cluster_keys import fresh_keys
 from dns_node.cluster.operations.keyring import renew_keyring
 from dns_node.config.cluster_settings import QUIET
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.owner import has_own_serials, is_secondary, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.backups.as_of import wanted_revision
@@ -46,7 +47,8 @@ NAMED_MAX = 20
 class Restored:
     """The result of a restore. *revision* is the restored revision of the backup, and
     *fresh_revision* the revision in the new cluster. *applied* is the store's last applied (index,
-    term), *zones* and *records* are counts, and *notes* are messages for the user."""
+    term), *zones* and *records* are counts, and *notes* are messages for the user. *losses* name
+    the data of the backup that is missing."""
 
     revision: int
     fresh_revision: int
@@ -54,6 +56,7 @@ class Restored:
     zones: int
     records: int
     notes: tuple[str, ...]
+    losses: Sequence[str] = ()
 
 
 def restore_authenticated(
@@ -92,7 +95,7 @@ def restore_authenticated(
         tables.environment.sync(True)
     finally:
         tables.close()
-    return done
+    return replace(done, losses=salvaged.losses)
 
 
 def take_rows(
@@ -107,10 +110,13 @@ def take_rows(
     copy = directory / FOREIGN
     _copy(path, manifest, copy)
     try:
-        findings = summary_of(copy, str(path)).findings
+        summary = summary_of(copy, str(path))
+        faults = list(map(printable_start, summary.findings))
+        secrets = {"account": summary.accounts, "signed zone": summary.zones_with_keys}
     except InputError:
-        findings = ("some of its pages can't be read",)  # The import may not need them.
-    warning = _damage_warning(list(map(printable_start, findings))) if findings else ()
+        faults, secrets = ["some of its pages can't be read"], {}  # The import may not need them.
+    warning = _damage_warning(faults) if faults else ()
+    lost = " and ".join(counted(count, kind) for kind, count in secrets.items() if count)
     writer = StoreWriter(directory)
     try:
         imported = import_rows(rng, copy, str(path), as_of, writer, seed.at_ms)
@@ -123,11 +129,12 @@ def take_rows(
         writer.sync()
     finally:
         writer.close()
-    return done
+    losses = [f"the secrets of {lost} would be lost"] if lost else []
+    return replace(done, losses=losses + faults)
 
 
 def _damage_warning(faults: Sequence[str]) -> tuple[str, ...]:
-    what = "WARNING: the backup was made from a DAMAGED store. Use an earlier one, or check these:"
+    what = "WARNING: the backup was made from a DAMAGED store. Check these:"
     return what, *(f"  {fault}" for fault in faults)
 
 

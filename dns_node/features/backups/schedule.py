@@ -28,7 +28,7 @@ class BackupSchedule:
         now_s = self._api.clock.time()
         newest_s = await self._backups.newest_s(now_s)
         if newest_s is None or now_s - newest_s >= duration_s(every):
-            await self._backups.make()
+            await self._backups.make(is_scheduled=True)
 
     def _is_voter(self) -> bool:
         with self._api.store.snapshot() as snapshot:

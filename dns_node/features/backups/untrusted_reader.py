@@ -17,6 +17,7 @@ from pathlib import Path
 
 import lmdb
 
+from dns_node.cluster.operations.needs import SIGNING
 from dns_node.cluster.operations.note_keys import TENURES
 from dns_node.cluster.operations.schema_steps import migrate_settings
 from dns_node.config.cluster_settings import VIEWS
@@ -114,8 +115,9 @@ def _summary(snapshot: LmdbSnapshot) -> Iterator[RowMessage]:
     meta = snapshot.meta()
     findings = tuple(audit(snapshot))
     earliest = meta.revision if findings else earliest_revision(snapshot)
-    digest = meta.digest.hex()
-    yield Summary(meta.cluster_uuid, meta.revision, meta.applied_index, digest, earliest, findings)
+    state = meta.cluster_uuid, meta.revision, meta.applied_index, meta.digest.hex()
+    secrets = (0, 0) if findings else (len(snapshot.accounts()), len(snapshot.secrets(SIGNING)))
+    yield Summary(*state, earliest, findings, *secrets)
     yield End(meta.revision)
 
 

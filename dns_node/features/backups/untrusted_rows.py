@@ -19,7 +19,8 @@ TEXT_OCTETS_MAX = 4096
 
 class Summary(msgspec.Struct, frozen=True, array_like=True, tag="summary"):
     """The identity and state of a store. *earliest* is the earliest revision that its history
-    reaches, and *findings* lists the faults that the consistency check (`audit`) found."""
+    reaches, and *findings* lists the faults that the consistency check (`audit`) found.
+    *accounts* and *zones_with_keys* count the accounts, and the zones that have DNSSEC keys."""
 
     cluster_uuid: str
     revision: int
@@ -27,6 +28,8 @@ class Summary(msgspec.Struct, frozen=True, array_like=True, tag="summary"):
     digest: str
     earliest: int
     findings: tuple[str, ...]
+    accounts: int
+    zones_with_keys: int
 
 
 class Zone(msgspec.Struct, frozen=True, array_like=True, tag="zone"):

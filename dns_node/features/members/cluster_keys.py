@@ -20,9 +20,9 @@ from dns_node.store.rows import Keyring
 LOST = AlarmText.labelled(
     "CLUSTER KEY MISSING",
     "no member can decrypt the cluster's secrets, because the file cluster.keys is damaged or "
-    "missing. Put a good copy into a voter's data directory, or import the exported key: dns-node "
-    "key import FILE. If you have neither, ROTATE-KEY force deletes the secrets and makes a new "
-    "key.",
+    "missing. Put a good copy into a voter's data directory, or import an export or a backup that "
+    "has the key: dns-node key import FILE. If you have none, ROTATE-KEY force deletes the secrets "
+    "and makes a new key.",
 )
 FETCHES_MAX = 10
 """Number of failed fetches after which the leader raises the alarm, although members are absent."""

@@ -122,6 +122,9 @@ class Operator:
                 shutil.move(path, MOVED / str(next(self._numbers)))
             self.is_loss_named = True
             return "remove the log"
+        outdated = re.search(r"cluster-key-(\w+)\.json", said)
+        if outdated and self.cluster.say(n, f"KEY-EXPORTED {outdated[1]}").status == 0:
+            return "key export"
         if "key import" in said:
             assert self.command(n, "key", "import", KEY, "--passphrase-file", "-")[0]
             return "key import"

@@ -179,6 +179,8 @@ class Trials:
         cluster = self.cluster
         is_running = cluster.processes[n].is_running()
         said = cluster.say(n, "STATUS").out if is_running else self.log_of(n)
+        if is_running and (outdated := re.search(r"cluster-key-(\w+)\.json", said)):
+            cluster.say(n, f"KEY-EXPORTED {outdated[1]}")  # An earlier remedy has renewed the key.
         if len(cluster.ports) > 1:
             assert is_running or "join" in said, "the node has ended without a remedy"
             return "" if is_running else self.rejoin(n)

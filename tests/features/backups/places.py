@@ -85,10 +85,12 @@ def verify(file):
     return backup.verify(str(file), {VOTERS_KEY: KEYS[VOTERS_KEY]})
 
 
-def restore(file, where, as_of, keys=KEYS):
-    """Restore as the command does with the voters' key of the old cluster."""
+def restore(file, where, as_of, keys=KEYS, *, is_forced=False):
+    """Restore as the command does with the voters' key of the old cluster, or with --unverified."""
     keys = keys and {VOTERS_KEY: keys[VOTERS_KEY]}
-    return restoring.restore(str(file), where, as_of, keys, world=WORLD)
+    return restoring.restore(
+        str(file), where, as_of, keys, world=WORLD, is_unverified=not keys, is_forced=is_forced
+    )
 
 
 def exported(folder):

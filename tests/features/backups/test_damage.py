@@ -13,7 +13,7 @@ from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.members.key_exchange import read_keys
 from dns_node.config.cached_settings import FILE_NAME, compose_cached_settings
-from dns_node.diagnostics.errors import DamageError
+from dns_node.diagnostics.errors import DamageError, InputError
 from dns_node.dns.answer.visibility import effective_visibility
 from dns_node.features.backups.restore import recover, restore
 from dns_node.features.members.lost_changes import LostChanges
@@ -186,13 +186,16 @@ def test_a_private_zone_stays_private_when_its_view_is_lost(node, has_copy):
 
 
 @pytest.mark.parametrize(("has_key", "back"), [(True, 0), (True, 1), (False, 1)])
-def test_an_old_backup_of_a_damaged_store_is_restored_with_a_warning(node, tmp_path, has_key, back):
+def test_an_old_backup_of_a_damaged_store_is_restored_only_by_force(node, tmp_path, has_key, back):
     remove_checksums(node)
     file, keys, new = backup_of(node, tmp_path / "b"), read_keys(node), tmp_path / "new"
     altered(file, replacing(ADDRESS, FLIPPED), keys)
     assert not backup_file.is_sound(WORLD, file)
     as_of = str(backup_file.read_tail(file).manifest.revision - back)
-    lines = restore(str(file), place(new), as_of, keys if has_key else None, world=WORLD)
+    arguments = str(file), place(new), as_of, keys if has_key else None
+    with pytest.raises(InputError, match="--force"):
+        restore(*arguments, world=WORLD, is_unverified=not has_key)
+    lines = restore(*arguments, world=WORLD, is_unverified=not has_key, is_forced=True)
     assert any(f"zone {ZONE}" in line for line in lines) and is_sound(new)
     assert not any("secret.org" in line for line in lines)
     if has_key:

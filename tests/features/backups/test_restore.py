@@ -365,9 +365,9 @@ def _apply(machine, operation):
 @pytest.mark.long
 def test_the_command_line_restores_into_a_new_directory(made, tmp_path):
     new = tmp_path / "new"
-    untrusted = run("restore", made, "--data-dir", new)
-    assert untrusted.returncode == 78 and "choose --key FILE" in untrusted.stderr, untrusted
     how = exported(tmp_path)
+    both = run("restore", made, "--data-dir", new, "--unverified", *how)
+    assert both.returncode == 78 and "choose --key FILE" in both.stderr, both
     done = run("restore", made, "--data-dir", new, "--as-of", "3", *how)
     assert done.returncode == 0 and "restored revision 3" in done.stdout, done
     again = run("restore", made, "--data-dir", new, *how)

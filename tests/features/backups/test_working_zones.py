@@ -50,7 +50,7 @@ def use_all_features(site):
         *(f"ADD: many.{ZONE} TXT {number}" for number in range(5)),
     )
     yield site.let_pass(0)
-    yield site.do(f"DNSSEC {ZONE} on separate", f"DNSSEC {CHILD} on")
+    yield site.do(f"DNSSEC {ZONE} on separate force", f"DNSSEC {CHILD} on")
     yield site.let_pass(2)
     site.do(f"DNSSEC {ZONE} zonemd", f"DNSSEC {ZONE} roll zsk", f"DNSSEC {CHILD} roll ED25519")
     yield site.let_pass(2)

@@ -59,9 +59,9 @@ export function Backups() {
                 </tr>
               </thead>
               <tbody>
-                {backups.map(({ name, size_octets, created_at_ms, revision, commands }, n) => (
+                {backups.map(({ name, size_octets, created_at_ms, revision, has_cluster_key, commands }, n) => (
                   <tr key={name}>
-                    <td class="across" title={name}>{created_at_ms ? time(created_at_ms) : <span class="warning">{t.backups.damaged(name)}</span>}</td>
+                    <td class="across" title={name}>{created_at_ms ? time(created_at_ms) : <span class="warning">{t.backups.damaged(name)}</span>}{has_cluster_key && <div class="dim">{t.backups.hasKey}</div>}</td>
                     <td class="number" data-label={t.backups.revision}>{revision?.toLocaleString("en")}</td>
                     <td class="number" data-label={t.backups.size}>{t.octets(size_octets)}</td>
                     <td class="menu">
