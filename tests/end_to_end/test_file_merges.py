@@ -90,6 +90,8 @@ class Story:
         for zone, before in zones.items():
             named = set(re.findall(rf"conflict: (\w+)\.{zone}", said))
             three_way.check(base, file, before, self.served(zone), named)
+            if named:
+                self.cluster.done(self.rng.randrange(self.nodes), f"ZONE resolve {zone} served")
         if not others and "conflict" not in said and self.rng.random() < 0.3:
             self.take_back(base, zones, said)
         for n in others:  # The same edit is not applied a second time.

@@ -88,6 +88,22 @@ def test_load_and_reload_take_the_options_of_any_write(pair: Cluster) -> None:
     assert pair.values(1, "www.option.example") == ["192.0.2.2"]
 
 
+def test_a_conflict_is_an_alarm_on_every_node_until_it_is_decided(pair: Cluster) -> None:
+    def alarms() -> list[bool]:
+        return ["FILE CONFLICTS" in pair.say(n, "STATUS").out for n in (0, 1)]
+
+    path = pair.folder / "one.zone"
+    pair.done(1, "REPLACE: www.shared.example 300 A 192.0.2.60")
+    path.write_text(zone_text("shared.example.", "192.0.2.50"))
+    pair.done(0, "RELOAD")
+    pair.restart_hard(0)
+    eventually(lambda: alarms() == [True, True])
+    assert pair.values(0, "www.shared.example") == ["192.0.2.60"]
+    pair.done(1, "ZONE resolve shared.example file")
+    pair.wait_answer(0, "www.shared.example", "A", ["192.0.2.50"])
+    eventually(lambda: alarms() == [False, False])
+
+
 def test_many_files_by_a_glob_load_in_one_go_and_a_bad_one_blocks_only_itself(
     cluster_of: ClusterOf, tmp_path: Path
 ) -> None:

@@ -18,6 +18,7 @@ from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.record_line import TTL_S_MAX
 from dns_node.features.records.lowered_ttls import ZoneTtls
 from dns_node.features.records.zones import find_zone
+from dns_node.features.transfers.promotion import is_unlisted, plan_resumption
 from dns_node.service.access.read_filter import edited_rrsets
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -67,19 +68,20 @@ async def suspend_zone(call: Call[ChangeOptions]) -> Answer:
     def plan(snapshot: LmdbReader) -> Edits:
         apex, header = find_zone(call, snapshot)
         put = PutKey(suspension_key(apex), SUSPENSION_NOTE)
-        return Edits(
-            () if header.is_suspended else (put,), (ZoneIs(apex, header.zone_id),), notes=(note,)
-        )
+        is_same = snapshot.value(put.key) == put.value  # Else a returning source would resume it.
+        return Edits(() if is_same else (put,), (ZoneIs(apex, header.zone_id),), notes=(note,))
 
     return await _change(call, plan)
 
 
 @action("DELETE /v1/zones/{zone}/suspension", Changed, right=_to_suspend, query=ChangeOptions)
 async def resume_zone(call: Call[ChangeOptions]) -> Answer:
-    """Serve a suspended zone again."""
+    """Serve a suspended zone again. A secondary zone whose entry is gone is promoted."""
 
     def plan(snapshot: LmdbReader) -> Edits:
         apex, header = find_zone(call, snapshot)
+        if header.is_suspended and is_unlisted(snapshot, call.api.settings, apex):
+            return plan_resumption(snapshot, apex)
         return Edits((DeleteKey(suspension_key(apex)),) if header.is_suspended else ())
 
     return await _change(call, plan)

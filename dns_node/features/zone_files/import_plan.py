@@ -1,14 +1,15 @@
 """Plans the change needed to import one zone file."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from operator import attrgetter
 from typing import Final
 
 import msgspec
 
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import REPLACING, signing_key
-from dns_node.cluster.operations.zone_files import Import
-from dns_node.diagnostics.errors import NeedsReplace, Problem
+from dns_node.cluster.operations.zone_files import SHARED_BASE_SINCE, Import
+from dns_node.diagnostics.errors import NeedsForce, NeedsReplace, Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.dns.dnssec.signing import name_of
 from dns_node.dns.zone.chunks import clear_in_steps
@@ -21,7 +22,13 @@ from dns_node.dns.zone.nodes import ZoneNodes
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.owner import describe_owner_of, owner_of
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader, ZoneSnapshot
+from dns_node.dns.zone.snapshot import (
+    FORMER_OCTETS,
+    SourceHeader,
+    SourceKey,
+    ZoneHeader,
+    ZoneSnapshot,
+)
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import type_text
@@ -65,12 +72,15 @@ def plan_import(
     is_listed: bool = False,
     is_undone: bool = False,
     may_stage: bool = False,
+    others: Sequence[SourceHeader] = (),
+    is_forced: bool = False,
 ) -> ImportPlan:
     """Return the plan for loading *contents*, whose digest is *digest*, from the zone file *key*.
 
-    For a file that was imported before, only the difference from its last import is proposed, if
-    any; a signed zone is proposed whole. If the user gave a *mode* (``merge`` or ``replace``), the
-    whole file is proposed.
+    For a file that was imported before, only the difference from its base is proposed, if any; a
+    signed zone is proposed whole. If the user gave a *mode* (``merge`` or ``replace``), the whole
+    file is proposed. *others* are the imports of the same file by other nodes. A copy that is older
+    than the base is loaded only if it *is_forced*.
 
     A new file creates the zone if it does not exist. If the zone exists and equals the file, the
     file is "adopted": it is recorded as imported, and the zone stays unchanged. A file that equals
@@ -83,8 +93,17 @@ def plan_import(
     stage.
     """
     assert mode is None or mode in MODES, mode
-    plan = _choose_import(
-        snapshot, key, contents, digest, mode, is_asked, is_listed, is_undone, may_stage
+    known, plan = snapshot.source(key), None
+    imports = [
+        *filter(None, [known]),
+        *(each for each in others if not _has_expired(snapshot, each)),
+    ]
+    base = find_base(imports)
+    is_behind = base is not None and base.digest not in (digest, known and known.digest)
+    if base and is_behind and not (mode or is_undone or is_forced) and snapshot.zone(key.origin):
+        plan = _plan_old_copy(snapshot, key, base, imports, contents, digest, is_listed)
+    plan = plan or _choose_import(
+        snapshot, key, base, contents, digest, mode, is_asked, is_listed, is_undone, may_stage
     )
     if plan.operation is None:
         return plan
@@ -92,6 +111,44 @@ def plan_import(
     if warning := _warn_of_keys(snapshot, key, contents, added):
         return msgspec.structs.replace(plan, warning=warning)
     return plan
+
+
+def find_base(imports: Iterable[SourceHeader]) -> SourceHeader | None:
+    """Return the base among the nodes' *imports* of one file."""
+    return max(imports, key=attrgetter("revision"), default=None)
+
+
+def _plan_old_copy(
+    snapshot: LmdbSnapshot, key: SourceKey, base: SourceHeader, imports: Sequence[SourceHeader],
+    contents: ZoneNodes, digest: bytes, is_listed: bool,
+) -> ImportPlan | None:  # fmt: skip
+    """Return the plan for a file that would revert the *base*, which another node has loaded.
+    Return None if the file is a later version."""
+    known, apex, name = snapshot.source(key), key.origin, name_text(key.origin)
+    what = f"another node has loaded another version of this file for {name}, which stays."
+    advice = "Copy that version to this node"
+    hint = Hint(f"{advice}; RELOAD {key.path} force loads this one.", page=f"{advice}.")
+    mark = digest[:FORMER_OCTETS]
+    earlier = (mark in each.former for each in imports if each != known)
+    if any(each.digest == digest for each in imports) or any(earlier):
+        change = None  # The store must still learn that this node lists the file.
+        if is_listed and snapshot.meta().schema >= SHARED_BASE_SINCE:
+            if known is None:
+                change = Import(key, "adopt", tuple(contents.rrsets()), (), digest, is_noted=True)
+            elif not known.is_listed:
+                change = Import(key, "update", (), (), known.digest)
+        return ImportPlan(change, warning=Problem(key.path, what, hint))
+    serial = soa_serial(contents[apex][SOA].rdatas[0])
+
+    def serial_of(imported: SourceHeader) -> int:
+        soa = (snapshot.node(imported.zone_id, apex) or {}).get(SOA)
+        return soa_serial(soa.rdatas[0]) if soa else serial
+
+    # Two copies that were raised to the same serial were edited independently.
+    is_rival = serial == serial_of(base) and (known is None or serial != serial_of(known))
+    if is_rival or is_later(serial_of(base), serial):
+        return ImportPlan(None, NeedsForce(key.path, what, hint))
+    return None
 
 
 def _warn_of_keys(
@@ -135,10 +192,13 @@ def _keeps_signatures(
 
 
 def _choose_import(
-    snapshot: LmdbSnapshot, key: SourceKey, contents: ZoneNodes, digest: bytes, mode: str | None,
-    is_asked: bool, is_listed: bool, is_undone: bool, may_stage: bool,
+    snapshot: LmdbSnapshot, key: SourceKey, base: SourceHeader | None, contents: ZoneNodes,
+    digest: bytes, mode: str | None, is_asked: bool, is_listed: bool, is_undone: bool,
+    may_stage: bool,
 ) -> ImportPlan:  # fmt: skip
     known = snapshot.source(key)
+    if base and base != known and base.digest != digest:
+        base = base if snapshot.meta().schema >= SHARED_BASE_SINCE else known
     zone = snapshot.zone(key.origin)
     is_ours = zone is not None and _is_signed_here(snapshot, zone, key.origin)
     if zone is not None and (
@@ -158,7 +218,10 @@ def _choose_import(
                     ),
                 ),
             )
-        if known is not None and known.digest != digest:
+        if mode is None and base is not None and base.digest != digest:
+            is_unedited = is_ours or equals_import(snapshot, zone, key.origin, base)
+            if not is_unedited and not is_same(snapshot, zone, key.origin, contents, digest):
+                return ImportPlan(None, _conflict(key, zone))
             mode = "replace"
     if mode is not None:
         return _whole(key, contents, digest, mode if zone else "new", may_stage)
@@ -173,7 +236,9 @@ def _choose_import(
             f"Run LOAD {key.path} to bring it back.", page="Import the file to bring it back."
         )
         return ImportPlan(None, warning=Problem(key.path, what, hint))
-    if known is not None and (known.digest == digest or not _has_expired(snapshot, known)):
+    if base is not None and base.digest == digest and known is None:
+        return _whole(key, contents, digest, "adopt", may_stage)
+    if base is not None and (base.digest == digest or not _has_expired(snapshot, base)):
         if is_undone and not is_asked:
             what = f"the zone {name} differs from this file since a change of it was undone."
             hint = Hint(
@@ -181,14 +246,12 @@ def _choose_import(
                 page="Correct the file.",
             )
             return ImportPlan(None, Problem(key.path, what, hint))
-        return _plan_update(snapshot, key, known, contents, digest, is_listed, may_stage)
+        return _plan_update(snapshot, key, base, contents, digest, is_listed, may_stage)
     if is_same(snapshot, zone, key.origin, contents, digest) or (
         not is_asked and _is_shared(snapshot, key.origin, digest)
     ):
         return _whole(key, contents, digest, "adopt", may_stage)
-    return ImportPlan(
-        None, _conflict(key.path, name, describe_owner_of(key.origin, owner_of(zone)))
-    )
+    return ImportPlan(None, _conflict(key, zone))
 
 
 def _has_expired(snapshot: LmdbSnapshot, known: SourceHeader) -> bool:
@@ -210,7 +273,9 @@ def _is_shared(snapshot: ZoneSnapshot, origin: WireName, digest: bytes) -> bool:
     )
 
 
-def _conflict(path: str, zone: str, owner: str) -> Problem:
+def _conflict(key: SourceKey, header: ZoneHeader) -> Problem:
+    path, zone = key.path, name_text(key.origin)
+    owner = describe_owner_of(key.origin, owner_of(header))
     return NeedsReplace(
         path,
         f"the zone {zone} exists already with other contents; nothing was loaded. It belongs to "
@@ -224,28 +289,39 @@ def _conflict(path: str, zone: str, owner: str) -> Problem:
 
 
 def _plan_update(
-    snapshot: LmdbSnapshot, key: SourceKey, known: SourceHeader, contents: ZoneNodes,
+    snapshot: LmdbSnapshot, key: SourceKey, base: SourceHeader, contents: ZoneNodes,
     digest: bytes, is_listed: bool, may_stage: bool,
 ) -> ImportPlan:  # fmt: skip
-    """Plan the difference between *contents* and the last import. The operation may be empty if
-    only metadata changes. A large difference takes every node seconds to apply, so the whole file
-    is staged instead if the result is the same."""
-    if known.digest == digest:
+    """Plan the difference between *contents* and their *base*. The operation may be empty if only
+    metadata changes. A large difference takes every node seconds to apply, so the whole file is
+    staged instead if the result is the same."""
+    known = snapshot.source(key)
+    if known and known.digest == base.digest == digest:
         is_news = bool(known.undone) or (is_listed and not known.is_listed)
         return ImportPlan(Import(key, "update", (), (), digest) if is_news else None)
-    removes, adds, respelled = find_difference(snapshot, known.zone_id, contents)
-    if not adds and not removes:
+    # Another node may have applied these edits. Older schemas have another way to record that.
+    is_noted = base.digest == digest and snapshot.meta().schema < SHARED_BASE_SINCE
+    start = known if known and is_noted else base
+    removes, adds, respelled = find_difference(snapshot, start.zone_id, contents)
+    if base.digest != digest and not (adds or removes or respelled):
         return ImportPlan(None)
     if may_stage and len(removes) + len(adds) + len(respelled) >= STAGED_NAMES_MIN:
-        mode = _find_whole_mode(snapshot, key, known, contents, digest)
+        mode = _find_whole_mode(snapshot, key, base, contents, digest)
         if mode is not None:
             change = Import(key, mode, (), (), digest)
             return ImportPlan(change, is_staged=True, is_tied=mode == "replace")
-    return ImportPlan(Import(key, "update", adds, removes, digest, respelled=respelled))
+    change = Import(key, "update", adds, removes, digest, is_noted=is_noted, respelled=respelled)
+    if known and known.digest == start.digest:
+        return ImportPlan(change)
+    own = find_difference(snapshot, known.zone_id, contents) if known else (contents.rrsets(),)
+    owners = {*change.changed_names(), *(owner for rows in own for owner, _ in rows)}
+    nodes = ((owner, snapshot.node(base.zone_id, owner) or {}) for owner in sorted(owners))
+    missed = tuple((owner, tuple(node.values())) for owner, node in nodes)
+    return ImportPlan(msgspec.structs.replace(change, missed=missed))
 
 
 def _find_whole_mode(
-    snapshot: LmdbSnapshot, key: SourceKey, known: SourceHeader, contents: ZoneNodes, digest: bytes
+    snapshot: LmdbSnapshot, key: SourceKey, base: SourceHeader, contents: ZoneNodes, digest: bytes
 ) -> str | None:
     """Return the import mode for proposing the whole file instead of its difference. Returns None
     if the zone is signed, or has changes from other sources that must be preserved."""
@@ -254,8 +330,15 @@ def _find_whole_mode(
         return None
     if is_same(snapshot, zone, apex, contents, digest):
         return "adopt"  # Another node has the same file.
+    return "replace" if equals_import(snapshot, zone, apex, base) else None
+
+
+def equals_import(
+    snapshot: LmdbSnapshot, zone: ZoneHeader, apex: WireName, known: SourceHeader
+) -> bool:
+    """Return whether *zone* holds exactly the records of the import *known*; see `is_same`."""
     last = {apex: snapshot.node(known.zone_id, apex) or {}}
-    return "replace" if is_same(snapshot, zone, apex, last, known.digest) else None
+    return is_same(snapshot, zone, apex, last, known.digest)
 
 
 def is_same(

@@ -42,6 +42,7 @@ class LoadRun:
     - *sent*: the files that the client has sent.
     - *read*: the paths that were read, with their zones.
     - *unchanged*: the paths that were skipped because they are already loaded, with their warnings.
+    - *replaced*: the path of the file that replaces each zone, in the mode ``replace``.
     """
 
     zone_dir: str | None
@@ -56,6 +57,7 @@ class LoadRun:
     sent: SentFiles = NOT_SENT
     read: dict[str, tuple[WireName, ...]] = field(default_factory=dict)
     unchanged: dict[str, tuple[Problem, ...] | None] = field(default_factory=dict)
+    replaced: dict[WireName, str] = field(default_factory=dict)
     findings: Findings = field(default_factory=Findings)
 
     def origins(self, path: str, given: str | None = None) -> tuple[str | None, ...]:

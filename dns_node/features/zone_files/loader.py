@@ -43,8 +43,6 @@ from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.system.threads import run_in_pool
 from dns_node.system.world import World
-from dns_node.wire.names import name_text
-from dns_node.wire.rrset import WireName
 
 PROPOSALS_MAX = 32
 """Maximum number of single-zone imports in flight per load."""
@@ -173,8 +171,6 @@ class Loader:
         if waiting and is_asked:
             what = f"the node is stopping, and has left {counted(len(waiting), 'file')} unread."
             load.findings.problems.append(Problem("", what, "Try again when the node is back."))
-        if mode == "replace" and files_found > 1:
-            await run_in_pool(self._reactor, _warn_of_shared_zones, load)
         if not is_asked and not self.reader.is_stopping:
             await self._withdraw(load, propose)
         await self._in_thread(self._save_readings, load)
@@ -227,11 +223,13 @@ class Loader:
         loss = plan.loss
         for at in range(0, len(plan.operations), FORGOTTEN_AT_ONCE):
             operations = plan.operations[at : at + FORGOTTEN_AT_ONCE]
-            answer = await propose(Edits(operations, reason="no longer in zone_files", loss=loss))
+            found = (plan.conditions.get(each.source.origin) for each in operations)
+            conditions = tuple(dict.fromkeys(filter(None, found)))
+            answer = await propose(Edits(operations, conditions, "no longer in zone_files", loss))
             if isinstance(answer, Refused) and answer.code is Code.NEEDS_FORCE:
                 what = f"files were taken out: {answer.problems[0].what}"
                 hint = Hint(
-                    "Nothing was dropped; RELOAD force drops them.", page="Nothing was dropped."
+                    "They are still served; RELOAD force ends that.", page="They are still served."
                 )
                 report.add_problems("zone_files", Problem("zone_files", what, hint))
                 return
@@ -302,10 +300,11 @@ class Loader:
     async def _import_one(self, read: ReadZone, load: LoadRun, propose: Propose) -> None:
         """Propose one zone's plan, planning again if another node changed the zone first."""
         report, path = load.findings, read.key.path
-        if len(read.contents.comments) > AT_ONCE_MAX:
-            report.warnings.append(
-                Problem(path, f"only the first {AT_ONCE_MAX:,} comments are read.")
-            )
+        if len(read.contents.comments) > AT_ONCE_MAX and not load.is_forced:
+            what = f"only {AT_ONCE_MAX:,} comments can be loaded at once; nothing was loaded."
+            hint = Hint("With force, the other comments are left out.", page="Remove some.")
+            report.add_problems(path, NeedsForce(path, what, hint))
+            return
         try:
             for tries_left in reversed(range(TRIES_MAX)):
                 if read.plan.warning and read.plan.warning not in report.warnings:
@@ -357,16 +356,6 @@ class Loader:
         if isinstance(answer, Refused):
             await self._discard(stage)
         return answer
-
-
-def _warn_of_shared_zones(load: LoadRun) -> None:
-    """Warn of files that hold the same zone, and have therefore replaced each other."""
-    first_paths: dict[WireName, str] = {}
-    for path, zones in load.read.items():
-        for zone in zones:
-            if (first := first_paths.setdefault(zone, path)) != path:
-                what = f"{first} holds {name_text(zone)} too, so one file replaces the other."
-                load.findings.warnings.append(Problem(path, what, "Load the right file by itself."))
 
 
 def _comments_of(read: ReadZone) -> tuple[PutComments, ...]:

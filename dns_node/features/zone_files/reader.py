@@ -6,7 +6,6 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from hashlib import sha256
-from operator import attrgetter
 from typing import Final
 
 import msgspec
@@ -40,6 +39,7 @@ from dns_node.dns.zone.zone_name import NeedsOrigin
 from dns_node.features.zone_files.found_files import FoundFiles, WaitingFile, note_loaded
 from dns_node.features.zone_files.import_plan import (
     ImportPlan,
+    find_base,
     find_difference,
     is_same,
     plan_import,
@@ -120,6 +120,8 @@ class ZoneFileReader:
         self.held, self._is_for_slow = held, for_slow
         self.is_stopping = False
         self._readings = readings
+        self._importers: set[str] | None = None
+        """The nodes that have imported files, also former members. Finding them takes a scan."""
 
     def skip_loaded(self, files: FoundFiles, load: LoadRun, start: bytes) -> bytes:
         """Skip the unchanged *files* that are already loaded, and queue the other unchanged ones.
@@ -306,6 +308,9 @@ class ZoneFileReader:
                 return False
             if known.is_listed < is_listed or not self._reader.has_zone(origin):
                 return False
+            others = self._other_imports(SourceKey(self._node_id, path, origin))
+            if any(each.revision > known.revision and each.digest != digest for each in others):
+                return False
         load.findings.warnings += reading.warnings
         load.read[path] = tuple(origin for origin, _ in reading.zones)
         return True
@@ -322,9 +327,12 @@ class ZoneFileReader:
     def plan_withdrawal(self, load: LoadRun) -> Withdrawal:
         """Return the zones to withdraw after *load*, which must have covered all listed files."""
         self._reader.renew()
+        self._importers = None
         try:
             is_unlisted = partial(self._is_unlisted, load=load)
-            return plan_withdrawal(self._reader, self._node_id, load, is_unlisted)
+            return plan_withdrawal(
+                self._reader, self._node_id, load, is_unlisted, self._other_imports
+            )
         finally:
             self._reader.reset()
 
@@ -338,26 +346,33 @@ class ZoneFileReader:
                 return ReadZone(path, key, contents, digest, ImportPlan(None, Problem("", what)))
         elif problem := self._check_owner(key, load):
             return ReadZone(path, key, contents, digest, ImportPlan(None, problem))
+        if load.mode == "replace" and (first := load.replaced.setdefault(key.origin, path)) != path:
+            what = f"{first} holds {name_text(key.origin)} too, so this file was not loaded."
+            problem = Problem(path, what, "Load the right file by itself.")
+            return ReadZone(path, key, contents, digest, ImportPlan(None, problem))
         is_listed = load.listing.covers(path)
-        is_undone = self._reader.source(key) is not None and self._is_undone(key, digest)
+        others = [] if load.mode else list(self._other_imports(key))
+        if not contents.has_serial:  # Each node supplies a SOA record by its own settings.
+            apex, read = key.origin, self._reader.node
+            soa = contents.nodes[apex].get(SOA)
+            others = [each for each in others if (read(each.zone_id, apex) or {}).get(SOA) == soa]
+        known = self._reader.source(key)
         plan = plan_import(
-            self._reader, key, contents.nodes, digest, load.mode,
-            is_asked=load.is_asked, is_listed=is_listed, is_undone=is_undone,
-            may_stage=load.may_stage,
+            self._reader, key, contents.nodes, digest, load.mode, is_asked=load.is_asked,
+            is_listed=is_listed, is_undone=bool(known and _is_undone([known, *others], digest)),
+            may_stage=load.may_stage, others=others, is_forced=load.is_asked and load.is_forced,
         )  # fmt: skip
-        is_followed = is_listed or not load.is_asked
-        is_noted = is_followed and self._is_already_applied(key, digest, plan.operation)
         loss = NO_LOSS
         is_list = load.sending is not None and load.sending.owner == BlockList()
         if is_list:
             loss = self._count_shrinkage(contents)
-        elif not is_noted:
+        else:
             loss = self._count_loss(key, contents, plan.operation)
         if plan.operation is not None:
             # A block list's serial is just today's date.
             has_serial = contents.has_serial and not is_list
             operation = msgspec.structs.replace(
-                plan.operation, has_serial=has_serial, is_listed=is_listed, is_noted=is_noted
+                plan.operation, has_serial=has_serial, is_listed=is_listed
             )
             plan = msgspec.structs.replace(plan, operation=operation)
         is_tied = plan.is_tied or load.sending is not None
@@ -374,7 +389,7 @@ class ZoneFileReader:
         what = owned.replace(template=f"nothing was loaded. {owned.template}")
         if is_secondary(zone):
             goal = "To make it a zone of this cluster"
-            hint = Hint(f"{goal}, take it out of that list first.", f"{goal}, stop copying it.")
+            hint = Hint(f"{goal}, run ZONE promote first.", f"{goal}, promote it first.")
             return Problem(key.path, what, hint)
         how = "add force" if load.mode else f"run LOAD {key.path} replace force"
         hint = Hint(
@@ -398,31 +413,16 @@ class ZoneFileReader:
             return False
         return not is_same(self._reader, zone, apex, contents.nodes, digest)
 
-    def _is_undone(self, key: SourceKey, digest: bytes) -> bool:
-        """Return whether UNDO took back the last load of these contents from this path, on any
-        node."""
-        found = [each for each in self._same_file(key) if digest in (each.digest, each.undone)]
-        return bool(found) and max(found, key=attrgetter("revision")).undone == digest
-
-    def _is_already_applied(self, key: SourceKey, digest: bytes, change: Import | None) -> bool:
-        """Return whether another node has already applied *change* by loading the same contents
-        from the same path. Applying it again would revert later changes to the zone."""
-        known = self._reader.source(key)
-        return (
-            known is not None
-            and change is not None
-            and change.mode == "update"
-            and any(
-                other.digest == digest and other.revision > known.revision
-                for other in self._same_file(key)
-            )
-        )
-
-    def _same_file(self, key: SourceKey) -> Iterator[SourceHeader]:
-        """Yield each member's import record for the path and zone in *key*."""
-        for node in {self._node_id, *(member.node for member in self._reader.members())}:
-            header = self._reader.source(SourceKey(node, key.path, key.origin))
-            if header is not None:
+    def _other_imports(self, key: SourceKey) -> Iterator[SourceHeader]:
+        """Yield the other nodes' imports of the path and zone in *key*, if the zone exists."""
+        if not self._reader.has_zone(key.origin):
+            return
+        importers = self._importers
+        if importers is None:
+            importers = self._importers = {row.node for _, row in self._reader.imported_files()}
+        importers.update(member.node for member in self._reader.members())
+        for node in sorted(importers - {key.node}):
+            if header := self._reader.source(SourceKey(node, key.path, key.origin)):
                 yield header
 
     def _count_shrinkage(self, contents: ZoneContents) -> Loss:
@@ -434,7 +434,7 @@ class ZoneFileReader:
         return Loss(records=((contents.origin, max(0, before - len(contents.nodes)), before),))
 
     def _count_loss(self, key: SourceKey, contents: ZoneContents, operation: Import | None) -> Loss:
-        if operation is None or operation.mode == "new":
+        if operation is None or operation.mode == "new" or operation.is_noted:
             return NO_LOSS
         zone = self._reader.zone(key.origin)
         if zone is None or zone.records < RECORDS_MIN:
@@ -461,6 +461,12 @@ class ZoneFileReader:
             stored = self._reader.node(zone.zone_id, owner) or {}
             added += records_beyond(owner, rrset, stored.get(rrset.rrtype))
         return Loss(records=((key.origin, count_lost(removed, added), records),))
+
+
+def _is_undone(imports: Iterable[SourceHeader], digest: bytes) -> bool:
+    """Return whether UNDO took back the last of the *imports* of the contents with *digest*."""
+    last = find_base(each for each in imports if digest in (each.digest, each.undone))
+    return last is not None and last.undone == digest
 
 
 def _problems_of(error: Exception, path: str, origin: str | None) -> Sequence[Problem]:

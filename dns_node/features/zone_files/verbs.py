@@ -14,6 +14,7 @@ from msgspec import structs
 from dns_node.diagnostics.errors import InputError, NeedsForce, NeedsReplace, StoreError
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
 from dns_node.features.configuration.acceptance import prepare_reload
 from dns_node.features.delegations.state import offer_delegation
@@ -314,6 +315,8 @@ def _reply_to_import(answer: Answer, subject: str, options: Options) -> VerbRepl
     if not isinstance(answer, Done) or answer.zones or not answer.has_changed:
         return reply_to(answer, subject, options)
     more = " (dry run: nothing was changed)" if options.is_dry_run else ""
+    if any(each.code in (Note.FILE_UNLISTED.code, Note.FILE_LISTED.code) for each in answer.notes):
+        return reply_to(answer, subject, options)
     ok = OkLine(
         "nothing to change in the zone;",
         answer.revision,

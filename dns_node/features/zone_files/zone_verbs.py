@@ -16,10 +16,12 @@ from dns_node.features.records.zones import ZoneListing, ZoneQuery
 from dns_node.features.views.actions import ClearQuery, delete_differences
 from dns_node.features.views.privacy import publish_zone, unpublish_zone
 from dns_node.features.zone_files.actions import ZoneUploads
+from dns_node.features.zone_files.decisions import Decision, Side, list_conflicts, resolve_conflicts
+from dns_node.features.zone_files.file_alarms import RESUME
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import action
-from dns_node.service.actions.arguments import View, Zone, owner_names, read_name
+from dns_node.service.actions.arguments import Name, View, Zone, owner_names, read_name
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Kind, form
@@ -33,6 +35,7 @@ from dns_node.service.reading import list_zones
 from dns_node.service.reports.answer import Unknown
 from dns_node.service.requests.request import FORCE
 from dns_node.service.slices import Slices
+from dns_node.store.suspension import parse_unlisted_file, suspension_key
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NS
@@ -227,6 +230,24 @@ def restore_ttls(zone: Zone) -> Invocation:
     return Invocation(zone_states.restore_ttls, {"zone": name_text(zone)}, subject=name_text(zone))
 
 
+@form(
+    ZONE, "conflicts", "list the edits of zone files that are held back", example="ZONE conflicts"
+)
+def conflicts() -> Invocation:
+    return Invocation(list_conflicts)
+
+
+@form(
+    ZONE,
+    "resolve ZONE SIDE [NAME]",
+    "decide conflicts for the file, or for the served records",
+    example=("ZONE resolve example.com served", "ZONE resolve example.com file www.example.com"),
+    writes=_OPTIONS,
+)
+def resolve(zone: Zone, side: Side, name: Name | None = None) -> Invocation:
+    return Invocation(resolve_conflicts, body=Decision(zone, side, name), subject=name_text(zone))
+
+
 def _explain_host(error: Exception, call: Call[object, messages.NewZone]) -> VerbReply | None:
     """Add a caution to the refusal of a new zone whose name has records in the zone above."""
     if not isinstance(error, ActionError) or isinstance(error.answer, Unknown):
@@ -247,6 +268,7 @@ def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
     facts = {
         "zone": zone.name,
         "suspended": "yes" if zone.suspended else "",
+        "because": zone.unlisted_file and f"{zone.unlisted_file} is no longer listed. {RESUME}",
         "TTLs": expiry and f"lowered; the old ones run out of caches by {expiry}",
         "serial": str(zone.serial),
         "records": f"{zone.records} (EXPORT {zone.name} prints them)",
@@ -295,7 +317,9 @@ async def zones(call: Call) -> VerbReply:
             name, source = name_text(zone.apex), _owner_text(zone.owner, zone.apex)
             if zone.apex in private:
                 source += f" (private to {', '.join(private[zone.apex]) or 'no view'})"
-            if zone.is_suspended:
+            if zone.is_suspended and parse_unlisted_file(snapshot.value(suspension_key(zone.apex))):
+                source += " (suspended: its file is no longer listed; see ZONE show)"
+            elif zone.is_suspended:
                 source += " (suspended)"
             rows.append((name, str(zone.serial), str(zone.records), source))
             widths = list(map(max, widths, map(len, rows[-1])))

@@ -138,6 +138,18 @@ class LoadTest(DialogCase):
 
         return Deferred.fromCoroutine(story())
 
+    async def test_two_files_of_a_pattern_do_not_replace_each_other(self):
+        for number in 1, 2:
+            self.write(f"{number}.zone", zone_text("a.example", f"192.0.2.{number}"))
+        await self.ask("LOAD 1.zone")
+        assert (await self.ask("LOAD *.zone replace")).exit_status == 1
+        assert "192.0.2.1" in (await self.ask("SHOW ns.a.example A")).lines[0]
+
+    async def test_comments_are_not_left_out_without_force(self):
+        lines = (f"h{n} A 10.0.0.1\n; comment h{n}.a.example. A: text\n" for n in range(10_001))
+        self.write("a.zone", zone_text("a.example") + "".join(lines))
+        assert (await self.ask("LOAD a.zone")).exit_status == 1 and not digests(self.node)
+
     def test_what_loads_nothing_is_refused(self):
         async def story() -> None:
             await self.ask("ADD: www.example.com 60 A 192.0.2.1")
@@ -232,15 +244,15 @@ class LoadTest(DialogCase):
 
     def test_the_alarm_goes_when_the_last_file_that_it_is_about_is_loaded(self):
         async def story() -> None:
-            self.begin(self.node, "?.zone")
+            self.begin(self.node, "a.zone", "?.zone")
             for name in "abc":
                 self.write(f"{name}.zone", zone_text(f"{name}.example"))
             await self.ask("RELOAD")
             missing = (self.folder / "a.zone").rename(self.folder / "away")
             self.write("b.zone", "nonsense")
             reply = await self.ask("RELOAD")
-            assert reply.exit_status == 1 and "a.zone is missing" in "".join(reply.lines), reply
-            assert "a.zone is missing" in self.node.alarms.texts()[0]
+            assert reply.exit_status == 1 and "a.zone: " in "".join(reply.lines), reply
+            assert "2 files" in self.node.alarms.texts()[0]
             missing.rename(self.folder / "a.zone")
             assert (await self.ask("RELOAD a.zone")).exit_status == 0
             assert (await self.ask("RELOAD c.zone")).exit_status == 0

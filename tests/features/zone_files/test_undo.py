@@ -195,6 +195,7 @@ class UndoTest(DialogCase):
                 assert await self.shown("mail")
             self.edit("www A 192.0.2.1", "mail A 192.0.2.2")  # as it was at first
             await other.load(files, None, None, self.propose, is_asked=False)
+            assert (await self.ask("ZONE resolve a.example file")).exit_status == 0
             assert "60 192.0.2.2" in await self.shown("mail")
 
         return Deferred.fromCoroutine(story())

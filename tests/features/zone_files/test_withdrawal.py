@@ -170,7 +170,7 @@ class WithdrawalTest(FileCase):
             self.file("a").unlink()
             self.file("b").write_text("nonsense")
             told = await self.reload("*")
-            assert "a.zone is missing; zone a.example. is still served." in told
+            assert "a.example. is suspended" in told and "b.zone:1" in told
             assert self.zones() == "abcdef"
 
         return Deferred.fromCoroutine(story())

@@ -51,33 +51,40 @@ def records_of(contents: Contents) -> set[tuple[str, str, str]]:
 
 
 def merge(base: Contents, file: Contents, zone: Contents) -> tuple[Contents, set[str]]:
-    """Return the merged contents, and the names whose conflicts must be reported."""
+    """Return the merged contents, and the names that have conflicts."""
     old, new, now = map(records_of, (base, file, zone))
-    plain = {r for r in old | new | now if r in (new if (r in old) != (r in new) else now)}
-    kept, named = set(plain), set()
+    everything, named = old | new | now, set()
 
     def like(record, records):
         kind = *record[:2], slot_of(*record[1:])
         return {each for each in records if (*each[:2], slot_of(*each[1:])) == kind}
 
-    for record in new - old:
-        name, rrtype, data = record
-        rivals = like(record, now - old - new)
-        open_places = len(like(record, old - new - now)) - len(like(record, new & now - old))
-        if slot_of(rrtype, data) or (record not in now and len(rivals) <= open_places):
-            kept -= rivals
-        if record not in now and open_places > 0:
-            named.add(name)
-        kept -= {r for r in now if r[0] == name and (r[1] == "CNAME") != (rrtype == "CNAME")}
-    named |= {name for name, _, _ in plain - kept}
+    held = set()
+    for record in everything:
+        of_file, of_zone = like(record, new - old - now), like(record, now - old - new)
+        is_open = len(like(record, old - new - now)) > len(like(record, new & now - old))
+        if of_file and of_zone and record[:2] not in base:
+            held |= {each for each in everything if each[:2] == record[:2]}
+        elif (is_open and (of_file or of_zone)) or (of_file and of_zone and slot_of(*record[1:])):
+            held.add(record)
+    edited = (old ^ new) - held
+    kept = {r for r in everything if r in (new if r in edited else now)}
+    for key in file.keys() & zone.keys() - {record[:2] for record in kept}:
+        kept |= {record for record in now if record[:2] == key}
+        named.add(key[0])
     merged = {}
     for key in {record[:2] for record in kept}:
         was, wanted, has = (each.get(key, (None,))[0] for each in (base, file, zone))
-        ttl_s = has if has and wanted in (was, None) else wanted
+        ttl_s = wanted if has is None or (has == was and wanted) else has
         merged[key] = ttl_s, frozenset(record[2] for record in kept if record[:2] == key)
-        if len({was, wanted, has} - {None}) == 3:
+        if has and wanted and len({was, wanted, has}) == 3:
             named.add(key[0])
-    return merged, named
+    for name in NAMES:
+        if (name, "CNAME") in merged and sum(key[0] == name for key in merged) > 1:
+            merged = {key: rrset for key, rrset in merged.items() if key[0] != name}
+            merged |= {key: rrset for key, rrset in zone.items() if key[0] == name}
+            named.add(name)
+    return merged, named | {name for name, _, _ in held}
 
 
 def changed_names(before: Contents, after: Contents) -> set[str]:
