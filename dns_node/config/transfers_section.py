@@ -85,7 +85,7 @@ class TransfersSection:
     secondaries: tuple[SecondarySection, ...] = setting(
         secondaries(),
         "Zones that are transferred from other nameservers. A zone that you remove from the list "
-        "is kept, and becomes editable.",
+        "is suspended.",
         [],
         is_live=True,
     )

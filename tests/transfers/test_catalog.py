@@ -2,7 +2,7 @@
 
 import pytest
 
-from dns_node.dns.zone.owner import RELEASED, Secondary
+from dns_node.dns.zone.owner import Secondary
 from dns_node.features.transfers.secondary_zone_list import plan
 from dns_node.transfers.catalog import (
     COO,
@@ -82,15 +82,12 @@ def test_a_zone_that_is_signed_here_keeps_the_serial_of_its_primary_with_another
     assert found.give == {B: (signed[B], Secondary(CATALOG, b"x", 8))}
 
 
-def test_zones_that_are_listed_nowhere_become_the_clusters_own():
+def test_zones_that_are_listed_nowhere_keep_their_owners():
     owned = {A: Secondary(), B: Secondary(CATALOG), C: Secondary(CATALOG)}
     found = plan(frozenset([C]), {}, owned)
     assert not found.remove
-    assert found.give == {
-        A: (Secondary(), RELEASED),
-        B: (Secondary(CATALOG), RELEASED),
-        C: (Secondary(CATALOG), Secondary()),
-    }
+    assert found.unlisted == {A: Secondary(), B: Secondary(CATALOG)}
+    assert found.give == {C: (Secondary(CATALOG), Secondary())}
 
 
 def test_a_member_has_its_label_and_its_coo():

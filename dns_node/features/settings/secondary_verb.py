@@ -1,4 +1,4 @@
-"""ZONE add-secondary, which adds an item to the setting transfers.secondaries."""
+"""ZONE add-secondary and ZONE promote, which edit the setting transfers.secondaries."""
 
 import json
 from collections.abc import Sequence
@@ -6,9 +6,13 @@ from typing import Annotated
 
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.features.settings.verbs import GUARDED, add_items
+from dns_node.features.transfers.promotion import promote_zone
 from dns_node.features.zone_files.zone_verbs import ZONE, NewName
+from dns_node.service.actions.arguments import Zone
 from dns_node.service.actions.grammar import Kind, form
+from dns_node.service.actions.options import NAMES
 from dns_node.service.actions.verb import Invocation
+from dns_node.wire.names import name_text
 
 Primary = Annotated[str, Kind("ADDRESS")]
 KeyName = Annotated[str, Kind("ACCOUNT")]
@@ -33,3 +37,14 @@ def add_secondary(
     item: dict[str, object] = {"zone": zone, "primaries": list(primary)}
     item |= {name: value for name, value in options.items() if value}
     return add_items(SECONDARIES, json.dumps(item))
+
+
+@form(
+    ZONE,
+    "promote ZONE",
+    "become the primary of a secondary zone, or of a catalog's members",
+    example="ZONE promote example.org",
+    writes=NAMES,
+)
+def promote(zone: Zone) -> Invocation:
+    return Invocation(promote_zone, {"zone": name_text(zone)}, subject=name_text(zone))

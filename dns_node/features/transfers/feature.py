@@ -1,6 +1,6 @@
 """Declares the transfers feature and its components."""
 
-from dns_node.features.transfers import actions, setting_warnings
+from dns_node.features.transfers import actions, promotion, setting_warnings
 from dns_node.features.transfers.actions import SecondaryZoneActions
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.exchange import TransferServer
@@ -16,6 +16,7 @@ FEATURE = Feature(
     "transfers",
     (
         actions,
+        promotion,
         setting_warnings,
         TransferServer,
         SecondaryZones,

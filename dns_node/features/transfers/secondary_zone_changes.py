@@ -1,9 +1,9 @@
-"""Commits transferred secondary zones to the Raft log, and releases or removes secondary zones."""
+"""Commits transferred secondary zones to the Raft log, and suspends or removes secondary zones."""
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
-from itertools import chain
+from itertools import chain, islice
 from operator import attrgetter
 from pathlib import Path
 from typing import Any, Final
@@ -11,7 +11,14 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
-from dns_node.cluster.operations.conditions import Precondition, SettingIs, ZoneIs, ZoneIsFrom
+from dns_node.cluster.operations.conditions import (
+    KeyIs,
+    Precondition,
+    SettingIs,
+    ZoneIs,
+    ZoneIsFrom,
+)
+from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.members import Trim
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zone_files import Import, hand_over
@@ -29,6 +36,7 @@ from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.store.entry_lists import MARK
+from dns_node.store.suspension import UNLISTED_SECONDARY_NOTE, suspension_key
 from dns_node.system.threads import run_in_pool
 from dns_node.transfers.catalog import ZONES, CatalogError, check_version
 from dns_node.wire.names import ROOT, is_subdomain, name_text
@@ -38,6 +46,7 @@ from dns_node.wire.rrtypes import DNSKEY
 INTERFACE: Final = "transfer"
 TOGETHER_MAX: Final = 100
 """Maximum number of zones reassigned or removed in one change."""
+_REASON: Final = "as on the primary server"
 
 
 def change_of(handover: Handover) -> tuple[Import, tuple[Precondition, ...]]:
@@ -57,7 +66,8 @@ def _listing(handover: Handover) -> Secondary:
     return owner.with_primary_serial(None)
 
 
-def _is_internal_copy(snapshot: ZoneSnapshot, apex: WireName) -> bool:
+def is_internal_copy(snapshot: ZoneSnapshot, apex: WireName) -> bool:
+    """Return whether the zone at *apex* is a signed root zone, or a catalog with members."""
     if (header := snapshot.zone(apex)) is None:
         return False
     read = partial(snapshot.node, header.zone_id)
@@ -68,6 +78,12 @@ def _is_internal_copy(snapshot: ZoneSnapshot, apex: WireName) -> bool:
         first = snapshot.successor(header.zone_id, ZONES + apex)
         return first is not None and is_subdomain(first, ZONES + apex)
     return False
+
+
+def _batches(apexes: Iterable[WireName]) -> Iterator[list[WireName]]:
+    rest = iter(apexes)
+    while some := list(islice(rest, TOGETHER_MAX)):
+        yield some
 
 
 class SecondaryZoneWriter:
@@ -144,10 +160,10 @@ class SecondaryZoneWriter:
         """Return the copies of a signed root zone and of catalogs with members among *apexes*. They
         must not become zones of the cluster, which would serve them to everybody."""
         with self._api.store.snapshot() as snapshot:
-            return [apex for apex in apexes if _is_internal_copy(snapshot, apex)]
+            return [apex for apex in apexes if is_internal_copy(snapshot, apex)]
 
     async def give(self, zones: dict[WireName, tuple[Secondary, Owner]]) -> None:
-        """Change which source (settings, catalog or none) manages *zones*, given as {apex: (old
+        """Change which source (settings or catalog) manages *zones*, given as {apex: (old
         owner, new owner)}. Raises StoreError on failure."""
         await self._together(zones, lambda apex, new: (hand_over(apex, new),))
 
@@ -156,19 +172,47 @@ class SecondaryZoneWriter:
         zones still have their old owners. Raises StoreError on failure."""
         await self._together(zones, lambda apex, _: (hand_over(apex, RELEASED), DropZone(apex)))
 
+    async def suspend(self, zones: dict[WireName, Secondary]) -> list[WireName]:
+        """Suspend those of the unlisted *zones* that are served and still have these owners, and
+        return them. Raises StoreError on failure."""
+        suspended: list[WireName] = []
+        for some in _batches(zones):
+            snapshot, conditions = self._api.store.shared_snapshot(), list[Precondition]()
+            puts = {}
+            for apex in some:
+                header, key = snapshot.zone(apex), suspension_key(apex)
+                if header and not header.is_suspended and is_listed_as(header, zones[apex]):
+                    puts[apex] = PutKey(key, UNLISTED_SECONDARY_NOTE)
+                    conditions += ZoneIs(apex, header.zone_id), KeyIs(key, None)
+                    conditions.append(ZoneIsFrom.of(apex, owner_of(header)))
+            await self._make(tuple(puts.values()), tuple(conditions), f"not in {SECONDARIES}")
+            suspended += puts
+        return suspended
+
+    async def resume(self, apexes: Iterable[WireName]) -> None:
+        """End what `suspend` did to the zones at *apexes*. Raises StoreError on failure."""
+        for some in _batches(apexes):
+            read = self._api.store.shared_snapshot().value
+            keys = [k for k in map(suspension_key, some) if read(k) == UNLISTED_SECONDARY_NOTE]
+            conditions = tuple(KeyIs(key, UNLISTED_SECONDARY_NOTE) for key in keys)
+            await self._make(tuple(map(DeleteKey, keys)), conditions, f"in {SECONDARIES} again")
+
     async def _together(self, zones: dict[WireName, tuple[Secondary, Owner]], make: Any) -> None:
-        items = list(zones.items())
-        for at in range(0, len(items), TOGETHER_MAX):
-            some = items[at : at + TOGETHER_MAX]
-            operations = tuple(each for apex, (_, new) in some for each in make(apex, new))
-            conditions = tuple(ZoneIsFrom.of(apex, old) for apex, (old, _) in some)
-            answer = await self._change(operations, conditions)
-            if not isinstance(answer, Done):
-                raise StoreError(refusal_text(answer))
+        for some in _batches(zones):
+            operations = tuple(each for apex in some for each in make(apex, zones[apex][1]))
+            await self._make(operations, tuple(ZoneIsFrom.of(a, zones[a][0]) for a in some))
+
+    async def _make(
+        self, operations: tuple[Any, ...], conditions: tuple[Precondition, ...], why: str = _REASON
+    ) -> None:
+        answer = await self._change(operations, conditions, why) if operations else None
+        if answer is not None and not isinstance(answer, Done):
+            raise StoreError(refusal_text(answer))
 
     async def _change(
-        self, operations: tuple[Any, ...], conditions: tuple[Precondition, ...] = ()
-    ) -> Answer:
+        self, operations: tuple[Any, ...], conditions: tuple[Precondition, ...] = (),
+        why: str = _REASON,
+    ) -> Answer:  # fmt: skip
         # The primary may remove any number of records, so the mass deletion check is skipped.
-        edits = Edits(operations, conditions, "as on the primary server", NO_LOSS)
+        edits = Edits(operations, conditions, why, NO_LOSS)
         return await self._api.store.change(Actor.of_node(INTERFACE, self._api.node_id), edits)

@@ -1,23 +1,23 @@
 """Determines the secondary zones: those in the settings, and the members of consumed catalog zones.
 
-The leader handles zones that are no longer listed. A zone removed from the settings is kept, and
-the cluster becomes its primary. A zone removed from its catalog is deleted, subject to the mass
+The leader handles zones that are no longer listed. A zone removed from the settings is suspended
+(`unlisted_zones`). A zone removed from its catalog is deleted, subject to the mass
 deletion limit. A member whose label in the catalog changes is deleted too, and then transferred as
 a new zone (RFC 9432 section 5.4).
 """
 
-import logging
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import chain, islice
 from pathlib import Path
 from typing import Any, Final
 
+from dns_node.cluster.operations.needs import plain
 from dns_node.config.list_changes import changed_parts
 from dns_node.config.secondary_section import SecondarySection
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import StoreError
-from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.owner import (
     RELEASED,
     Owner,
@@ -30,12 +30,15 @@ from dns_node.features.transfers.catalog_index import CatalogIndex
 from dns_node.features.transfers.processes.copy_list import ListedSecondaryZone, compose_listed
 from dns_node.features.transfers.processes.zone_tables import LISTED, ZoneTable
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
+from dns_node.features.transfers.unlisted_zones import OtherLists, UnlistedZones, warn_of_zones
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject
 from dns_node.service.changed_zones import ZONES_AT_ONCE, ChangedZones
+from dns_node.service.held_removals import HeldRemoval
 from dns_node.service.node import NodeApi
 from dns_node.service.requests.mass_removal import Loss, check_mass_removal
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
+from dns_node.store.suspension import suspension_key
 from dns_node.transfers.catalog import Catalogs, Member, assign_catalogs
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name
@@ -48,9 +51,6 @@ TLS_PORT: Final = 853
 LABELS_SCHEMA: Final = 2
 """The first store schema in which a secondary zone's owner records its member label in the catalog.
 Earlier releases refuse to update a zone that has such a label."""
-NAMES_MAX: Final = 20
-
-_log = logging.getLogger("dns_node.copies")
 
 
 @dataclass
@@ -60,13 +60,15 @@ class ReconcilePlan:
     *listed* maps the zones to transfer to their intended owners. *give* and *remove* hold the zones
     to reassign and to delete, with (old owner, new owner); a deleted zone that is also in *listed*
     is transferred afresh. *ignored* holds the (zone, catalog) of members
-    that the settings or another catalog already list.
+    that the settings or another catalog already list. *unlisted* holds the zones whose entry is
+    gone, with their owners.
     """
 
     listed: dict[WireName, Secondary] = field(default_factory=dict)
     give: dict[WireName, tuple[Secondary, Owner]] = field(default_factory=dict)
     remove: dict[WireName, tuple[Secondary, Owner]] = field(default_factory=dict)
     ignored: set[tuple[WireName, WireName]] = field(default_factory=set)
+    unlisted: dict[WireName, Secondary] = field(default_factory=dict)
 
 
 def plan(
@@ -100,7 +102,7 @@ def plan(
                 found.remove[apex] = owner, RELEASED
                 continue
         if apex not in found.listed:
-            found.give[apex] = owner, RELEASED
+            found.unlisted[apex] = owner
         elif (new := found.listed[apex].with_primary_serial(owner.primary_serial)) != owner:
             found.give[apex] = owner, new
     return found
@@ -118,10 +120,13 @@ def _is_same_member(label: bytes, before: Member | None, now: Member | None) -> 
 
 class SecondaryZoneReconciler:
     """Keeps the table of secondary zones in line with the settings, the catalogs and the store. It
-    looks only at the zones that have changed in one of them."""
+    looks only at the zones that have changed in one of them. *ask* is as in `UnlistedZones`."""
 
-    def __init__(self, api: NodeApi, log: SecondaryZoneWriter):
+    def __init__(
+        self, api: NodeApi, log: SecondaryZoneWriter, ask: Callable[[], Awaitable[OtherLists]]
+    ):
         self._api, self._log = api, log
+        self._unlisted = UnlistedZones(api, log, ask)
         self._directory = Path(api.launch.node.data_dir)
         self._listed = ZoneTable(self._directory, LISTED)
         self.is_listed = False
@@ -161,10 +166,14 @@ class SecondaryZoneReconciler:
         """Deal with some of the changed zones, and return whether more remain. Raises StoreError if
         a file can't be written."""
         try:
-            return await self._look(is_leading)
+            if await self._look(is_leading):
+                return True
         except OSError as error:
             self._reset()
             raise StoreError(str(error)) from error
+        if is_leading:
+            await self._unlisted.settle()
+        return False
 
     async def _look(self, is_leading: bool) -> bool:
         settings, is_quiet = self._api.settings, bool(self._api.quiet_reason())
@@ -221,6 +230,7 @@ class SecondaryZoneReconciler:
                 self._changed.add([apex])
             await slices.rest()
         self._changed.add(before)
+        self._unlisted.note_entries(before, self._entries)
         if [each for each in removed if each.is_list] != [each for each in added if each.is_list]:
             apexes = (parse_name(entry.zone) for entry in new if entry.is_list)
             self._catalogs = {apex: self._catalogs.get(apex, "") for apex in apexes}
@@ -269,6 +279,9 @@ class SecondaryZoneReconciler:
     ) -> None:
         """Reassign and list *apexes* as planned; raises StoreError on failure."""
         self._not_given.difference_update(apexes)
+        for apex in found.unlisted.keys() & self._entries.keys():  # It has become an own catalog.
+            found.give[apex] = found.unlisted.pop(apex), RELEASED
+        self._unlisted.note_zones(apexes, found.unlisted)
         for gone in self._gone.values():
             for apex in gone.keys() & apexes:
                 del gone[apex]
@@ -278,15 +291,15 @@ class SecondaryZoneReconciler:
         if is_leading:
             for catalog in {catalog for _, catalog in found.ignored}:
                 zones = [apex for apex, other in found.ignored if other == catalog]
-                _warn(
+                warn_of_zones(
                     zones, f"in the catalog {name_text(catalog)} ignored, as another list has them"
                 )
-            unlisted = found.give.keys() - found.listed.keys() - self._entries.keys()
-            unused = self._log.find_internal_copies(unlisted)
-            await self._log.remove({apex: found.give.pop(apex) for apex in unused})
             await self._log.give(found.give)
+            await self._log.resume(found.listed.keys() - found.remove.keys())
         else:
-            self._not_given.update(found.give)
+            snapshot = self._api.store.shared_snapshot()
+            noted = (apex for apex in found.listed if snapshot.value(suspension_key(apex)))
+            self._not_given.update(found.give, noted)
         # The list comes last; an earlier refresh check would see the zones' former owners.
         old = self._listed.get(apexes)
         new_rows = {
@@ -298,32 +311,31 @@ class SecondaryZoneReconciler:
     async def _remove_gone(
         self, index: CatalogIndex, percent: int, is_leading: bool, is_quiet: bool
     ) -> bool:
-        """Remove the zones that their catalogs have dropped, unless they are more than *percent* of
-        a catalog, or the node *is_quiet*. Return whether any were removed."""
-        refused, is_removed = {}, False
+        """Remove the zones that their catalogs have dropped, unless the node *is_quiet*. More than
+        *percent* of a catalog need an approval. Return whether any were removed."""
+        refused, is_removed = dict[Subject, str](), False
         for catalog, gone in self._gone.items():
             if not gone or is_quiet or self._catalogs.get(catalog):
                 continue
             stored = index.count_stored(catalog, len(gone) * 100 // percent + 1 if percent else -1)
-            name = name_text(catalog)
-            if problem := check_mass_removal(Loss(len(gone), stored), percent):
-                refused[CATALOG.about(name)] = (
+            name, held = (
+                name_text(catalog),
+                HeldRemoval.of("catalog", plain(catalog), size=len(gone)),
+            )
+            problem = check_mass_removal(Loss(len(gone), stored), percent)
+            if problem and not held.is_approved(self._api):
+                refused[CATALOG.about(name)] = AlarmText.of(
                     f"the catalog {name} has removed zones or changed their labels: "
-                    f"{str(problem.what).rstrip('.')}. The zones are kept; if this is intended, "
-                    "raise limits.mass_delete_percent temporarily."
+                    f"{str(problem.what).rstrip('.')}. The zones are kept. ",
+                    held.remedy,
                 )
             elif is_leading:
-                _warn(gone, f"no longer in the catalog {name}, or with another label")
+                warn_of_zones(gone, f"no longer in the catalog {name}, or with another label")
                 await self._log.remove(gone)
+                await held.end(self._api)
                 is_removed = True
         self._refused = refused
         return is_removed
-
-
-def _warn(zones: Collection[WireName], what: str) -> None:
-    if zones:
-        names = ", ".join(sorted(map(name_text, islice(zones, NAMES_MAX))))
-        _log.warning("%s %s: %s", counted(len(zones), "zone"), what, names)
 
 
 def _listed(

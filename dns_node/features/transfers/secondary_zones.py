@@ -12,13 +12,15 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.internet.task import deferLater
 
 from dns_node.cluster.members.local_member import LocalMember
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.secondary_section import SecondarySection
+from dns_node.config.shared_settings import is_in_file
 from dns_node.control.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.statistics.cluster_statistics import MemberReadings
-from dns_node.features.statistics.readings import Readings
+from dns_node.features.statistics.readings import FILE_ZONES_MAX, Readings
 from dns_node.features.transfers.processes.copy_list import (
     CheckEnded,
     CopyReport,
@@ -31,10 +33,11 @@ from dns_node.features.transfers.processes.copy_list import (
     Transferred,
     plain_keys,
 )
-from dns_node.features.transfers.processes.expired_zones import forget_expired
+from dns_node.features.transfers.processes.expired_zones import ExpiredZones, forget_expired
 from dns_node.features.transfers.processes.zone_tables import STATES, ZoneTable
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
-from dns_node.features.transfers.secondary_zone_list import NAMES_MAX, SecondaryZoneReconciler
+from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
+from dns_node.features.transfers.unlisted_zones import NAMES_MAX, OtherLists
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check, failure_of
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
@@ -43,7 +46,7 @@ from dns_node.service.status import NodeStatus, reports
 from dns_node.system.typed_messages import parse_message
 from dns_node.transfers.secondary_zone_state import BUCKETS, CopyState, StalePage, parse_state
 from dns_node.wire.key_names import canonical_key_name, key_text
-from dns_node.wire.names import name_text
+from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.tsig import TsigKey
 
@@ -83,7 +86,8 @@ class SecondaryZones:
         self._polled_s = float("-inf")
         self._is_leading = False
         self._log = SecondaryZoneWriter(api)
-        self._lists = SecondaryZoneReconciler(api, self._log)
+        self._lists = SecondaryZoneReconciler(api, self._log, self._ask_for_lists)
+        self._expired = ExpiredZones(Path(api.launch.node.data_dir))
         self._numbers = count(1)
         self._asked: dict[int, Deferred[str]] = {}
 
@@ -243,6 +247,26 @@ class SecondaryZones:
 
     # ---- other nodes
 
+    @reports(Readings, "file_secondaries")
+    def listed_in_file(self) -> list[str] | None:
+        """Return the entries of this node's file; see `Readings.file_secondaries`."""
+        settings = self._api.settings
+        entries = settings.transfers.secondaries if is_in_file(settings, SECONDARIES) else ()
+        if len(entries) > FILE_ZONES_MAX:
+            return None
+        return [one.zone for one in entries if parse_name(one.zone) not in self._expired.read()]
+
+    async def _ask_for_lists(self) -> OtherLists:
+        others = [
+            m for m in self._api.members() if m.node != self._api.node_id and m.role != "edge"
+        ]
+        answers = await self._readings.ask(each.node for each in others if each.is_connected)
+        lists = {node: getattr(each, "file_secondaries", None) for node, each in answers.items()}
+        return OtherLists(
+            frozenset(zone for each in lists.values() for zone in each or ()),
+            all(lists.get(each.node) is not None for each in others if each.role == "voter"),
+        )
+
     @reports(Readings, "stale_copies")
     def stale(self) -> dict[str, float] | None:
         """Return the zones that the leader could not check; see `Readings.stale_copies`."""
@@ -268,6 +292,9 @@ class SecondaryZones:
 
     async def _ask(self, leader: str) -> None:
         answer = (await self._readings.ask([leader])).get(leader)
+        theirs = getattr(answer, "file_secondaries", None)
+        if theirs is not None and set(self.listed_in_file() or ()).difference(theirs):
+            return  # The leader may not check all zones of this node, which then does so itself.
         stale = getattr(answer, "stale_copies", None)
         if page := getattr(answer, "stale_page", None) if stale is None else StalePage(stale):
             self._send(StaleZones(page))

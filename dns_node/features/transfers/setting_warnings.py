@@ -1,11 +1,14 @@
-"""Warns when the settings for transfers name a missing TSIG key, or a zone of another owner."""
+"""Warns when the settings for transfers name a missing TSIG key or a zone of another owner, and
+says what becomes of a secondary zone whose entry is removed."""
 
 from collections.abc import Iterator
+from itertools import islice
 
 from dns_node.cluster.operations.secrets import TSIG_SECRETS
+from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.secondary_servers import parse_secondary
-from dns_node.config.shared_settings import read_shared
+from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
@@ -52,11 +55,34 @@ def warn_of_existing_zones(change: AcceptedChange) -> Iterator[Message]:
             )
 
 
+@warning(Occasion.SETTINGS_CHANGED)
+def tell_of_suspension(change: AcceptedChange) -> Iterator[Message]:
+    """Yield a note for each secondary zone or catalog whose entry *change* removes."""
+    if change.history is None or is_in_file(change.settings, SECONDARIES):
+        return
+    if any(isinstance(each, Import) for each in change.command.operations):
+        return  # The zones are promoted or deleted by the same change.
+    for diff in (each for each in change.history.settings if each.key == SECONDARIES):
+        kept = {each.zone for each in read_shared(SECONDARIES, diff.after)}
+        gone = (each for each in read_shared(SECONDARIES, diff.before) if each.zone not in kept)
+        stored = (e for e in gone if e.zone != "." and change.snapshot.zone(parse_name(e.zone)))
+        for each in islice(stored, ITEMS_NAMED):
+            what = "the members of {zone:name} are" if each.is_list else "{zone:name} is"
+            console = f"ZONE promote {each.zone} makes the cluster the primary."
+            yield Message.note(
+                "secondary_suspended",
+                what + " suspended until the entry returns.",
+                Hint(console, page="Resuming a zone makes the cluster its primary."),
+                zone=each.zone,
+            )
+
+
 @warning(Occasion.DRY_RUN)
 def preview_warnings(change: AcceptedChange) -> Iterator[Consequence]:
     """Yield the warnings of this module for a dry run."""
     yield from warn_of_missing_keys(change)
     yield from warn_of_existing_zones(change)
+    yield from tell_of_suspension(change)
 
 
 def _transferred_zones(stored: str | None) -> set[str]:

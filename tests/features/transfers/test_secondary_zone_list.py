@@ -18,6 +18,7 @@ from dns_node.features.transfers.processes.copy_list import parse_listed
 from dns_node.features.transfers.processes.zone_tables import LISTED, ZoneTable
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
+from dns_node.features.transfers.unlisted_zones import OtherLists
 from dns_node.integrations.importing.model.configuration import ConfiguredZone, OtherServer
 from dns_node.integrations.importing.secondaries import ENTRIES_MAX, list_secondaries
 from dns_node.transfers.catalog import COO, VERSION, VERSION_2, ZONES
@@ -27,6 +28,7 @@ from dns_node.wire.rrtypes import PTR, TXT
 from dns_node.wire.soa import with_serial
 from tests.cluster.operations.test_zone_files import whole, zone_file
 from tests.features.transfers.test_secondary_zone_changes import BASE
+from tests.integrations.test_refused_changes import remedies, run
 from tests.interfaces.fake_node import FakeNode
 from tests.work import count_calls
 
@@ -56,10 +58,18 @@ class Site:
 
     def __init__(self, folder):
         self.node, self._serial = FakeNode(folder), 0
+        self.others = OtherLists()
         self.restart()
 
     def restart(self):
-        self.lists = SecondaryZoneReconciler(self.node, SecondaryZoneWriter(self.node))
+        self.lists = SecondaryZoneReconciler(self.node, SecondaryZoneWriter(self.node), self._ask)
+
+    async def _ask(self):
+        return self.others
+
+    def suspended(self):
+        with self.node.store.snapshot() as snapshot:
+            return {apex for apex, header in snapshot.zones() if header.is_suspended}
 
     def configure(self, entries=None, percent=50):
         settings = self.node.settings
@@ -115,14 +125,78 @@ def site(tmp_path):
 
 
 @pytest.mark.parametrize("origin", [compose_owner(Secondary()), "/secondary/example.com.zone"])
-def test_only_a_copied_zone_becomes_the_clusters_own(site, origin):
+def test_only_a_secondary_zone_is_suspended_without_an_entry(site, origin):
     is_copy = origin == compose_owner(Secondary())
     key = SourceKey("" if is_copy else "0", origin, APEX)
     change = whole(zone_file(9, "www A 192.0.2.1"), "copy" if is_copy else "new", key)
     asyncio.run(site.node.apply(change))
-    assert not site.look(is_leading=False) and site.stored() == {APEX: origin}
+    assert not site.look(is_leading=False) and not site.suspended()
     assert not site.look()
-    assert site.stored() == {APEX: compose_owner(RELEASED) if is_copy else origin}
+    assert site.stored() == {APEX: origin} and bool(site.suspended()) == is_copy
+
+
+def test_an_entry_that_returns_resumes_its_zones_unless_a_person_has_suspended_them(site):
+    site.follow(4)
+    run(site.node, "ZONE suspend z0.example")
+    site.configure([])
+    assert not site.look() and site.suspended() == set(map(zone, range(4)))
+    run(site.node, "ZONE suspend z1.example")
+    site.configure([CATALOG_ENTRY])
+    site.look(is_leading=False)
+    site.look()
+    assert site.suspended() == {zone(0), zone(1)}
+
+
+def test_a_zone_stays_while_an_absent_voter_may_list_it_unless_its_entry_was_seen_to_go(site):
+    site.others = OtherLists(is_complete=False)
+    site.configure([entry("z0.example")])
+    site.transfer(zone(0), mode="copy")
+    site.transfer(zone(1), mode="copy")
+    site.look()
+    site.configure([])
+    site.look()
+    assert site.suspended() == {zone(0)}
+
+
+def test_an_unlisted_zone_can_be_deleted_or_resumed_as_a_zone_of_the_cluster(site):
+    site.follow(2)
+    site.configure([])
+    site.look()
+    run(site.node, "ZONE remove z0.example", "ZONE resume z1.example", "ADD: z1.example TXT x")
+    site.look()
+    assert site.stored() == {zone(1): compose_owner(RELEASED)} and not site.suspended()
+    run(site.node, f"UNDO {site.node.store.shared_snapshot().revision() - 2}")
+    site.look()
+    assert zone(0) in site.stored() and site.suspended() == {zone(0)}
+
+
+def test_the_promotion_of_a_catalog_covers_all_its_members(site):
+    site.follow(120)
+    run(site.node, "ZONE add-secondary catalog.invalid 192.0.2.1 catalog")
+    before = site.stored()
+    run(site.node, "ZONE promote catalog.invalid dry-run")
+    assert site.stored() == before
+    run(site.node, "ZONE promote catalog.invalid")
+    assert "catalog.invalid" not in run(site.node, "SETTINGS transfers.secondaries")
+    site.configure([])
+    assert not site.look() and not site.suspended()
+    assert site.stored() == dict.fromkeys(before, compose_owner(RELEASED))
+
+
+def test_an_approval_releases_the_removal_of_one_catalog(site):
+    site.follow(4)
+    site.configure([CATALOG_ENTRY, entry("other.invalid", catalog=True)])
+    others = [member(n, catalog=OTHER) for n in range(4, 8)]
+    site.copy_catalog(others, OTHER)
+    for n in range(4, 8):
+        site.transfer(zone(n), mode="copy", owner=site.look()[zone(n)].owner)
+    site.transfer(CATALOG, [], map(member, range(4)))
+    site.transfer(OTHER, [], others)
+    site.look()
+    run(site.node, min(remedies(site.node, site.lists.problems)))
+    site.look()
+    assert site.stored().keys() == {OTHER, *map(zone, range(4, 8))}
+    assert len(site.lists.problems) == 1
 
 
 def test_the_zones_in_a_catalog_of_the_cluster_itself_are_copied(site):
@@ -226,8 +300,6 @@ def test_all_members_follow_the_entry_of_their_catalog(site):
     site.look()
     site.configure([entry("catalog.invalid", "192.0.2.2", catalog=True)])
     assert {each.primaries[0][0] for each in site.look().values()} == {"192.0.2.2"}
-    site.configure([])
-    assert not site.look() and set(site.stored().values()) == {compose_owner(RELEASED)}
 
 
 @pytest.mark.parametrize("change", ["new member", "removed member", "new entry"])
