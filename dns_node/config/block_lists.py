@@ -28,8 +28,12 @@ from dns_node.wire.rrset import WireName
 
 LAYERS_SINCE: Final = 11
 """The first store schema whose releases all follow the rules of single devices."""
+NARROW_SINCE: Final = 20
+"""The first store schema whose releases all keep the rules of higher layers by default."""
+LIFT_OWN_RULES: Final = "lift-own-rules"
+"""The last word of an exception that also lifts the rules of higher layers."""
 KEEP_OWN_RULES: Final = "keep-own-rules"
-"""The last word of an exception that leaves the rules of higher layers in force."""
+"""A last word that states the default. Members of older releases need it."""
 
 _ZONE: Final = re.compile(r"(?:[a-z0-9_-]{1,63}\.)+[a-z0-9_-]{1,63}\.?", re.IGNORECASE)
 _NAME_IN_LINE: Final = re.compile(
@@ -174,9 +178,9 @@ def allowed_name() -> Shape:
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         text = value if isinstance(value, str) else ""
-        if keeps_own_rules(text):
-            reading.require_schema(LAYERS_SINCE)
-        hint = _allowed_name_hint(text.removesuffix(f" {KEEP_OWN_RULES}"))
+        if without_reach(text) != text:
+            reading.require_schema(LAYERS_SINCE if keeps_own_rules(text) else NARROW_SINCE)
+        hint = _allowed_name_hint(without_reach(text))
         try:
             parse_allowed_name(text)
         except ValueError as error:
@@ -196,8 +200,8 @@ def blocked_name() -> Shape:
     inner = allowed_name()
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
-        if isinstance(value, str) and keeps_own_rules(value):
-            return reading.refuse(path, f"only an allowed name can have {KEEP_OWN_RULES}.")
+        if isinstance(value, str) and without_reach(value) != value:
+            return reading.refuse(path, f"only an allowed name can have {value.split()[-1]}.")
         trial = ParseContext(reading.base_dir, reading.problems)
         found = inner.read(value, path, trial)
         for warning in trial.warnings:
@@ -223,13 +227,19 @@ def _allowed_name_hint(text: str) -> str:
 
 def keeps_own_rules(entry: str) -> bool:
     """Return whether the *entry* of `allowed_names` leaves the rules of higher layers in force."""
-    return entry.endswith(f" {KEEP_OWN_RULES}")
+    return not entry.endswith(f" {LIFT_OWN_RULES}")
+
+
+def without_reach(entry: str) -> str:
+    """Return the *entry* of `allowed_names` without its word about the rules of higher layers."""
+    rest, _, last = entry.rpartition(" ")
+    return rest if rest and last in (KEEP_OWN_RULES, LIFT_OWN_RULES) else entry
 
 
 def parse_allowed_name(text: str) -> tuple[WireName, float]:
-    """Parse ``NAME [until TIME] [keep-own-rules]`` into the name and its expiry (Unix time;
+    """Parse ``NAME [until TIME] [lift-own-rules]`` into the name and its expiry (Unix time;
     infinity if there is none). Raises ValueError."""
-    words = text.removesuffix(f" {KEEP_OWN_RULES}").split()
+    words = without_reach(text).split()
     if not words or len(words) not in (1, 3) or (len(words) == 3 and words[1].lower() != "until"):
         raise ValueError("the format is NAME, or NAME until TIME")
     try:

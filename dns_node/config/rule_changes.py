@@ -65,10 +65,10 @@ def describe_rule_change(
         yield f"{owner}: {SUSPENSIONS[key][0]} until {end}"
     elif key in SUSPENSIONS:
         yield f"{owner}: {SUSPENSIONS[key][1]}"
-    elif new:
-        yield f"{owner}: devices keep their own rules during the pause"
+    elif new is False:
+        yield f"{owner}: the pause also lifts the own rules of devices"
     else:
-        yield f"{owner}: ended the pause in which devices kept their own rules"
+        yield f"{owner}: devices keep their own rules during a pause"
 
 
 def time_in_words(text: str) -> str:
@@ -83,7 +83,9 @@ def name_in_words(entry: str) -> str:
     """Return a blocked or allowed name with its conditions in words."""
     match entry.split():
         case [*rest, "keep-own-rules"] if rest:
-            return f"{name_in_words(' '.join(rest))} (devices keep their own rules)"
+            return name_in_words(" ".join(rest))
+        case [*rest, "lift-own-rules"] if rest:
+            return f"{name_in_words(' '.join(rest))} (also lifts the own rules of devices)"
         case [name, _, end]:
             return f"{name} until {time_in_words(end)}"
     return entry

@@ -23,6 +23,7 @@ from dns_node.diagnostics.logs import find_time_zone
 
 DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 PERIODS_MAX: Final = 50
+TIME_ZONE: Final = "recursion.policy.time_zone"
 _TIME_OF_DAY: Final = re.compile(r"(?:[01]?[0-9]|2[0-3]):[0-5][0-9]|24:00")
 
 

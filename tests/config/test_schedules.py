@@ -114,7 +114,8 @@ def test_a_period_that_is_unclear_is_refused(wrong):
 
 def test_a_bedtime_blocks_all_but_the_allowed_names():
     view = {"schedule": [BEDTIME], "allowed_names": ["school.example"]}
-    keys = {"allowed_names": ["bank.example"], "block_lists": ["ads.rpz"], "safe_search": True}
+    allowed = ["a.example", "bank.example lift-own-rules"]
+    keys = {"allowed_names": allowed, "block_lists": ["ads.rpz"], "safe_search": True}
     names = "a.example www.school.example bank.example www.google.de"
     assert blocked(policy_at(NOON, view, **keys), names) == []
     assert blocked(policy_at(NIGHT, view, **keys), names) == ["a.example", "www.google.de"]

@@ -20,6 +20,7 @@ import {
   rulesOf,
   sourceOf,
 } from "./rules";
+import { confirmingForce } from "./settings";
 import { texts } from "./texts/blocking";
 import { listTitle, localEnd } from "./wording";
 
@@ -89,10 +90,12 @@ export async function changeBlocking<Kind extends keyof Requests>(
   const query = new URLSearchParams();
   if (device) query.set("device", device);
   else if (view) query.set("view", view);
-  if (device && hasLayers) query.set("alone", "true");
   // The warnings about the previous change may no longer be true after this one.
   result.value = null;
-  return ask("POST", `/v1/blocking/${kind}${query.size ? `?${query}` : ""}`, body);
+  return confirmingForce((force) => {
+    if (force) query.set("force", "true");
+    return ask<Changed>("POST", `/v1/blocking/${kind}${query.size ? `?${query}` : ""}`, body);
+  });
 }
 
 /** Return the field that leaves the rules of higher layers alone, unless they are to be lifted. */

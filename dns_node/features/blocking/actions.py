@@ -55,7 +55,7 @@ _log = logging.getLogger("dns_node.policy")
 
 class ListOptions(ChangeOptions, kw_only=True):
     """The common options for a change, and the *view* or *device* to which the block list applies
-    (default: all clients). With *alone*, it is not for the whole view that lists the device.
+    (default: all clients). *alone* is accepted with a device, and changes nothing.
     With *wide_rules*, it may have very broad rules, such as those for `*` or `com`."""
 
     view: str | None = None
@@ -103,6 +103,8 @@ class BlockLists:
         settings, view_name = call.api.settings, _view_name(call)
         if view_name is not None and is_in_file(settings, VIEWS):
             _require_in_file(settings, apex, view_name)
+        elif view_name is None and call.query.device is None and is_in_file(settings, SETTING):
+            _require_in_file(settings, apex, None)
         with call.api.store.snapshot() as snapshot:
             _plan(snapshot, apex, call)  # Refuse it before a large file is read.
             chosen = choose_name_servers(
@@ -129,15 +131,6 @@ class BlockLists:
             note = f"{counted(left_out.count, 'name')} left out, such as {left_out.example}"
             made.add(Message.warning("names_left_out", "{text:public}", text=note))
             _log.warning("the block list %s: %s", name_text(apex), note)
-        if view_name is None and call.query.device is None and is_in_file(settings, SETTING):
-            why = f"the configuration file of this node has {SETTING}"
-            made.add(
-                Message.warning(
-                    "overridden_by_file",
-                    "{why:public}, so this node uses the list only if that file names it",
-                    why=why,
-                )
-            )
         return made
 
     async def _load(
@@ -173,18 +166,19 @@ class BlockLists:
         raise AssertionError("the last try returns or raises")
 
 
-def _require_in_file(settings: Settings, apex: WireName, view_name: str) -> None:
+def _require_in_file(settings: Settings, apex: WireName, view_name: str | None) -> None:
     """Raise ActionError unless the configuration file already names the policy zone *apex* in the
-    `block_lists` of the view *view_name*. An upload can't change views that are defined in that
-    file."""
-    lists = next((one.block_lists for one in settings.views if one.name == view_name), None)
+    `block_lists` of the view *view_name*, or else of all clients."""
+    lists: Iterable[str] | None = settings.recursion.policy.block_lists
+    where = SETTING
+    if view_name is not None:
+        lists = next((one.block_lists for one in settings.views if one.name == view_name), None)
+        where = f"the block_lists of the view {view_name[:63]}"
     if not _is_among(apex, lists or ()):
         what = (
-            "The views are defined in the configuration file of this node, which an upload can't "
-            "change."
+            "The lists are defined in this node's configuration file, which an upload can't change."
         )
-        hint = f"Add {name_text(apex)[:-1]} to the block_lists of the view {view_name[:63]} there."
-        raise ActionError.of(Code.CONFLICT, what, hint)
+        raise ActionError.of(Code.CONFLICT, what, f"Add {name_text(apex)[:-1]} to {where} there.")
 
 
 def _plan(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edits:
@@ -198,9 +192,9 @@ def _plan(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edit
     if call.query.device is not None or call.query.alone:
         return _plan_for_device(snapshot, apex, call)
     settings, view_name = call.api.settings, _view_name(call)
-    if view_name is not None and is_in_file(settings, VIEWS):
-        return Edits((), (_condition(snapshot.zone(apex), apex, is_listed=True),))
     key = SETTING if view_name is None else VIEWS
+    if is_in_file(settings, key):
+        return Edits((), (_condition(snapshot.zone(apex), apex, is_listed=True),))
     setting, stored = find_setting(key), snapshot.setting(key)
     value = json.loads(shown_value(setting, stored))
     lists = value if view_name is None else _lists_of(value, view_name)

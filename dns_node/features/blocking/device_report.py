@@ -161,8 +161,8 @@ def _state_text(rule: EffectiveRule, report: EffectiveRules) -> str:
         text += ", depending on its address"
     if rule.cause is not None:
         text += f" for {_source_text(rule.cause, report)}"
-    elif rule.keep_own_rules:
-        text += ", but higher layers keep their rules"
+    elif rule.kind == "allowed_name" and not rule.keep_own_rules:
+        text += ", also against the rules of higher layers"
     if rule.exceptions:
         text += f"; allowed: {', '.join(each.name for each in rule.exceptions)}"
     return text

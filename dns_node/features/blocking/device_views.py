@@ -5,7 +5,6 @@ import unicodedata
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import chain, count
 from operator import attrgetter
 from typing import Final
 
@@ -149,15 +148,11 @@ def view_name_for(label: str) -> str:
     return "-".join(re.findall("[a-z0-9_-]+", letters.replace("'", ""))).lstrip("-")[:63]
 
 
-def give_view(draft: SettingsDraft, device: PlacedDevice, wanted: str | None) -> str:
-    """Make a view list *device*: the *wanted* one, else the one that does, else a new one. Return
-    its name. Raises ActionError."""
+def give_view(draft: SettingsDraft, device: PlacedDevice, name: str) -> None:
+    """Make the view *name* list *device*, and create the view if it is new. Raises ActionError."""
     draft.require_stored(VIEWS)
     views = {view.name: view for view in draft.settings.views}
     listing = device.view.name if device.view and device.is_listed else None
-    stem = view_name_for(device.name)[:59] or "device"
-    free = (each for each in chain([stem], (f"{stem}-{n}" for n in count(2))) if each not in views)
-    name = wanted or listing or next(free)
     if name not in views:
         _make_view(draft, device, name)
     elif name != listing:
@@ -178,12 +173,10 @@ def give_view(draft: SettingsDraft, device: PlacedDevice, wanted: str | None) ->
             Message.warning(
                 "view_shared",
                 "the view {view} is shared, so this also applies to {clients}",
-                Hint(". For this device only, UNDO this and add the word alone", page="."),
                 view=name,
                 clients=shown,
             ).replace(fallback="the device's view is shared, so this also applies to other clients")
         )
-    return name
 
 
 def _without(draft: SettingsDraft, device: PlacedDevice, items: list[str]) -> list[str]:

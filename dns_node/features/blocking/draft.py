@@ -6,7 +6,7 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from dns_node.config.block_lists import KEEP_OWN_RULES, LAYERS_SINCE
+from dns_node.config.block_lists import LAYERS_SINCE
 from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
 from dns_node.config.device_rules import DEVICE_RULES, DeviceRules
 from dns_node.config.devices_section import DEVICES, Devices, DeviceSection, parse_reference
@@ -15,10 +15,10 @@ from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import LIVE, find_setting, in_force, read_shared
 from dns_node.config.views_section import Group, ViewSection
-from dns_node.diagnostics.messages import Hint, Message
+from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking.device_views import DeviceLocator, give_view, view_name_for
-from dns_node.features.blocking.own_rules import concerns_own_rules
+from dns_node.features.blocking.obstacles import refusal_for
 from dns_node.features.blocking.requests import ClientOptions
 from dns_node.features.devices.takeover import take_over
 from dns_node.resolver.feeds.layers import Layers, Section
@@ -28,7 +28,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft
 from dns_node.service.known_views import view_names_hint
-from dns_node.service.reports.answer import Answer
+from dns_node.service.reports.answer import Answer, Refused
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -37,8 +37,6 @@ Body = TypeVar("Body")
 
 POLICY: Final = "recursion.policy"
 GROUPS_NOTED: Final = 20
-_ADD_ALONE: Final = "For this device only, add the word alone."
-_ADD_KEEP: Final = f"To keep those rules, add the word {KEEP_OWN_RULES}."
 _RESOURCES: Final = tuple(
     Resource.setting(name)
     for name in LIVE
@@ -65,24 +63,22 @@ class Draft(SettingsDraft):
     ):
         stored = {**dict(snapshot.settings()), **pending}
         shared = {name: text for name, text in stored.items() if text is not None}
-        super().__init__(snapshot, in_force(call.api.settings, shared))
+        super().__init__(snapshot, in_force(call.api.settings, shared), call.api.launch)
         for name in pending.keys() & LIVE.keys():
             self[name] = json.loads(shown_value(LIVE[name], pending[name]))
         self.now_s = now_ms / 1000
         self.directory = policy_directory(Path(call.api.launch.node.data_dir))
         """The directory with this node's downloads."""
-        self.has_layers = snapshot.meta().schema >= LAYERS_SINCE
+        self.schema = snapshot.meta().schema
+        self.has_layers = self.schema >= LAYERS_SINCE
         self.policy: PolicySection = self.settings.recursion.policy
         self.is_changed = False
         self.is_first_rule = False
         """Whether the target is a device that had neither rules nor a view that lists it."""
         self.side_effect: Message | None = None
         """The warning to confirm if the edit lifts rules of clients that the call does not name."""
-        self._named: DeviceRules | None = None
-        self.other_clients = ""
-        """The other clients of the view that is edited although the call names only a device."""
-        self._is_view_implied = False
-        """Whether a view is edited although the call names only a device."""
+        self.obstacles: list[Message] = []
+        """The reasons why new rules would have no effect. The edit then has to be forced."""
         self._heir: DeviceSection | None = None
         """The edited device, if its rules are still stored under an address that it was seen at."""
         view, device = self._select(clients, call.body)
@@ -99,51 +95,14 @@ class Draft(SettingsDraft):
             return (_find_view(self.settings.views, view_name) if view_name else None), None
         device = self.locator.locate(clients.device)
         self.is_first_rule = not (device.is_listed or device.rules or view_name)
-        rules = device.rules or DeviceRules(device.name)
-        is_own = not device.is_listed or concerns_own_rules(body, rules, device.view, self.now_s)
-        if clients.alone or (is_own and self.has_layers and not view_name):
+        if not view_name:
+            rules = device.rules or DeviceRules(device.name)
             if self.locator.name_of(rules.device) != device.name:
                 self._heir = Devices(self.settings.devices).named(device.name)
             return device.view, rules
-        view_name = give_view(self, device, view_name)
-        self._named = device.rules
-        self._is_view_implied = self.has_layers and not clients.view
-        self._note_sharing(is_view_named=bool(clients.view))
+        give_view(self, device, view_name)
         views = read_shared(VIEWS, parse_setting(find_setting(VIEWS), json.dumps(self[VIEWS])))
         return _find_view(views, view_name), None
-
-    def _note_sharing(self, *, is_view_named: bool) -> None:
-        for at, note in enumerate(self.notes):
-            if note.code == "view_shared" and is_view_named:
-                # The hint recommends the option alone, which can't be combined with a view.
-                self.notes[at] = note.replace(hint=Hint("", page="."))
-            elif note.code == "view_shared":
-                self.other_clients = note.values["clients"]
-
-    def note_lifting(self, hint: str = _ADD_ALONE) -> None:
-        """Record that the edit lifts a rule of the target. *hint* says how to do that for only one
-        device of a shared view."""
-        if self.other_clients:
-            text = "{view} is shared, so this would also lift rules for {clients}."
-            self.side_effect = Message.warning(
-                "would_lift_shared_rules", text, hint, view=self.label(), clients=self.other_clients
-            )
-
-    def warn_of_later_devices(self) -> None:
-        """Warn if an exception for the only device of a view will also apply to later ones."""
-        if self._is_view_implied and not self.other_clients:
-            text = "this exception belongs to {view}, so devices that join it later get it too"
-            hint = Hint(". For this device only, UNDO this and add the word alone", page=".")
-            self.notes.append(Message.warning("view_inherits", text, hint, view=self.label()))
-
-    def note_overriding(self, groups: Iterable[Group], hint: str = _ADD_KEEP) -> None:
-        """Like `note_lifting`, for an edit that also lifts own rules of the higher *groups*. *hint*
-        says how to keep those rules."""
-        if self.other_clients:
-            self.note_lifting()
-        elif labels := self.labels(each for each in groups if each != self._named):
-            text = "this would also override the rules of {clients}."
-            self.side_effect = Message.warning("would_lift_own_rules", text, hint, clients=labels)
 
     @cached_property
     def locator(self) -> DeviceLocator:
@@ -265,22 +224,25 @@ async def change_blocking(
     """Make the change that *edit* drafts for the clients and body of *call*. It runs in a thread
     after this node has caught up, with the settings locked. It raises InputError for an invalid
     value, and ActionError if the change can't be made."""
-    store = call.api.store
+    store, options = call.api.store, options_of(call, call.query)
 
-    def draft_edits(snapshot: LmdbSnapshot, now_ms: int) -> Edits:
+    def draft_edits(snapshot: LmdbSnapshot, now_ms: int) -> Edits | Refused:
         draft = Draft(call, snapshot, call.query, now_ms)
         edit(draft, call.body)
         if draft.is_first_rule and not draft.is_changed:
             raise ActionError.of(Code.CONFLICT, f"This changes nothing for {call.query.device}.")
+        if draft.obstacles and not options.is_forced:
+            return refusal_for(draft.obstacles[0])
+        draft.notes += draft.obstacles
         edits = draft.edits()
         if call.asks_first and draft.is_changed and draft.side_effect:
             raise NeedsConfirmationError(draft.side_effect)
         return edits
 
-    async def plan() -> Edits:
+    async def plan() -> Edits | Refused:
         return await store.plan(call.actor.name, partial(draft_edits, now_ms=store.now_ms()))
 
-    return await store.change_as_planned(call.actor, _RESOURCES, plan, options_of(call, call.query))
+    return await store.change_as_planned(call.actor, _RESOURCES, plan, options)
 
 
 def current_settings(call: Call[Any, Any]) -> Settings:

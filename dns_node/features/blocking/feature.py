@@ -13,6 +13,7 @@ from dns_node.features.blocking import (
 from dns_node.features.blocking.actions import BlockLists
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.features.blocking.policy_wait import PolicyWait
+from dns_node.features.blocking.time_zone import TimeZoneRecorder
 from dns_node.service.features import Feature
 
 FEATURE = Feature(
@@ -29,5 +30,6 @@ FEATURE = Feature(
         warnings,
         PolicyFeeds,
         PolicyWait,
+        TimeZoneRecorder,
     ),
 )

@@ -74,7 +74,7 @@ def show_list(list_: arguments.UsedList) -> Invocation:
     "subscribe to lists",
     example=(
         "LIST add hagezi-normal",
-        "LIST add https://example.com/good.txt allow device=Tablet alone",
+        "LIST add https://example.com/good.txt allow device=Tablet",
     ),
     also=("create|new LIST...",),
     writes=NAMES,

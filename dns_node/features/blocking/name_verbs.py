@@ -16,6 +16,7 @@ from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.replies import REFUSED, VerbReply
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.requests.request import FORCE
 from dns_node.wire.names import parse_name
 
 _DETAILS: Final = (
@@ -60,9 +61,9 @@ def show_blocked(
     BLOCK,
     "add NAME... [for TIME]",
     "block names, permanently or for a time",
-    example=("BLOCK add example.com keep-own-rules", "BLOCK add example.com for 2h view=kids"),
+    example=("BLOCK add example.com", "BLOCK add example.com for 2h view=kids"),
     also=("[add|create|new] NAME... [for TIME]",),
-    writes=NAMES,
+    writes=(*NAMES, FORCE),
 )
 def add_blocked(
     name: Sequence[arguments.Names],
@@ -72,6 +73,7 @@ def add_blocked(
     view: View | None = None,
     device: arguments.Device | None = None,
     alone: bool = False,
+    lift_own_rules: bool = False,
     keep_own_rules: bool = False,
 ) -> Invocation:
     rule = requests.NewNames if add else requests.NameRule
@@ -81,7 +83,7 @@ def add_blocked(
         view,
         device,
         alone,
-        rule(_joined(name), time, keep_own_rules),
+        rule(_joined(name), time, keep_own_rules or not lift_own_rules),
     )
 
 
@@ -142,11 +144,11 @@ def show_allowed(
     "add NAME... [for TIME]",
     "exempt names, permanently or for a time",
     example=(
-        "ALLOW add example.com keep-own-rules",
-        "ALLOW add example.com for 2h device=Tablet alone",
+        "ALLOW add example.com",
+        "ALLOW add example.com for 2h device=Tablet",
     ),
     also=("[add|create|new] NAME... [for TIME]",),
-    writes=NAMES,
+    writes=(*NAMES, FORCE),
 )
 def add_allowed(
     name: Sequence[arguments.Names],
@@ -156,6 +158,7 @@ def add_allowed(
     view: View | None = None,
     device: arguments.Device | None = None,
     alone: bool = False,
+    lift_own_rules: bool = False,
     keep_own_rules: bool = False,
 ) -> Invocation:
     rule = requests.NewNames if add else requests.NameRule
@@ -165,7 +168,7 @@ def add_allowed(
         view,
         device,
         alone,
-        rule(_joined(name), time, keep_own_rules),
+        rule(_joined(name), time, keep_own_rules or not lift_own_rules),
     )
 
 
@@ -209,17 +212,21 @@ def _render(
 ) -> Iterable[str] | VerbReply:
     """Show the entries of one *kind*; if there are *names*, only those that cover one of them."""
     rows = [
-        (entry.name, with_reach(label, entry), entry.until or "no end")
+        (entry.name, with_reach(_owner(label, entry), entry), entry.until or "no end")
         for label, group in groups_for(found, view)
         for entry in (group.blocked_names if kind == "blocked" else group.allowed_names)
         if not names or any(_covers(entry, name) for name in names)
     ]
     if rows:
-        return table(("NAME", "FOR", "UNTIL"), rows)
+        return table(("NAME", "FOR", "UNTIL"), list(dict.fromkeys(rows)))
     if names:
         line = f"{names[0]} is not among the {kind} names; WHY {names[0]} also checks the lists"
         return VerbReply((line,), REFUSED)
     return [f"no single names are {kind}; LIST shows the subscribed lists"]
+
+
+def _owner(label: str, entry: NameEntry) -> str:
+    return f"view {entry.inherited_from}" if entry.inherited_from else label
 
 
 def _covers(entry: NameEntry, text: str) -> bool:

@@ -1,10 +1,14 @@
 """The API's report of the blocking settings, for all clients, each view and each device."""
 
+from collections.abc import Sequence
+
 from msgspec import Struct
 
 from dns_node.config.device_rules import DeviceRules
+from dns_node.config.nested_views import outer_sections
 from dns_node.config.schedules import compose_instant
 from dns_node.config.schema import Settings
+from dns_node.config.views_section import ViewSection
 from dns_node.features.blocking.device_views import DeviceLocator
 from dns_node.features.blocking.effective_rules import (
     EffectiveRule,
@@ -13,17 +17,19 @@ from dns_node.features.blocking.effective_rules import (
     optional_instant,
 )
 from dns_node.features.blocking.requests import SchedulePeriod
-from dns_node.resolver.feeds.layers import Layers, pause_keeps_own_rules
-from dns_node.resolver.feeds.name_entries import current_entries
+from dns_node.resolver.feeds.layers import Layers, Section, pause_keeps_own_rules
+from dns_node.resolver.feeds.name_entries import current_entries, parse_entry
 
 
 class NameEntry(Struct):
     """A blocked or allowed *name*, and the time *until* which the entry lasts (null: no end).
-    An exception with *keep_own_rules* leaves the rules of higher layers in force."""
+    An exception with *keep_own_rules* leaves the rules of higher layers in force. In a nested
+    view, the entry may be *inherited_from* an outer view."""
 
     name: str
     until: str | None
     keep_own_rules: bool
+    inherited_from: str | None = None
 
 
 class ScheduledPeriod(Struct):
@@ -105,7 +111,7 @@ def describe_blocking(
         policy.time_zone,
         policy.canary_domains,
         _group(common, locator),
-        [_group(each, locator) for each in of_views],
+        [_group(each, locator, settings.views) for each in of_views],
         policy.blocking_mode,
         list(policy.blocking_addresses),
         [_group(each, locator) for each in of_devices],
@@ -113,22 +119,25 @@ def describe_blocking(
     )
 
 
-def _group(layers: Layers, locator: DeviceLocator) -> BlockingGroup:
-    """Return the settings of the highest of the *layers*."""
+def _group(
+    layers: Layers, locator: DeviceLocator, views: Sequence[ViewSection] = ()
+) -> BlockingGroup:
+    """Return the settings of the highest of the *layers*. A view may inherit from the *views*."""
     layer, view = max(layers.sections), layers.view
     section, group = layers.sections[layer], layers.groups.get(layer)
     chosen = None if isinstance(section, DeviceRules) else section.block_lists
     device = locator.place(section.device) if isinstance(section, DeviceRules) else None
     applied = Layers(layers.policy, device.view, device.applied, layers.now_s) if device else layers
     is_applied = applied.sections.get(layer) is section
+    outer = outer_sections(views, view)
     return BlockingGroup(
         view=view.name if view else None,
         paused_until=optional_instant(layers.pauses.get(layer)),
         block_lists=[*(chosen or ()), *(group.extra_block_lists if group else ())],
         follows_lists=chosen is None,
         allow_lists=list(section.allow_lists),
-        blocked_names=_names(section.blocked_names, layers.now_s),
-        allowed_names=_names(section.allowed_names, layers.now_s),
+        blocked_names=_names("blocked_names", section, outer, layers.now_s),
+        allowed_names=_names("allowed_names", section, outer, layers.now_s),
         safe_search=section.safe_search,
         schedule=[
             ScheduledPeriod(describe_period(each.value), is_applied and each.is_active)
@@ -150,8 +159,13 @@ def _group(layers: Layers, locator: DeviceLocator) -> BlockingGroup:
     )
 
 
-def _names(texts: tuple[str, ...], now_s: float) -> list[NameEntry]:
+def _names(key: str, section: Section, outer: list[ViewSection], now_s: float) -> list[NameEntry]:
+    sources = {
+        entry: view.name
+        for view in reversed(outer)
+        for entry in map(parse_entry, getattr(view, key))
+    }
     return [
-        NameEntry(each.label, optional_instant(each.until_s), each.keeps_own_rules)
-        for each in current_entries(texts, now_s)
+        NameEntry(one.label, optional_instant(one.until_s), one.keeps_own_rules, sources.get(one))
+        for one in dict.fromkeys(current_entries(getattr(section, key), now_s))
     ]

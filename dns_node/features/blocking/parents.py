@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator
 from itertools import islice
 from typing import Final, TypeVar
 
-from msgspec import Struct, structs
+from msgspec import Struct
 
 from dns_node.cluster.operations.undo import can_undo
 from dns_node.config.device_rules import DeviceRules
@@ -68,14 +68,12 @@ class FamilyOverview(Struct):
 async def make_exception(
     call: Call[ClientOptions, Body], edit: Callable[[Draft, Body], None]
 ) -> Answer:
-    """Like `change_blocking`, but also for a parent. A parent's change for a device is for that
-    device alone. Raises ActionError for a request that would do more than a parent may."""
+    """Like `change_blocking`, but also for a parent. Raises ActionError for a request that would do
+    more than a parent may."""
     if call.may(Need("settings")):
         return await change_blocking(call, edit)
-    if call.query.device is not None:
-        if call.query.view is not None:
-            raise _forbidden("put a device into a view", "Name either the device or the view.")
-        call = structs.replace(call, query=structs.replace(call.query, alone=True))
+    if call.query.device is not None and call.query.view is not None:
+        raise _forbidden("put a device into a view", "Name either the device or the view.")
 
     def checked_edit(draft: Draft, wanted: Body) -> None:
         if isinstance(wanted, NameRule) and wanted.replaces is not None:

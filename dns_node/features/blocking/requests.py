@@ -21,9 +21,8 @@ Mode = Literal["nxdomain", "nodata", "null", "refused", "address"]
 class ClientOptions(ChangeOptions, kw_only=True):
     """Options for a change, which is for all clients unless it names a *view* or a *device*.
 
-    A device gets rules of its own. But if a view lists the device, the change is for that whole
-    view, unless you set *alone* or the change concerns one of the device's own rules. With both
-    *view* and *device*, the device is put into that view, which is made if it is new.
+    A change for a *device* affects no other client; *alone* is accepted, and changes nothing. With
+    both *view* and *device*, the device is put into that view, which is made if it is new.
     """
 
     view: Label | None = None
@@ -51,16 +50,17 @@ class MoreTime(Struct, forbid_unknown_fields=True):
 
 
 class BlockingPause(Struct, forbid_unknown_fields=True):
-    """The length of a pause. With *keep_own_rules*, a pause for all clients leaves the rules of
-    views and devices in force, and a pause for a view those of its devices."""
+    """The length of a pause. Unless *keep_own_rules* is false, a pause for all clients leaves
+    the rules of views and devices in force, and a pause for a view those of its devices."""
 
     duration_s: Duration = PAUSE_S
-    keep_own_rules: bool = False
+    keep_own_rules: bool = True
 
 
 class NameRule(Struct, forbid_unknown_fields=True):
     """The *names* to block or allow, each with all names below it: for *duration_s*, or
-    permanently if that is null. With *keep_own_rules*, the rules of higher layers stay in force.
+    permanently if that is null. Unless *keep_own_rules* is false, the rules of higher layers stay
+    in force.
 
     To edit an entry, give its name in *replaces*. If the name has several entries, *replaces_until*
     selects one by its end, which is a time or `never`.
@@ -68,7 +68,7 @@ class NameRule(Struct, forbid_unknown_fields=True):
 
     names: Names
     duration_s: Duration | None = None
-    keep_own_rules: bool = False
+    keep_own_rules: bool = True
     replaces: str | None = None
     replaces_until: str | None = None
 
@@ -124,7 +124,7 @@ class SchedulePeriod(Struct, forbid_unknown_fields=True):
 class ScheduleChange(Struct, forbid_unknown_fields=True):
     """The periods to *add* and to *remove*. A period is removed if it has all values that are
     given; if one blocks exactly what is given, those that block more are kept. *time_zone*, if
-    given, becomes the time zone of all schedules."""
+    given, becomes the time zone of all schedules. If none is set yet, the machine's is taken."""
 
     add: Annotated[list[SchedulePeriod], Meta(max_length=100)] = []
     remove: Annotated[list[SchedulePeriod], Meta(max_length=100)] = []

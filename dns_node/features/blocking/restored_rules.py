@@ -80,7 +80,7 @@ def _check(call: Call, revision: int, now_ms: int, snapshot: LmdbSnapshot) -> li
             if isinstance(group, ViewSection):
                 clients = requests.ClientOptions(view=group.name)
             else:
-                clients = requests.ClientOptions(device=group.device, alone=True)
+                clients = requests.ClientOptions(device=group.device)
             with suppress(ActionError):  # Rules may name a device that this node does not know.
                 draft = Draft(call, snapshot, clients, now_ms, pending)
                 warnings += _check_layer(draft, groups.get(group.path, DeviceRules("")))
@@ -101,6 +101,7 @@ def _check_layer(draft: Draft, old: Section) -> Iterator[Message]:
     # A whole list may have had entries that the actions don't take. They return as they were.
     with suppress(ActionError, InputError):
         _add_again(draft, old)
+    yield from draft.obstacles
     yield from (each for each in draft.notes if each.severity is Severity.WARNING)
     for key in entries:
         if dropped := sorted(entries[key].difference(draft.get(key) or ())):

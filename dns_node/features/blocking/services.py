@@ -121,7 +121,7 @@ def show_service(
     SERVICE,
     "add ID...",
     "block services",
-    example="SERVICE add tiktok device=Tablet alone",
+    example="SERVICE add tiktok device=Tablet",
     also=("block|create|new ID...",),
     writes=NAMES,
 )
@@ -139,7 +139,7 @@ def block_services(
     SERVICE,
     "remove ID...",
     "stop blocking services, or exempt a view or a device",
-    example="SERVICE remove tiktok device=Tablet alone",
+    example="SERVICE remove tiktok device=Tablet",
     also=("unblock|delete|del|rm ID...",),
     writes=NAMES,
 )

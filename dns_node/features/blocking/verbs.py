@@ -5,7 +5,7 @@ from functools import partial
 from itertools import chain
 from typing import Final, Literal
 
-from dns_node.config.block_lists import KEEP_OWN_RULES
+from dns_node.config.block_lists import LIFT_OWN_RULES
 from dns_node.config.schedules import DAYS
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.blocking import arguments, controls, requests
@@ -16,12 +16,12 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import form
 from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.requests.request import FORCE
 
 NAMES_SHOWN: Final = 20
 LAYER_OPTIONS: Final = (
-    "If a view lists the device, the change is for that whole view, unless you add the word alone. "
-    "With keep-own-rules, the rules of single views and devices stay in force. On a terminal, a "
-    "command that would lift the rules of other devices asks first."
+    "The own rules of views and devices stay in force, unless you add the word lift-own-rules. "
+    "The words alone and keep-own-rules only state the default."
 )
 _SWITCHES: Final = {"on": True, "off": False, "default": None}
 
@@ -87,7 +87,7 @@ def show_blocking(
     BLOCKING,
     "pause [for TIME]",
     "lift lists and blocked names, by default for 5 minutes",
-    example="BLOCKING pause for 30m keep-own-rules",
+    example="BLOCKING pause for 30m",
     also=("pause TIME",),
     writes=NAMES,
 )
@@ -97,6 +97,7 @@ def pause(
     view: View | None = None,
     device: arguments.Device | None = None,
     alone: bool = False,
+    lift_own_rules: bool = False,
     keep_own_rules: bool = False,
 ) -> Invocation:
     return change(
@@ -105,7 +106,7 @@ def pause(
         view,
         device,
         alone,
-        requests.BlockingPause(time, keep_own_rules),
+        requests.BlockingPause(time, keep_own_rules or not lift_own_rules),
     )
 
 
@@ -113,7 +114,7 @@ def pause(
     BLOCKING,
     "more-time [for TIME]",
     "put off only the bedtime, by default by 30 minutes",
-    example="BLOCKING more-time device=Tablet alone",
+    example="BLOCKING more-time device=Tablet",
     also=("more-time TIME",),
     writes=NAMES,
 )
@@ -174,7 +175,7 @@ def set_safe_search(
     "remove IPv6 addresses from answers, for all names or some domains",
     example=(
         "BLOCKING filter-aaaa on",
-        "BLOCKING filter-aaaa on video.example device=Tablet alone",
+        "BLOCKING filter-aaaa on video.example device=Tablet",
     ),
     writes=NAMES,
 )
@@ -218,7 +219,7 @@ def move_period(
     "remove the periods that match",
     example="BLOCKING schedule remove 21:00-07:00 view=kids",
     also=("schedule delete|del|rm HOURS [DAYS...] [LIST...]",),
-    writes=NAMES,
+    writes=(*NAMES, FORCE),
 )
 @form(
     BLOCKING,
@@ -226,7 +227,7 @@ def move_period(
     "block all names, or lists, domains and services, at certain hours",
     example="BLOCKING schedule add 21:00-07:00 sun-thu all view=kids",
     also=("schedule add HOURS [DAYS...]",),
-    writes=NAMES,
+    writes=(*NAMES, FORCE),
 )
 def change_schedule(
     hours: arguments.Hours,
@@ -259,8 +260,8 @@ def _render(view: str | None, found: BlockingOverview, call: Call) -> Iterator[s
 
 def _group_lines(group: BlockingGroup, time_zone: str) -> Iterator[str]:
     is_common = group.view is None and group.device is None
-    if group.paused_until and group.pause_keeps_own_rules:
-        yield f"paused until {group.paused_until} ({KEEP_OWN_RULES})"
+    if group.paused_until and group.device is None and not group.pause_keeps_own_rules:
+        yield f"paused until {group.paused_until} ({LIFT_OWN_RULES})"
     elif group.paused_until:
         yield f"paused until {group.paused_until}"
     if group.bedtime_lifted_until:
@@ -295,8 +296,8 @@ def period_text(period: requests.SchedulePeriod) -> str:
 
 
 def with_reach(text: str, entry: NameEntry) -> str:
-    """Return *text*, with a remark if *entry* leaves the rules of higher layers in force."""
-    return f"{text} ({KEEP_OWN_RULES})" if entry.keep_own_rules else text
+    """Return *text*, with a remark if *entry* also lifts the rules of higher layers."""
+    return text if entry.keep_own_rules else f"{text} ({LIFT_OWN_RULES})"
 
 
 def _name_lines(kind: str, entries: list[NameEntry]) -> Iterator[str]:

@@ -6,7 +6,7 @@ from functools import partial
 from itertools import filterfalse
 from typing import Final
 
-from dns_node.config.block_lists import KEEP_OWN_RULES, keeps_own_rules
+from dns_node.config.block_lists import LIFT_OWN_RULES, keeps_own_rules
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.schedules import Period
 from dns_node.config.views_section import ViewSection
@@ -33,7 +33,7 @@ from dns_node.wire.rrtypes import CNAME
 
 ALLOWED: Final = parse_name("allowed-names.")
 BLOCKED: Final = parse_name("blocked-names.")
-LIMITED: Final = parse_name("limited-exceptions.")
+LIFTING: Final = parse_name("lifting-exceptions.")
 SCHEDULED: Final = parse_name("scheduled-names.")
 BEDTIME: Final = parse_name("bedtime.")
 CANARY: Final = parse_name("canary-domains.")
@@ -84,8 +84,8 @@ def zones_of_names(section: Section, now_s: float) -> dict[WireName, PolicyZone]
     """Return the zones for the entries of *section* that have not ended at *now_s*, by their kind
     and in the order of their precedence. The closest entry decides for a name."""
     texts = current_texts(section.allowed_names, now_s)
-    limited = tuple([each for each in texts if KEEP_OWN_RULES in each and keeps_own_rules(each)])
-    unlimited = tuple(filterfalse(set(limited).__contains__, texts))
+    lifting = tuple([one for one in texts if LIFT_OWN_RULES in one and not keeps_own_rules(one)])
+    limited = tuple(filterfalse(set(lifting).__contains__, texts)) if lifting else texts
     zones = {}
     if blocked := current_texts(section.blocked_names, now_s):
         allowed = current_entries(texts, now_s)
@@ -98,11 +98,11 @@ def zones_of_names(section: Section, now_s: float) -> dict[WireName, PolicyZone]
         )
         # The next two zones say how far each of the repeated exceptions reaches.
         zones[BLOCKED].keeps_higher_layers = bool(limited)
-    if unlimited:
-        zones[ALLOWED] = _zone_of(name_table(apex_for(section, ALLOWED), unlimited, exempt))
+    if lifting:
+        zones[LIFTING] = _zone_of(name_table(apex_for(section, LIFTING), lifting, exempt))
     if limited:
-        zones[LIMITED] = _zone_of(name_table(apex_for(section, LIMITED), limited, exempt))
-        zones[LIMITED].keeps_higher_layers = True
+        zones[ALLOWED] = _zone_of(name_table(apex_for(section, ALLOWED), limited, exempt))
+        zones[ALLOWED].keeps_higher_layers = True
     return zones
 
 

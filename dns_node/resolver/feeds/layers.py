@@ -5,16 +5,17 @@ end without a change in the cluster. Workers build their policies from the same 
 API shows.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC
 from enum import IntEnum, StrEnum
 from functools import cached_property
 from math import inf
-from typing import Generic, Literal, TypeVar
+from typing import Any, Generic, Literal, TypeVar
 
 from dns_node.config.block_lists import has_list
 from dns_node.config.device_rules import DeviceRules
+from dns_node.config.nested_views import with_own_names
 from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.schedules import Period, parse_instant
 from dns_node.config.views_section import Group, ViewSection
@@ -61,7 +62,8 @@ class Rule(Generic[Value]):
 
 
 class Layers:
-    """The rules at the Unix time *now_s* for a client in *view* whose own rules are *device*."""
+    """The rules at the Unix time *now_s* for a client in *view* whose own rules are *device*.
+    The view inherits from the views in *outer*, outermost first."""
 
     def __init__(
         self,
@@ -69,8 +71,10 @@ class Layers:
         view: ViewSection | None,
         device: DeviceRules | None,
         now_s: float,
+        outer: Sequence[ViewSection] = (),
     ):
         self.policy = policy
+        self.outer = outer
         self.view = view
         self.now_s = now_s
         self.groups: dict[Layer, Group] = {}
@@ -93,6 +97,23 @@ class Layers:
         }
         """The time until which each layer puts off bedtimes."""
         self._time_zone = find_time_zone(policy.time_zone or "UTC") or UTC
+
+    def rank(self, rule: Rule[Any]) -> int:
+        """Return the position of the layer of *rule*, in which each outer view counts as a layer of
+        its own. An exception lifts only the rules up to its rank."""
+        if rule.layer is not Layer.VIEW:
+            return rule.layer and rule.layer + len(self.outer)
+        return Layer.VIEW + sum(rule.value not in _rules_of(each) for each in self.outer)
+
+    def named_sections(self) -> Iterator[tuple[Layer, int, Section]]:
+        """Yield the layer, the rank and the own single names of each section, the highest first."""
+        for layer, section in reversed(self.sections.items()):
+            rank = self.rank(Rule(None, layer))
+            if isinstance(section, ViewSection):
+                for outer in reversed(self.outer):
+                    yield layer, rank, with_own_names(section, outer)
+                    section, rank = outer, rank - 1
+            yield layer, rank, section
 
     def paused_by(self, layer: Layer) -> Layer | None:
         """Return the layer whose pause lifts the names, services and lists of *layer*, if any."""
@@ -191,10 +212,12 @@ class Layers:
         ]
 
     def unless_disabled(self, rule: Rule[str]) -> Rule[str]:
-        """Return the *rule* for a list, marked as off if the list is switched off for everybody, or
-        in the rule's layer or a higher one."""
+        """Return the *rule* for a list, marked as off if the list is switched off in the rule's
+        layer or a higher one. Everybody's switch also reaches a list that only groups have."""
         for layer, section in self.sections.items():
-            may_switch = layer is Layer.EVERYBODY or layer >= rule.layer
+            may_switch = layer >= rule.layer or (
+                layer is Layer.EVERYBODY and not self.policy.has_common_list(rule.value)
+            )
             if may_switch and has_list(section.disabled_lists, rule.value):
                 return Rule(rule.value, rule.layer, RuleState.OFF, layer)
         return rule
@@ -219,9 +242,14 @@ class Layers:
         return rules
 
 
+def _rules_of(view: ViewSection) -> tuple[object, ...]:
+    lists = sum(view.block_lists_by_key.values(), view.allow_lists)
+    return (*view.schedule, *view.blocked_services, *lists)
+
+
 def pause_keeps_own_rules(section: Section) -> bool:
     """Return whether a pause of *section* leaves the rules of higher layers in force."""
-    return not isinstance(section, DeviceRules) and section.pause_keeps_own_rules
+    return not isinstance(section, DeviceRules) and section.pause_keeps_own_rules is not False
 
 
 def future_s(instant: str | None, now_s: float) -> float | None:

@@ -5,7 +5,7 @@ from functools import lru_cache
 from math import inf
 from typing import Final, NamedTuple
 
-from dns_node.config.block_lists import KEEP_OWN_RULES, keeps_own_rules, parse_allowed_name
+from dns_node.config.block_lists import LIFT_OWN_RULES, keeps_own_rules, parse_allowed_name
 from dns_node.config.list_changes import ListIndex
 from dns_node.config.schedules import compose_instant
 from dns_node.wire.names import ancestors, is_wildcard, parent
@@ -18,14 +18,14 @@ class Entry(NamedTuple):
     name: WireName
     label: str
     until_s: float = inf
-    keeps_own_rules: bool = False
+    keeps_own_rules: bool = True
 
     def __str__(self) -> str:
         words = [self.label]
         if self.until_s != inf:
             words += ("until", compose_instant(self.until_s))
-        if self.keeps_own_rules:
-            words.append(KEEP_OWN_RULES)
+        if not self.keeps_own_rules:
+            words.append(LIFT_OWN_RULES)
         return " ".join(words)
 
 

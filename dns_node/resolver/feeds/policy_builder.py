@@ -8,6 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from dns_node.config.block_lists import is_zone
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.recursion_policy import PolicySection
@@ -55,7 +56,8 @@ _KINDS: Final = {
 }
 _ANY: Final = ("0.0.0.0/0", "::/0")
 
-_Placed = tuple[PolicyZone, Layer]
+_Placed = tuple[PolicyZone, int]
+"""A zone, and its `Layers.rank`."""
 
 
 class ZonePool:
@@ -104,12 +106,17 @@ class ZonePool:
     def block_list(self, entry: str) -> PolicyZone | None:
         """Return the zone of a block list; None if it is among `recursion.policy.zones`."""
         for name in lists_by_zone(self._section, [entry]):
-            return self.blocking(self.share(PolicyZone(wire_name(name))))
+            zone = self.share(PolicyZone(wire_name(name)))
+            # Among the cluster's own policy zones only the order counts, as in other servers.
+            zone.keeps_higher_layers = not is_zone(entry)
+            return self.blocking(zone)
         return None
 
     def allow_list(self, url: str) -> PolicyZone:
         """Return the zone of an allow list."""
-        return self.share(PolicyZone(wire_name(allow_list_name(url))))
+        zone = self.share(PolicyZone(wire_name(allow_list_name(url))))
+        zone.keeps_higher_layers = True
+        return zone
 
     def service(self, service_id: str) -> PolicyZone:
         """Return the zone of a service."""
@@ -127,11 +134,13 @@ def make_policy(
     pool: ZonePool | None = None,
     device: DeviceRules | None = None,
     sets: DomainSets = NO_SETS,
+    outer: Sequence[ViewSection] = (),
 ) -> Policy:
     """Build a worker's `Policy` for the clients of *view*, whose `section_for` is *section*, or for
     one *device* among them. It is valid from the Unix time that *clock* returns now, until its
-    `expiry`. The rules of the zones in *pool* are loaded later (`policy_tables`)."""
-    layers = Layers(section.policy, view, device, clock())
+    `expiry`. The rules of the zones in *pool* are loaded later (`policy_tables`). The view
+    inherits from those in *outer*."""
+    layers = Layers(section.policy, view, device, clock(), outer)
     pool = pool or ZonePool(section)
     zones: dict[PolicyZone, int] = {}
     for zone, layer in _zones_in_order(layers, pool):
@@ -171,10 +180,10 @@ def devices_by_zone(rules: Iterable[DeviceRules]) -> Counter[str]:
 def _zones_in_order(layers: Layers, pool: ZonePool) -> Iterator[_Placed]:
     """Yield the zones in force, by precedence. A zone that occurs twice keeps its first place."""
     policy = layers.policy
-    for layer, section in reversed(layers.sections.items()):
+    for layer, rank, section in layers.named_sections():
         for kind, zone in pool.names(section, layers.now_s).items():
             if kind != BLOCKED or layers.paused_by(layer) is None:
-                yield _own_zone(pool, zone, layer)
+                yield _own_zone(pool, zone, layer), rank
     canary = []
     # Browsers ask rarely, so one that asked during a pause would bypass the lists long after.
     if policy.canary_domains and _is_filtered(layers):
@@ -183,14 +192,16 @@ def _zones_in_order(layers: Layers, pool: ZonePool) -> Iterator[_Placed]:
         yield from canary  # Browsers need NXDOMAIN, even at bedtime.
     yield from _scheduled_zones(layers, pool)
     yield from (
-        (pool.service(rule.value), rule.layer) for rule in layers.services if rule.is_active
+        (pool.service(rule.value), layers.rank(rule)) for rule in layers.services if rule.is_active
     )
     allowing = [
-        (pool.allow_list(one.value), one.layer) for one in layers.allow_lists if one.is_active
+        (pool.allow_list(one.value), layers.rank(one))
+        for one in layers.allow_lists
+        if one.is_active
     ]
     configured = [(pool.share(_zone(each)), Layer.EVERYBODY) for each in policy.zones]
-    always = list(_lists(pool, layers.block_lists))
-    scheduled = list(_lists(pool, _scheduled_lists(layers)))
+    always = list(_lists(layers, pool, layers.block_lists))
+    scheduled = list(_lists(layers, pool, _scheduled_lists(layers)))
     if allowing and not configured:
         # Subscribed allow lists name popular sites, so they must not lift a service or a schedule.
         # With policy zones no such order exists: they follow allow lists, and precede schedules.
@@ -199,9 +210,9 @@ def _zones_in_order(layers: Layers, pool: ZonePool) -> Iterator[_Placed]:
     yield from allowing + configured + canary + scheduled + always
 
 
-def _own_zone(pool: ZonePool, zone: PolicyZone, layer: Layer) -> _Placed:
-    """Place a zone of single names. Those of all devices have the same apex, so are not shared."""
-    return pool.blocking(zone if layer is Layer.DEVICE else pool.share(zone)), layer
+def _own_zone(pool: ZonePool, zone: PolicyZone, layer: Layer) -> PolicyZone:
+    """Prepare a zone of single names. Those of devices have one apex, so they are not shared."""
+    return pool.blocking(zone if layer is Layer.DEVICE else pool.share(zone))
 
 
 def _scheduled_zones(layers: Layers, pool: ZonePool) -> Iterator[_Placed]:
@@ -212,14 +223,14 @@ def _scheduled_zones(layers: Layers, pool: ZonePool) -> Iterator[_Placed]:
                 pool.generated(BEDTIME, bedtime_zone)
             )  # POLICY lists it all day.
             if rule.is_active:
-                yield bedtime, rule.layer
+                yield bedtime, layers.rank(rule)
     active = [rule for rule in layers.periods if rule.is_active]
     for layer, group in layers.groups.items():
-        periods = (rule.value for rule in active if rule.layer is layer)
-        if zone := zone_of_periods(group, periods, layers.now_s):
-            yield _own_zone(pool, zone, layer)
+        naming = [rule for rule in active if rule.layer is layer and rule.value.blocked_names]
+        if zone := zone_of_periods(group, (rule.value for rule in naming), layers.now_s):
+            yield _own_zone(pool, zone, layer), max(map(layers.rank, naming))
     for rule in active:
-        yield from ((pool.service(each), rule.layer) for each in rule.value.blocked_services)
+        yield from ((pool.service(each), layers.rank(rule)) for each in rule.value.blocked_services)
 
 
 def _scheduled_lists(layers: Layers) -> Iterator[Rule[str]]:
@@ -228,10 +239,10 @@ def _scheduled_lists(layers: Layers) -> Iterator[Rule[str]]:
             yield layers.unless_disabled(Rule(entry, rule.layer, rule.state))
 
 
-def _lists(pool: ZonePool, rules: Iterable[Rule[str]]) -> Iterator[_Placed]:
+def _lists(layers: Layers, pool: ZonePool, rules: Iterable[Rule[str]]) -> Iterator[_Placed]:
     for rule in rules:
         if rule.is_active and (zone := pool.block_list(rule.value)):
-            yield zone, rule.layer
+            yield zone, layers.rank(rule)
 
 
 def _is_filtered(layers: Layers) -> bool:

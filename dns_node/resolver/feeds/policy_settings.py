@@ -24,10 +24,14 @@ def _enabled(entries: Iterable[str], section: PolicySection | Group) -> list[str
 
 def enabled_lists(section: RecursionSection, groups: Iterable[Group]) -> list[str]:
     """Return the block lists and allow lists that are switched on for some clients."""
-    entries = [*section.policy.block_lists, *section.policy.allow_lists]
+    policy = section.policy
+    entries = _enabled((*policy.block_lists, *policy.allow_lists), policy)
     for group in groups:
-        entries += _enabled(sum(group.block_lists_by_key.values(), group.allow_lists), group)
-    return _enabled(entries, section.policy)
+        own = _enabled(sum(group.block_lists_by_key.values(), group.allow_lists), group)
+        entries += (
+            each for each in own if policy.has_common_list(each) or _enabled([each], policy)
+        )
+    return entries
 
 
 def services_source(policy: PolicySection) -> tuple[str, str]:

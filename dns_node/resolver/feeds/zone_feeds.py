@@ -36,6 +36,7 @@ from dns_node.resolver.policy.stored_rules import read_stored_rules
 from dns_node.resolver.validator.whole_zone import verify_zone
 from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_store import SharedStore
+from dns_node.store.suspension import UNLISTED_SECONDARY_NOTE, suspension_key
 from dns_node.system import gc_pauses
 from dns_node.system.systemd_service import describe_file_error
 from dns_node.transfers.client import Primary, TransferError, fetch_soa, transfer
@@ -185,6 +186,8 @@ class StoreFeed(Feed):
         with ExitStack() as stack:
             with self._open_snapshot() as snapshot:
                 header = snapshot.zone(self.apex)
+                if snapshot.value(suspension_key(self.apex)) == UNLISTED_SECONDARY_NOTE:
+                    header = None  # Nothing would ever update or expire its rules.
                 seen = None if header is None else (header.zone_id, header.serial, header.digest)
                 if header is not None and seen == self._seen:
                     return True

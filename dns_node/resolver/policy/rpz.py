@@ -148,7 +148,7 @@ class Rpz:
 
     def _decide(self, request: PolicyRequest) -> Steps:
         keeps_signed = request.is_do and not self._breaks_dnssec
-        hit, is_final = self._match_question(request)
+        hit, is_final = self.match_question(request)
         if hit is None or not is_final or keeps_signed:
             outcome = yield Resolve(request.question)
             # With CD the client gets bogus data instead of SERVFAIL, so the rules must apply to it.
@@ -172,7 +172,7 @@ class Rpz:
             return Answered(outcome)
         return Answered(outcome, not _is_client_rule(hit), _record_hit(request, hit))
 
-    def _match_question(self, request: PolicyRequest) -> tuple[Hit | None, bool]:
+    def match_question(self, request: PolicyRequest) -> tuple[Hit | None, bool]:
         """Match rules against the question, before resolving it. Return the matching rule, if any,
         and whether it is final: no rule that depends on the answer can override it."""
         is_final = True

@@ -151,7 +151,9 @@ class Rules:
 
     def is_disabled(self, rule: Fact, name: str) -> bool:
         """Return whether the list *name*, which *rule* uses, is switched off."""
-        switches = *self.over(rule, "disabled"), *select(self.facts, EVERYBODY, "disabled")
+        switches = self.over(rule, "disabled")
+        if Fact(EVERYBODY, "list", name) not in self.facts:
+            switches += select(self.facts, EVERYBODY, "disabled")
         return any(each.value == name for each in switches)
 
     def is_exempt(self, rule: Fact) -> bool:
@@ -199,9 +201,9 @@ def is_blocked(rules: Rules, question: str, chain: list[str]) -> bool:
     lifted_level = -1
     for name in chain:
         for rule in _matching_rules(rules, name, is_question=name == question):
-            if rule.keeps_own_rules:
+            if rule.keeps_own_rules or rule.value == world.ALLOW_LIST:
                 lifted_level = max(lifted_level, rules.level(rule))
-            elif rule.kind == "allow" or rule.value == world.ALLOW_LIST:
+            elif rule.kind == "allow":
                 return False
             elif rules.level(rule) > lifted_level:
                 return True

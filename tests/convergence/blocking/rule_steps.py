@@ -18,7 +18,8 @@ DOMAINS = (
 NAMES = *DOMAINS, "video.example", "*.video.example", "*.ads.example"
 MINUTES = "10", "120", "900"
 DURATIONS = "-", "-", *MINUTES
-KEEP = "-", "keep-own-rules"
+LIFT = "lift-own-rules"
+KEEP = "-", LIFT
 HOURS = "21:00-07:00", "01:00-14:00", "09:00-23:00"
 WEEKS = {"mon-sun": DAYS, "sat,sun": DAYS[5:], "mon-fri": DAYS[:5]}
 SUBJECTS = "all", "all", "name=video.example", "service=video", "service=chat", "list=adverts"
@@ -31,12 +32,11 @@ def _clients(home: Household, owner: str) -> str:
         return ""
     if owner in VIEWS:
         return f"view={home.name_of(owner)}"
-    option = f"device={home.name_of(owner)}"
-    return f"{option} alone" if home.current(owner, "view") else option
+    return f"device={home.name_of(owner)}"
 
 
 def _route(home: Household, action: str, owner: str) -> str:
-    return f"POST /v1/blocking/{action}?{_clients(home, owner).replace(' alone', '&alone=true')}"
+    return f"POST /v1/blocking/{action}?force=true&{_clients(home, owner)}".removesuffix("&")
 
 
 def _timed(home: Household, fact: Fact, minutes: str, keep: str) -> tuple[Fact, str]:
@@ -45,10 +45,11 @@ def _timed(home: Household, fact: Fact, minutes: str, keep: str) -> tuple[Fact, 
     if minutes != "-":
         fact = fact._replace(until_s=ceil(home.site.now_s()) + int(minutes) * 60)
         words = f"for {minutes}m {words}"
-    if keep != "-":
+    if keep == LIFT:
+        words = f"{words} {keep}"
+    else:
         has_higher_layers = fact.owner in (EVERYBODY, *VIEWS)
         fact = fact._replace(keeps_own_rules=has_higher_layers and fact.kind != "block")
-        words = f"{words} {keep}"
     return fact, words
 
 
@@ -92,10 +93,10 @@ def name(home: Household, kind: str, owner: str, domain: str, minutes: str, keep
     added, old = _put_on_top(new, _entries_of(home, owner, domain))
     if added <= old and all(each.kind == kind for each in old):
         added = old = set()  # The name is listed for long enough, so nothing may change.
-    elif (kind, owner, minutes, keep) == ("block", EVERYBODY, "-", "-"):
+    elif (kind, owner, minutes, keep) == ("block", EVERYBODY, "-", LIFT):
         for other in home.owners():
             old |= select(_entries_of(home, other, domain), other, "allow")
-    reply = home.change(f"{kind.upper()} add {domain} {words}", added, old)
+    reply = home.change(f"{kind.upper()} add {domain} {words} force", added, old)
     if kind == "allow":
         _check_lifted_are_named(home, new, reply)
 
@@ -109,12 +110,8 @@ def name_again(home: Household, number: str, kind: str, minutes: str, keep: str)
 
 @step(2, PICKS, ("block", "allow"), NAMES)
 def name_for_listed(home: Household, number: str, kind: str, domain: str) -> None:
-    """Name a device that a view lists, without `alone`. The rule is for the view, unless the device
-    has an entry for that name."""
-    device, _, view, *_ = pick(home, number, "view")
-    owner = device if _entries_of(home, device, domain) else view
-    line = f"{kind.upper()} add {domain} device={home.name_of(device)}"
-    home.change(line, [Fact(owner, kind, domain)], _entries_of(home, owner, domain))
+    """Name a device that a view lists. The rule is for the device, and not for the view."""
+    name(home, kind, pick(home, number, "view").owner, domain, "-", "-")
 
 
 def _end(entry: Fact) -> str:
@@ -127,8 +124,8 @@ def _end(entry: Fact) -> str:
 def edit_name(home: Household, number: str, domain: str, minutes: str) -> None:
     """Replace one entry, as the web page does."""
     old = pick(home, number, "allow", "block")
-    new, _ = _timed(home, Fact(old.owner, old.kind, domain), minutes, "keep-own-rules")
-    body = {"names": [domain], "keep_own_rules": True}
+    new, _ = _timed(home, Fact(old.owner, old.kind, domain), minutes, "-")
+    body = {"names": [domain]}
     body |= {"replaces": old.value, "replaces_until": _end(old)}
     if minutes != "-":
         body["duration_s"] = int(minutes) * 60
@@ -167,14 +164,14 @@ def _uses(home: Household, owner: str, title: str) -> list[Fact]:
 
 @step(7, OWNERS, tuple(world.LISTS))
 def toggle_list(home: Household, owner: str, title: str) -> None:
-    """Add a list, or remove it. Its switch goes with its last use."""
+    """Add a list, or remove it. Its switch goes with its last use, or with everybody's."""
     rule, switch = Fact(owner, "list", title), Fact(owner, "disabled", title)
     kind = "allow" if title == world.ALLOW_LIST else ""
     words = f"{home.url(title)} {kind} {_clients(home, owner)}"
     if rule not in home.facts:
         require(switch not in home.facts)
         home.change(f"LIST add {words}", [rule])
-    elif _uses(home, owner, title) == [rule]:
+    elif owner == EVERYBODY or _uses(home, owner, title) == [rule]:
         home.change(f"LIST remove {words}", remove=[rule, switch])
     else:
         home.change(f"LIST remove {words}", remove=[rule])

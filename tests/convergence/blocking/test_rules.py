@@ -16,15 +16,15 @@ RARE_SEQUENCES = {
         toggle_list everybody adverts; name allow kids ads.example - -;
         name block kids ads.example 120 -; name allow kids ads.example 10 -; wait 10; wait 180""",
     "an exception that keeps own rules does not narrow another": """
-        service add tablet video; name allow everybody video.example - -;
-        name allow everybody www.video.example - keep-own-rules; undo 2""",
+        service add tablet video; name allow everybody video.example - lift-own-rules;
+        name allow everybody www.video.example - -; undo 2""",
     "an exception for an alias keeps the device's rules for its target": """
         toggle_list everybody leisure; name block tablet video.example - -;
-        name allow everybody news.example - keep-own-rules; pause kids 10 keep-own-rules;
-        pause everybody 10 -""",
+        name allow everybody news.example - -; pause kids 10 -;
+        pause everybody 10 lift-own-rules""",
     "an allow list lifts lists, but no schedule or service": """
         toggle_list tablet adverts; toggle_list kids harmless; service add tablet video;
-        period kids 21:00-07:00 mon-sun list=adverts; pause kids 10 keep-own-rules; wait 10;
+        period kids 21:00-07:00 mon-sun list=adverts; pause kids 10 -; wait 10;
         switch_list tablet adverts""",
     "extra time adds up, also during a pause": """
         period kids 21:00-07:00 mon-sun all; period tablet 01:00-14:00 mon-sun all;
@@ -35,7 +35,7 @@ RARE_SEQUENCES = {
         name block tablet ads.example 10 -; undo 2; wait 10""",
     "an overridden exception is shown where another one removes the block": """
         service add tablet video; name allow everybody *.video.example - -;
-        name block kids video.example - -; name allow kids www.video.example - keep-own-rules""",
+        name block kids video.example - -; name allow kids www.video.example - -""",
     "an entry that had ended before a change does not hinder its UNDO": """
         name block tablet video.example 10 -; wait 60; name block tablet ads.example - -; undo 1;
         name block tablet chat.example - -; undo 2""",

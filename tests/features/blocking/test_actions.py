@@ -113,15 +113,15 @@ class BlockListTest(FileCase):
 
         return Deferred.fromCoroutine(story())
 
-    def test_who_uploads_hears_that_a_file_of_this_node_says_otherwise(self) -> Deferred[None]:
+    def test_an_upload_is_refused_if_a_file_of_this_node_has_other_lists(self) -> Deferred[None]:
         """Else it looks as if the list were in force."""
         self.node.close()
         policy = {"policy": {"block_lists": []}}
         self.node = FakeNode(self.folder / "other", recursion=policy)
 
         async def story() -> None:
-            status, made = await self.put("ads.example")
-            assert status == 200 and SETTING in " ".join(made["notes"])
+            status, problem = await self.put("ads.example")
+            assert status == 409 and SETTING in str(problem)
 
         return Deferred.fromCoroutine(story())
 

@@ -7,7 +7,6 @@ from tests.features.blocking.test_layers import BEDTIME, blocked_for
 from tests.interfaces.fake_node import ask, session_at
 
 home = test_controls.home
-KEEP, ALONE = "keep-own-rules", "alone"
 OWN, SHARED, GOOD = (f"https://lists.example/{each}.txt" for each in ("own", "shared", "good"))
 
 
@@ -17,10 +16,10 @@ def typed(home):
     home.do("DEVICE add Tablet 10.7.0.1", "DEVICE add Laptop 10.7.0.2", "DEVICE add Phone 10.8.0.1")
     home.do("VIEW add young device=Tablet device=Laptop", "VIEW add single device=Phone")
     for rule in (f"LIST add {OWN}", "BLOCK own.example", "ALLOW school.example", BEDTIME):
-        home.do(f"{rule} device=Tablet alone")
+        home.do(f"{rule} device=Tablet")
     for rule in (f"LIST add {SHARED}", "BLOCK chat.example", "SERVICE add video", BEDTIME):
         home.do(f"{rule} view=young")
-    home.do("BLOCKING safe-search on view=young", "BLOCK own.example device=Phone alone")
+    home.do("BLOCKING safe-search on view=young", "BLOCK own.example device=Phone")
     return session_at(home.node, asks_first=True)
 
 
@@ -33,51 +32,51 @@ def warning_for(home, typed, line):
 
 
 @pytest.mark.parametrize(
-    ("line", "remedy"),
+    "line",
     [
-        ("disable blocking 5m", KEEP),
-        ("BLOCKING pause view=young", KEEP),
-        ("BLOCKING pause view=young device=Laptop", KEEP),
-        ("ALLOW add shop.example", KEEP),
-        ("BLOCK add school.example", KEEP),
-        ("BLOCKING pause for 10m device=Laptop", ALONE),
-        ("BLOCKING pause device=Laptop keep-own-rules", ALONE),
-        ("BLOCKING more-time device=Laptop", ALONE),
-        ("BLOCKING safe-search off device=Laptop", ALONE),
-        ("ALLOW add chat.example device=Laptop", ALONE),
-        ("SERVICE remove video device=Laptop", ALONE),
-        (f"LIST remove {SHARED} device=Laptop", ALONE),
-        (f"LIST disable {SHARED} device=Laptop", ALONE),
-        (f"LIST add {GOOD} allow device=Laptop", ALONE),
+        "disable blocking 5m",
+        "BLOCKING pause view=young",
+        "BLOCKING pause view=young device=Laptop",
+        "ALLOW add shop.example",
+        "BLOCK add school.example",
     ],
 )
-def test_lifting_the_rules_of_another_device_asks_and_offers_one_remedy(home, typed, line, remedy):
-    warning = warning_for(home, typed, line)
-    assert [each for each in (KEEP, ALONE) if each in warning] == [remedy]
-    assert ask(typed, f"{line} {remedy}").exit_status == 0
+def test_only_lifting_the_rules_of_another_device_asks(home, typed, line):
+    warning_for(home, typed, f"{line} lift-own-rules")
+    assert ask(typed, line).exit_status == 0
     for name in ("own.example", "chat.example", "shop.example"):
         assert "Tablet" in blocked_for(home, name)
     assert "Tablet" not in blocked_for(home, "school.example")
 
 
-def test_a_script_runs_the_commands_that_ask_on_a_terminal(home, typed):
-    home.do(f"LIST add {GOOD}.gz allow", f"LIST disable {GOOD}.gz")
-    for line in (
+@pytest.mark.parametrize(
+    "line",
+    [
+        "BLOCKING pause",
+        "BLOCKING more-time",
+        "BLOCKING safe-search off",
+        "ALLOW add chat.example",
+        "SERVICE remove video",
+        f"LIST remove {SHARED}",
+        f"LIST disable {SHARED}",
         f"LIST add {GOOD} allow",
-        f"LIST enable {GOOD}.gz",
-        f"LIST disable {OWN}",
-        "BLOCK remove chat.example device=Laptop",
-        "BLOCKING safe-search default device=Laptop",
-        "BLOCKING schedule set 00:00-24:00 to 22:00-06:00 device=Laptop",
-        "BLOCKING schedule remove 22:00-06:00 device=Laptop",
-    ):
+    ],
+)
+def test_a_change_for_a_device_leaves_its_view_as_it_is_and_does_not_ask(home, typed, line):
+    views = home.stored()["views"]
+    assert ask(typed, f"{line} device=Laptop").exit_status == 0
+    assert home.stored()["views"] == views
+
+
+def test_a_script_runs_the_commands_that_ask_on_a_terminal(home, typed):
+    for line in (f"LIST disable {OWN}", "BLOCKING pause lift-own-rules"):
         warning_for(home, typed, line)
         home.do(line)
 
 
 def test_harmless_commands_do_not_ask(typed):
     for line in (
-        "BLOCKING pause dry-run",
+        "BLOCKING pause lift-own-rules dry-run",
         "BLOCKING pause device=Phone",
         "BLOCKING pause device=Tablet",
         "BLOCKING pause view=guests",
@@ -86,15 +85,9 @@ def test_harmless_commands_do_not_ask(typed):
         "BLOCK add more.example device=Laptop",
         f"LIST add {GOOD} device=Laptop",
         f"LIST disable {SHARED} view=young",
-        f"LIST enable {SHARED} device=Laptop",
+        f"LIST enable {SHARED} view=young",
     ):
         assert ask(typed, line).exit_status == 0, line
-
-
-@pytest.mark.parametrize(("view", "remedy"), [("", ALONE), ("view=young", KEEP)])
-def test_a_script_is_told_one_remedy_for_a_shared_view(home, typed, view, remedy):
-    warnings = " ".join(home.do(f"BLOCKING pause device=Laptop {view}"))
-    assert [each for each in (KEEP, ALONE) if each in warnings] == [remedy]
 
 
 def test_a_mistyped_view_lists_the_views_only_to_an_account_that_may_read_them(home):

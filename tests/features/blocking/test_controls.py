@@ -95,15 +95,19 @@ def test_an_entry_is_never_shortened_and_ended_ones_go(home: Home) -> None:
 
 def test_a_change_for_everybody_warns_of_views_that_differ_and_opens_none(home: Home) -> None:
     home.do("ALLOW a.example b.example view=kids", "BLOCK c.example view=kids")
-    assert not home.do("BLOCK a.example")
+    assert home.do("BLOCK a.example") and not home.do("BLOCK a.example lift-own-rules")
     assert home.do("BLOCK www.b.example") and home.do("BLOCK b.example for 1h")
     assert home.do("ALLOW c.example")
     assert home.names("kids") == (["c.example"], ["b.example"])
 
 
-def test_a_block_without_effect_is_warned_of(home: Home) -> None:
-    assert home.do("ADD: example.com TXT here", "BLOCK www.example.com")
-    assert home.do("BLOCKING pause", "BLOCK a.example view=kids")
+def test_a_block_without_effect_has_to_be_forced_unless_it_only_waits(home: Home) -> None:
+    home.do("ADD: example.com TXT here")
+    body = {"names": ["www.example.com"]}
+    status, problem = home.client.ask("POST", "/v1/blocking/block", body)
+    assert status == 409 and "/force" in str(problem)
+    assert home.client.ask("POST", "/v1/blocking/block?force=true", body)[0] == 200
+    assert home.do("BLOCKING pause view=kids", "BLOCK a.example view=kids")
 
 
 @pytest.mark.long
@@ -132,7 +136,7 @@ def test_every_known_list_is_accepted(home: Home) -> None:
 
 
 def test_periods_are_added_and_removed_by_their_times(home: Home) -> None:
-    assert home.do("BLOCKING schedule add 21:00-7:00 sun-thu all view=kids"), "no time zone"
+    home.do("BLOCKING schedule add 21:00-7:00 sun-thu all view=kids")
     period = {"from": "00:00", "to": "24:00", "block_lists": ["social"]}
     body = {"add": [period, period], "time_zone": "Europe/Oslo"}
     assert home.client.ask("POST", "/v1/blocking/schedule?view=kids", body)[0] == 200
@@ -173,7 +177,8 @@ def test_show_finds_the_entries_that_cover_a_name(home: Home) -> None:
 
 
 REFUSED = (
-    "BLOCK ,", "BLOCK remove", "BLOCK a.example for", "BLOCK a.example for 5", "BLOCK a..example",
+    "BLOCK ,", "BLOCK hosts.txt",
+    "BLOCK remove", "BLOCK a.example for", "BLOCK a.example for 5", "BLOCK a..example",
     "BLOCK https://a.example/page", "ALLOW ||a.example^", "ALLOW 192.0.2.1", "BLOCK a.example 2h",
     "BLOCK a.example kids", "BLOCK a.example for 2 hours", "BLOCK add", "LIST add ads.example",
     "LIST add ftp://me:sesame@a.example/", "LIST remove adult", "BLOCK list view=nobody",

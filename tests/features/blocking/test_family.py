@@ -54,6 +54,13 @@ def test_a_new_view_for_a_device_keeps_what_the_device_had(home: Home) -> None:
     assert home.stored() == before
 
 
+def test_an_inherited_name_is_listed_for_the_view_that_has_it(home: Home) -> None:
+    home.do("BLOCK a.example view=kids", "BLOCK b.example device=10.1.0.5 view=teens")
+    for clients in ("", "view=teens", "device=10.1.0.5"):
+        rows = [line.split()[:3] for line in ask(home.console, f"BLOCK list {clients}").lines[1:]]
+        assert rows == [["a.example", "view", "kids"], ["b.example", "view", "teens"]]
+
+
 def test_devices_share_a_view_only_on_request_and_the_reply_says_so(home: Home) -> None:
     home.do("DEVICE add Kids 10.3.0.1", "DEVICE add Phone 10.3.0.2")
     assert not home.do("BLOCK a.example device=kids", "BLOCK b.example device=Kids")
@@ -87,7 +94,9 @@ def test_more_time_adds_up_and_can_be_taken_back(home: Home) -> None:
 
 def test_a_period_takes_lists_domains_and_services(home: Home) -> None:
     home.do("SERVICE subscribe file:///lists/services.json")
-    home.do("BLOCKING schedule add 15:00-17:00 later.example name=b.example service=Chat view=kids")
+    assert is_refused(home, "BLOCKING schedule add 15:00-17:00 later.example view=kids")
+    blocked = "later.example name=b.example service=Chat"
+    home.do(f"BLOCKING schedule add 15:00-17:00 {blocked} view=kids force")
     [period] = views(home)["kids"]["schedule"]
     assert (period["block_lists"], period["blocked_services"]) == (["later.example"], ["chat"])
     assert period["blocked_names"] == ["b.example"]

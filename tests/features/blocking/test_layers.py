@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from dns_node.config.nested_views import outer_sections
 from dns_node.config.shared_settings import in_force
 from dns_node.features.blocking.device_views import DeviceLocator
 from dns_node.resolver.feeds.policy_builder import make_policy
@@ -32,9 +33,11 @@ def _family(home):
 def policy_of(home, name, later_s=0):
     settings = in_force(home.node.settings, home.stored())
     device, now_s = DeviceLocator(settings).locate(name), home.node.store.now_ms() / 1000 + later_s
+    outer = outer_sections(settings.views, device.view)
     made = make_policy(
-        settings.recursion, no_name_servers, lambda: now_s, device.view, device=device.rules
-    )
+        settings.recursion, no_name_servers, lambda: now_s, device.view, device=device.rules,
+        outer=outer,
+    )  # fmt: skip
     for zone in made.zones:
         if rules := LISTS.get(apex := name_text(zone.apex)):
             zone.table = zone_of(*rules, apex=apex).table
@@ -62,17 +65,28 @@ def test_a_device_with_rules_stays_in_its_view_and_follows_its_changes(home):
 
 @pytest.mark.parametrize("lifting", ["ALLOW add video.example", "BLOCKING pause"])
 @pytest.mark.parametrize("clients", ["", "view=young"])
-def test_own_rules_are_kept_on_request_and_otherwise_the_reply_names_the_device(
+def test_own_rules_are_lifted_only_on_request_and_then_the_reply_names_the_device(
     home, lifting, clients
 ):
     home.do("BLOCK video.example for 1h", "SERVICE add video", "SERVICE add video device=Tablet")
     outside = ["Laptop"] if clients else []
-    [warning] = home.do(f"{lifting} for 10m {clients}")
+    [warning] = home.do(f"{lifting} for 10m {clients} lift-own-rules")
     assert "Tablet" in warning and "Phone" not in warning
     assert blocked_for(home, "video.example") == outside
-    assert not home.do(f"{lifting} for 20m {clients} keep-own-rules")
+    assert not home.do(f"{lifting} for 20m {clients}")
     assert blocked_for(home, "video.example") == ["Tablet", *outside]
     assert blocked_for(home, "video.example", 1800) == EVERYBODY
+
+
+@pytest.mark.parametrize("rule", [BEDTIME, "BLOCK add example.", "SERVICE add video"])
+def test_an_exception_of_a_view_keeps_the_own_rules_of_the_views_within(home, rule):
+    home.do("VIEW add room 10.7.0.1/32", "BLOCK add video.example")
+    home.do("ALLOW add video.example view=young", f"{rule} view=young")
+    assert blocked_for(home, "video.example") == ["Laptop"]
+    home.do("UNDO", f"{rule} view=room")
+    assert blocked_for(home, "video.example") == ["Tablet", "Laptop"]
+    home.do("ALLOW add video.example view=room")
+    assert blocked_for(home, "video.example") == ["Laptop"]
 
 
 def test_temporary_entries_end_one_after_the_other(home):
@@ -101,22 +115,54 @@ def test_a_device_can_be_exempted_from_a_common_rule(home, name, common, exempt,
     assert home.stored() == before
 
 
-def test_a_rule_for_a_listed_device_is_for_its_view_unless_it_is_for_the_device_alone(home):
-    home.do("DEVICE set Tablet view=young")
-    assert home.do("BLOCK a.example device=Tablet")
-    assert not home.do("BLOCK b.example device=Tablet alone")
-    assert blocked_for(home, "a.example") == ["Tablet", "Phone"]
-    assert blocked_for(home, "b.example") == ["Tablet"]
-    home.do("BLOCK remove b.example device=Tablet", "BLOCK remove a.example device=Tablet")
-    assert not report(home, "Tablet")
+def test_a_rule_for_a_listed_device_is_for_that_device_only(home):
+    home.do("DEVICE set Tablet view=young", f"{BEDTIME} view=young")
+    views = home.stored()["views"]
+    for line in (
+        "ALLOW a.example",
+        "ALLOW b.example alone",
+        "BLOCKING more-time",
+        "BLOCKING pause",
+    ):
+        assert not home.do(f"{line} device=Tablet")
+        assert blocked_for(home, "a.example") == ["Phone"]
+    assert is_refused(home, "BLOCKING schedule remove 00:00-24:00 device=Tablet")
+    assert home.stored()["views"] == views
     assert is_refused(home, "BLOCK c.example alone")
 
 
-def test_an_exception_for_the_only_device_of_a_view_warns_that_it_is_the_views(home):
-    home.do("VIEW add solo", "DEVICE set Laptop view=solo")
-    assert home.do("ALLOW a.example device=Laptop")
-    assert not home.do("ALLOW b.example device=Laptop alone")
-    assert not home.do("ALLOW c.example view=solo")
+@pytest.mark.parametrize(
+    "request_",
+    [
+        ("POST", "/v1/blocking/pause", {}),
+        ("POST", "/v1/blocking/allow", {"names": ["video.example"]}),
+        ("PUT", "/v1/settings/recursion.policy.allowed_names", {"value": ["video.example"]}),
+        ("PUT", "/v1/settings/recursion.policy.paused_until", {"value": "2999-01-01T00:00:00Z"}),
+    ],
+)
+def test_http_and_plain_settings_keep_own_rules_too(home, request_):
+    home.do("SERVICE add video", "SERVICE add video view=young")
+    assert home.client.ask(*request_)[0] == 200
+    assert blocked_for(home, "video.example") == ["Tablet", "Phone"]
+
+
+@pytest.mark.parametrize("kind", ["allow", ""])
+def test_an_exception_in_a_list_for_everybody_keeps_the_lists_of_a_view(home, kind):
+    home.do(
+        f"LIST add file:///good {kind}", "BLOCKING add ads.rpz", "BLOCKING add games.rpz view=young"
+    )
+    policy = policy_of(home, "Tablet")
+    [good] = (each for each in policy.zones if name_text(each.apex).endswith("list."))
+    rules = (f"{each}.example 60 CNAME rpz-passthru." for each in ("ads", "games"))
+    good.table = zone_of(*rules, apex=name_text(good.apex)).table
+    assert blocked(policy, "ads.example games.example") == ["games.example"]
+
+
+def test_a_list_that_is_switched_off_for_everybody_stays_on_for_its_subscribers(home):
+    home.do("BLOCKING add ads.rpz", "BLOCKING add ads.rpz view=young", "LIST disable ads.rpz")
+    assert blocked_for(home, "ads.example") == ["Tablet", "Phone"]
+    home.do("LIST remove ads.rpz")
+    assert blocked_for(home, "ads.example") == ["Tablet", "Phone"]
 
 
 def test_more_time_for_one_device_leaves_the_bedtime_of_its_view_to_the_others(home):
@@ -127,8 +173,8 @@ def test_more_time_for_one_device_leaves_the_bedtime_of_its_view_to_the_others(h
 
 
 def test_the_report_shows_which_rules_an_exception_lifts(home):
-    home.do("BLOCK a.example", "ALLOW a.example view=young", f"{BEDTIME} device=Tablet")
-    home.do("ALLOW b.example keep-own-rules")
+    home.do("BLOCK a.example", "ALLOW a.example view=young lift-own-rules")
+    home.do(f"{BEDTIME} device=Tablet", "ALLOW b.example")
     assert report(home, "Tablet") == [
         ("allowed_name", "view", "active"),
         ("allowed_name", "everybody", "overridden"),
@@ -212,7 +258,7 @@ def test_an_address_stands_for_the_device_whose_mac_address_is_seen_there(home):
     "entry", ["www.video.example", "video.example for 1h", "video.example view=young"]
 )
 def test_keeping_own_rules_warns_if_another_exception_lifts_them(home, entry):
-    home.do("SERVICE add video device=Tablet", "ALLOW add video.example")
+    home.do("SERVICE add video device=Tablet", "ALLOW add video.example lift-own-rules")
     [warning] = home.do(f"ALLOW add {entry} keep-own-rules")
     assert "Tablet" in warning
     assert not home.do("ALLOW add video.example keep-own-rules")
@@ -244,7 +290,9 @@ def test_rules_that_apply_to_no_client_get_a_warning(home, references, is_wrong)
     ],
 )
 def test_a_block_of_a_name_that_the_node_answers_is_not_in_force(home, line, name, obstacle):
-    assert bool(home.do(line, f"BLOCK {name} view=young")) == bool(obstacle)
+    home.do(line)
+    assert is_refused(home, f"BLOCK {name} view=young") == bool(obstacle)
+    home.do(f"BLOCK {name} view=young force")
     for clients in ("device=Tablet", "view=young"):
         [rule] = home.client.ask("GET", f"/v1/blocking/rules?{clients}")[1]["rules"]
         assert (rule["obstacle"], rule["state"] == "active") == (obstacle, not obstacle)

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import threading
 import time
+from contextlib import closing
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
@@ -27,6 +28,7 @@ from dns_node.resolver.policy.rpz_rules import Action, ActionKind
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.table_writer import make_table
 from dns_node.store.reader import LmdbReader
+from dns_node.store.suspension import UNLISTED_SECONDARY_NOTE, suspension_key
 from dns_node.store.writer import StoreWriter
 from dns_node.system.launch import START_VARIABLE
 from dns_node.transfers.client import Primary
@@ -181,6 +183,11 @@ def test_a_zone_of_our_own_is_followed_as_it_changes(tmp_path):
     before = table_path(feed.directory, APEX).stat().st_ino
     feed.turn()
     assert table_path(feed.directory, APEX).stat().st_ino == before, "nothing changed"
+    for note, rules_left in (UNLISTED_SECONDARY_NOTE, 0), (None, 1):
+        with closing(StoreWriter(tmp_path)) as writer, writer.begin() as transaction:
+            transaction.put_value(suspension_key(APEX), note)
+        feed.turn()
+        assert len(table_in(feed.directory)) == rules_left, "the rules follow the zone's entry"
     drop_zone(tmp_path, APEX)
     feed.turn()
     assert len(table_in(feed.directory)) == 0, "a zone that was dropped has no rules"

@@ -27,7 +27,7 @@ const LOADING_MS = 2000;
 const UPDATE_MS = 30_000;
 /** The policy zones that are made from settings, which other parts of the screen show. */
 const GENERATED =
-  /(^|\.|^device-)((allowed|blocked|scheduled)-names|limited-exceptions|blocked-service)\.$|^(bedtime|canary-domains|safe-search)\.$/;
+  /(^|\.|^device-)((allowed|blocked|scheduled)-names|lifting-exceptions|blocked-service)\.$|^(bedtime|canary-domains|safe-search)\.$/;
 
 const LIST_KINDS = ["block_list", "allow_list", "policy_zone"];
 

@@ -13,6 +13,7 @@ import {
   senderOf,
 } from "../devices";
 import { link, queriesLink } from "../route";
+import { confirmingForce } from "../settings";
 import { t } from "../texts";
 import { texts } from "../texts/devices";
 import { knownViews } from "../views";
@@ -167,7 +168,9 @@ async function saveChanges(seen: Device, typed: Device): Promise<void> {
   if (lines.length && !(await isConfirmed(question))) throw new ApiError(409, []);
   // The node ignores null, and takes the device out of its view for an empty text.
   const body = Object.fromEntries(changed.map((key) => [key, typed[key] ?? ""]));
-  await ask("PUT", pathOf(seen.name), body);
+  await confirmingForce((force) =>
+    ask("PUT", pathOf(seen.name) + (force ? "?force=true" : ""), body),
+  );
 }
 
 type EditorProps = Candidate & {

@@ -1,11 +1,11 @@
 """Tells how a pause, a list or a single name affects the own rules of views and devices."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from typing import Final
 
-from dns_node.config.block_lists import KEEP_OWN_RULES, has_list
+from dns_node.config.block_lists import has_list
 from dns_node.config.views_section import Group, ViewSection
-from dns_node.diagnostics.messages import Hint, Message
+from dns_node.diagnostics.messages import Message
 from dns_node.features.blocking.draft import Draft
 from dns_node.features.blocking.service_domains import ServiceDomains
 from dns_node.resolver.feeds.name_entries import (
@@ -19,7 +19,6 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 NAMES_NOTED: Final = 5
-_FOR_ONE_DEVICE: Final = "For one device only, name just that device: device=NAME alone."
 
 
 def note_pause(draft: Draft, *, keeps_own_rules: bool) -> None:
@@ -31,7 +30,6 @@ def note_pause(draft: Draft, *, keeps_own_rules: bool) -> None:
         or _own_lists(draft, each)
         or current_entries(each.blocked_names, draft.now_s)
     ]
-    draft.note_overriding(() if keeps_own_rules else affected)
     _note_own_rules(draft, affected, are_kept=keeps_own_rules)
     if labels := draft.labels(each for each in draft.higher if each.schedule):
         text = "the schedules of these clients stay in force: {views}"
@@ -55,46 +53,40 @@ def note_exception(draft: Draft, names: Collection[WireName], *, keeps_own_rules
         )
 
     affected = list(filter(may_block, draft.higher))
-    draft.note_overriding(() if keeps_own_rules else affected)
-    if affected and keeps_own_rules and (plain := _find_plain_exception(draft, names)):
+    if affected and keeps_own_rules and (lifting := _find_lifting_exception(draft, names)):
         text = "the exception for {name} still overrides the rules of {clients}"
         message = Message.warning(
-            "own_rules_lifted", text, name=plain, clients=draft.labels(affected)
+            "own_rules_lifted", text, name=lifting, clients=draft.labels(affected)
         )
         draft.notes.append(message.replace(fallback="another exception overrides some rules"))
     else:
         _note_own_rules(draft, affected, are_kept=keeps_own_rules)
 
 
-def note_allow_list(draft: Draft) -> None:
-    """Record that the target gets an allow list, which wins over the block lists of any layer."""
-    affected = (each for each in draft.higher if _own_lists(draft, each))
-    draft.note_overriding(affected, _FOR_ONE_DEVICE)
+def note_overriding(draft: Draft, groups: Iterable[Group]) -> None:
+    """Record that the edit lifts own rules of the higher *groups*, which a terminal confirms."""
+    if labels := draft.labels(groups):
+        text = "this would also override the rules of {clients}."
+        draft.side_effect = Message.warning("would_lift_own_rules", text, clients=labels)
 
 
-def note_list_switches(draft: Draft, enabled: Collection[str], disabled: Collection[str]) -> None:
-    """Record whose rules are lifted by the lists that are switched on and off."""
-    allow_lists = [rule.value for rule in draft.layers.allow_lists]
-    if any(has_list(allow_lists, each) for each in enabled):
-        affected = (each for each in draft.higher if _own_lists(draft, each))
-        hint = "For one device only, write LIST add LIST allow device=NAME alone."
-        if draft.is_common:
-            hint = f"Remove the list instead. {hint}"
-        draft.note_overriding(affected, hint)
-        draft.note_lifting(hint)
+def note_disabled_lists(draft: Draft, entries: Collection[str]) -> None:
+    """Name the views and devices that have subscribed to the lists that are switched off for all
+    clients. They lose a list only if the cluster does not use it for everybody."""
 
-    def loses_list(group: Group) -> bool:
-        scheduled = (each for period in group.schedule for each in period.block_lists)
-        return any(has_list(disabled, each) for each in (*_own_lists(draft, group), *scheduled))
+    def users(lists: Collection[str]) -> Iterator[Group]:
+        for group in draft.higher:
+            scheduled = (each for period in group.schedule for each in period.block_lists)
+            if any(has_list(lists, each) for each in (*_own_lists(draft, group), *scheduled)):
+                yield group
 
-    if draft.is_common:  # Only this switch reaches the lists of higher layers.
-        draft.note_overriding(filter(loses_list, draft.higher), _FOR_ONE_DEVICE)
-    elif not all(has_list(allow_lists, each) for each in disabled):
-        draft.note_lifting()
+    common = [each for each in entries if draft.policy.has_common_list(each)]
+    _note_own_rules(draft, list(users(common)), are_kept=True)
+    note_overriding(draft, users([each for each in entries if each not in common]))
 
 
-def _find_plain_exception(draft: Draft, names: Iterable[WireName]) -> str | None:
-    """Return an exception without keep-own-rules that covers any of *names* after the edit."""
+def _find_lifting_exception(draft: Draft, names: Iterable[WireName]) -> str | None:
+    """Return an exception with lift-own-rules that covers any of *names* after the edit."""
     covering = [each for name in names for each in covering_names(name)]
     for section in draft.layers.sections.values():
         for text in texts_for(section.allowed_names, covering):
@@ -112,7 +104,7 @@ def _own_lists(draft: Draft, group: Group) -> list[str]:
     return [*own, *group.extra_block_lists]
 
 
-def _note_own_rules(draft: Draft, groups: Iterable[Group], *, are_kept: bool) -> None:
+def _note_own_rules(draft: Draft, groups: Collection[Group], *, are_kept: bool) -> None:
     if not (labels := draft.labels(groups)):
         return
     if are_kept:
@@ -120,11 +112,9 @@ def _note_own_rules(draft: Draft, groups: Iterable[Group], *, are_kept: bool) ->
         message = Message.note("own_rules_kept", text, clients=labels)
         draft.notes.append(message.replace(fallback="views and devices keep their own rules"))
         return
-    hint = Hint(f". To keep those, repeat the command with {KEEP_OWN_RULES}", page=".")
-    if draft.other_clients:  # The warning about the shared view has the remedy.
-        hint = Hint("", page=".")
+    note_overriding(draft, groups)
     text = "this also overrides the rules of {clients}"
-    message = Message.warning("own_rules_lifted", text, hint, clients=labels)
+    message = Message.warning("own_rules_lifted", text, clients=labels)
     draft.notes.append(message.replace(fallback="this also overrides the rules of some clients"))
 
 

@@ -17,7 +17,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.draft import Draft
-from dns_node.features.blocking.edits.higher_layers import note_allow_list, note_list_switches
+from dns_node.features.blocking.edits.higher_layers import note_disabled_lists
 from dns_node.features.blocking.edits.refusals import (
     FILE_SUFFIXES,
     about_target,
@@ -25,7 +25,7 @@ from dns_node.features.blocking.edits.refusals import (
     read_value,
     require,
 )
-from dns_node.resolver.feeds.layers import Layers, RuleState
+from dns_node.resolver.feeds.layers import Layers, Rule, RuleState
 from dns_node.service.actions.errors import ActionError
 from dns_node.wire.names import parse_name
 
@@ -59,7 +59,8 @@ def change_lists(draft: Draft, wanted: requests.ListChange) -> None:
     for entries, is_on in ((wanted.enable, True), (wanted.disable, False)):
         for entry in map(list_entry, entries):
             _switch_list(draft, read_value(block_list(), entry), is_on=is_on)
-    _note_lifting(draft, wanted)
+    if draft.is_common:
+        note_disabled_lists(draft, list(map(list_entry, wanted.disable)))
     names = ", ".join(view.name for view in draft.settings.views if view.block_lists is not None)
     if names and wanted.add and draft.is_common and not wanted.is_allow_list:
         draft.notes.append(
@@ -70,15 +71,6 @@ def change_lists(draft: Draft, wanted: requests.ListChange) -> None:
                 views=names,
             )
         )
-
-
-def _note_lifting(draft: Draft, wanted: requests.ListChange) -> None:
-    if wanted.add and wanted.is_allow_list:
-        note_allow_list(draft)
-    if wanted.remove and not wanted.is_allow_list:
-        draft.note_lifting()
-    enabled, disabled = map(list_entry, wanted.enable), map(list_entry, wanted.disable)
-    note_list_switches(draft, list(enabled), list(disabled))
 
 
 def _is_inherited_by_device(draft: Draft, wanted: requests.ListChange, entry: str) -> bool:
@@ -119,15 +111,17 @@ def _switch_list(draft: Draft, entry: str, *, is_on: bool) -> None:
 
 
 def _forget_switch(draft: Draft, entry: str) -> None:
-    """Remove the switch of a list that is being removed, unless the list has another use."""
+    """Remove the switch of a list that is being removed, unless it has another use. The switch
+    for all clients would begin to apply to the views and devices that have the list."""
     uses = sum(is_same_list(entry, each) for each in _subscriptions(draft))
-    if uses == 1 and has_list(draft.target.disabled_lists, entry):
+    if (uses == 1 or draft.is_common) and has_list(draft.target.disabled_lists, entry):
         _drop_list(draft, [DISABLED], entry)
 
 
 def warn_if_disabled(draft: Draft, entry: str) -> None:
     """Warn if the list *entry* is switched off for the target."""
-    if has_list((*draft.policy.disabled_lists, *draft.target.disabled_lists), entry):
+    rule = Rule(entry, max(draft.layers.sections))
+    if not draft.layers.unless_disabled(rule).is_active:
         label = list_label(hide_secrets(entry))
         draft.notes.append(
             Message.warning(
@@ -145,17 +139,23 @@ def _check_new_list(draft: Draft, keys: list[str], entry: str) -> None:
     if hide_password(entry) == entry and any(is_same_list(entry, each) for each in present):
         in_use = about_target(draft, f"{list_label(hide_secrets(entry))} is already in use for")
         raise ActionError.of(Code.CONFLICT, in_use)
-    if is_zone(entry):
-        apex, external = parse_name(entry), {parse_name(zone.name) for zone in draft.policy.zones}
-        if apex not in external and draft.snapshot.zone(apex) is None:
-            what = f"{entry} is neither a URL nor a zone of this cluster."
-            hint: str | Hint = Hint(
-                f"To block this domain, write BLOCK add {entry}",
-                page="To block this domain, add it to the blocked names.",
-            )
-            if entry.lower().endswith(FILE_SUFFIXES):
-                hint = f"For a file on every node, write file:///PATH/{entry}"
-            raise ActionError.of(Code.NOT_FOUND, what, hint)
+    if is_missing_zone(draft, entry):
+        what = f"{entry} is neither a URL nor a zone of this cluster."
+        hint: str | Hint = Hint(
+            f"To block this domain, write BLOCK add {entry}",
+            page="To block this domain, add it to the blocked names.",
+        )
+        if entry.lower().endswith(FILE_SUFFIXES):
+            hint = f"For a file on every node, write file:///PATH/{entry}"
+        raise ActionError.of(Code.NOT_FOUND, what, hint)
+
+
+def is_missing_zone(draft: Draft, entry: str) -> bool:
+    """Return whether the list *entry* names a policy zone that does not exist."""
+    if not is_zone(entry):
+        return False
+    apex, external = parse_name(entry), {parse_name(zone.name) for zone in draft.policy.zones}
+    return apex not in external and draft.snapshot.zone(apex) is None
 
 
 def _add_list(draft: Draft, keys: list[str], entry: str, shape: Shape) -> None:

@@ -7,9 +7,7 @@ only those that would end before it or with it, and the others apply again after
 from collections.abc import Mapping
 from math import ceil, inf
 
-from dns_node.config.block_lists import (
-    blocked_name,
-)
+from dns_node.config.block_lists import KEEP_OWN_RULES, NARROW_SINCE, blocked_name
 from dns_node.config.cluster_settings import check_size
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.schedules import compose_instant
@@ -20,6 +18,7 @@ from dns_node.features.blocking.draft import Draft, setting_of
 from dns_node.features.blocking.edits.higher_layers import (
     NAMES_NOTED,
     note_exception,
+    note_overriding,
     warn_of_precedence,
 )
 from dns_node.features.blocking.edits.refusals import (
@@ -47,8 +46,8 @@ from dns_node.wire.rrset import WireName
 
 
 def block(draft: Draft, wanted: requests.NameRule) -> None:
-    """Block names. A permanent block for all clients also removes the exceptions of views and
-    devices for the same names, unless it is to keep their rules."""
+    """Block names. On request, a permanent block for all clients also removes the exceptions of
+    views and devices for the same names."""
     names = _add_names(draft, BLOCKED, ALLOWED, wanted)
     is_removing = draft.is_common and wanted.duration_s is None and not wanted.keep_own_rules
     overridden = []
@@ -63,8 +62,7 @@ def block(draft: Draft, wanted: requests.NameRule) -> None:
             allowed -= names.keys()
             overridden.append(group)
         warn_of_precedence(draft, group, "allows", allowed, names)
-    if overridden:
-        draft.note_overriding(overridden)
+    note_overriding(draft, overridden)
     if draft.layers.paused_by(max(draft.layers.sections)) is not None:
         draft.notes.append(
             Message.warning(
@@ -75,7 +73,7 @@ def block(draft: Draft, wanted: requests.NameRule) -> None:
     found = {text: obstacles.for_name(name) for name, text in names.items()}
     for obstacle in dict.fromkeys(filter(None, found.values())):
         answered = tuple(text for text in found if found[text] == obstacle)
-        draft.notes.append(
+        draft.obstacles.append(
             Message.warning(
                 obstacle,
                 "{reason:public}, and they include {names:public}",
@@ -92,7 +90,6 @@ def allow(draft: Draft, wanted: requests.NameRule) -> None:
         blocked = _current_names(group.blocked_names, draft.now_s)
         warn_of_precedence(draft, group, "blocks", blocked, names)
     note_exception(draft, names, keeps_own_rules=wanted.keep_own_rules)
-    draft.warn_of_later_devices()
 
 
 def remove_names(draft: Draft, wanted: requests.NameRemoval) -> None:
@@ -101,8 +98,6 @@ def remove_names(draft: Draft, wanted: requests.NameRemoval) -> None:
     for key, texts in ((BLOCKED, wanted.blocked), (ALLOWED, wanted.allowed)):
         if texts:
             _remove(draft, key, texts, wanted.until)
-    if wanted.blocked:
-        draft.note_lifting("For this device only, use ALLOW add with the word alone.")
 
 
 def _remove(draft: Draft, key: str, texts: list[str], until: str | None) -> None:
@@ -140,7 +135,7 @@ def _add_names(
     has_dropped = _drop_names(draft, draft.target, opposite, names, covered_s)
     others = current_entries(texts_for(getattr(draft.target, opposite), names), covered_s)
     contested = {each.name for each in others}
-    keeps = key == ALLOWED and wanted.keep_own_rules and not isinstance(draft.target, DeviceRules)
+    keeps = key == BLOCKED or wanted.keep_own_rules or isinstance(draft.target, DeviceRules)
     added = {name: Entry(name, label, until_s, keeps) for name, label in names.items()}
     current = current_texts(tuple(draft.get(key) or ()), draft.now_s)
     replaced = set()
@@ -162,7 +157,11 @@ def _add_names(
         elif entry.until_s <= until_s:
             replaced.add(text)
     kept = [text for text in current if text not in replaced]
-    draft.set(key, [*kept, *map(str, added.values())])
+    texts = list(map(str, added.values()))
+    has_higher = key == ALLOWED and draft.has_layers and not isinstance(draft.target, DeviceRules)
+    if has_higher and draft.schema < NARROW_SINCE and keeps:  # Older members have another default.
+        texts = [f"{each} {KEEP_OWN_RULES}" for each in texts]
+    draft.set(key, [*kept, *texts])
     return names
 
 
@@ -172,10 +171,10 @@ def _read_name(draft: Draft, key: str, text: str, replaced: str | None) -> tuple
         check_name(text)
     read_value(blocked_name(), text)
     if text.lower().endswith(FILE_SUFFIXES):
-        draft.notes.append(
+        draft.obstacles.append(
             Message.warning(
                 "taken_as_name",
-                "{text:public} is taken as a domain name.",
+                "{text:public} looks like a file, not a domain name.",
                 Hint(
                     "For the names in a file, write: LIST add "
                     f"file:///PATH/{text}{' allow' if key == ALLOWED else ''}",

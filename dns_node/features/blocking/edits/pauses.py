@@ -2,6 +2,7 @@
 
 from math import ceil
 
+from dns_node.config.block_lists import NARROW_SINCE
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.schedules import compose_instant
 from dns_node.diagnostics.messages import Hint, Message
@@ -24,11 +25,14 @@ def pause(draft: Draft, wanted: requests.BlockingPause) -> None:
     note_pause(draft, keeps_own_rules=wanted.keep_own_rules)
 
 
-def _set_pause(draft: Draft, until: str | None, *, keeps_own_rules: bool = False) -> None:
+def _set_pause(draft: Draft, until: str | None, *, keeps_own_rules: bool = True) -> None:
     draft.set("paused_until", until)
-    is_highest = isinstance(draft.target, DeviceRules)
-    if not is_highest and keeps_own_rules != pause_keeps_own_rules(draft.target):
-        draft.set("pause_keeps_own_rules", keeps_own_rules or None)
+    if isinstance(draft.target, DeviceRules) or not draft.has_layers:
+        return
+    # Members of older releases have the opposite default.
+    is_stated = until is not None and (not keeps_own_rules or draft.schema < NARROW_SINCE)
+    if is_stated or not pause_keeps_own_rules(draft.target):
+        draft.set("pause_keeps_own_rules", keeps_own_rules if is_stated else None)
 
 
 def give_more_time(draft: Draft, wanted: requests.MoreTime) -> None:
@@ -43,7 +47,6 @@ def give_more_time(draft: Draft, wanted: requests.MoreTime) -> None:
         raise ActionError.of(Code.CONFLICT, "There is no bedtime to put off.", hint)
     until = compose_instant(ceil(start_s) + wanted.duration_s)
     draft.set("bedtime_lifted_until", until)
-    draft.note_lifting()
     draft.notes.append(
         Message.note(
             "bedtime_lifted",

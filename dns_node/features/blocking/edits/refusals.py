@@ -26,7 +26,7 @@ _MISSING: Final = {
     ALLOWED: ("allowed names", "ALLOW list shows them by view."),
     "block_lists": ("block lists", "LIST shows them by view."),
     "allow_lists": ("allow lists", "LIST shows them by view."),
-    "schedule": ("periods", "BLOCKING shows them."),
+    "schedule": ("periods", "BLOCKING shows them. For a period of a view, write view=NAME."),
 }
 """For each key, the name of its items, and the hint for an item that is not there."""
 _OPPOSITE: Final = {

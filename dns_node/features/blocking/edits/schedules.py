@@ -1,29 +1,23 @@
 """Adds, removes and moves the periods of a schedule."""
 
-from typing import Final
-
 import msgspec
 
-from dns_node.config.block_lists import (
-    is_zone,
-)
 from dns_node.config.list_passwords import hide_secrets
-from dns_node.config.schedules import Period, period
+from dns_node.config.schedules import TIME_ZONE, Period, period
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import list_entry
-from dns_node.features.blocking.draft import POLICY, Draft
-from dns_node.features.blocking.edits.lists import warn_if_disabled
+from dns_node.features.blocking.draft import Draft
+from dns_node.features.blocking.edits.lists import is_missing_zone, warn_if_disabled
 from dns_node.features.blocking.edits.refusals import NEEDS_GROUP, missing, read_value, require
 from dns_node.features.blocking.edits.services import SERVICES, read_services
 from dns_node.features.blocking.name_checks import check_name
+from dns_node.features.blocking.time_zone import first_time_zone
 from dns_node.resolver.feeds.name_entries import current_entries, parse_entry
 from dns_node.service.actions.errors import ActionError
 from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
-
-_LEAVE_VIEW: Final = "To give this device other hours, take it out of the view first."
 
 
 def change_schedule(draft: Draft, wanted: requests.ScheduleChange) -> None:
@@ -36,7 +30,6 @@ def change_schedule(draft: Draft, wanted: requests.ScheduleChange) -> None:
         found = [each for each, _ in periods if _matches(each, pattern)]
         if not found:
             raise missing(draft, "schedule", f"{pattern.start[:9]}-{pattern.end[:9]}")
-        draft.note_lifting(_LEAVE_VIEW)
         exact = [each for each in found if _blocked_kinds(each) == _blocked_kinds(pattern)]
         periods = [pair for pair in periods if pair[0] not in (exact or found)]
     for added in wanted.add:
@@ -56,19 +49,19 @@ def change_schedule(draft: Draft, wanted: requests.ScheduleChange) -> None:
         warn_of_period(draft, new)
         periods = [*(pair for pair in periods if pair[0] != new), (new, value)]
     draft.set("schedule", [value for _, value in periods] or None)
-    if wanted.time_zone is not None:
-        draft.set("time_zone", wanted.time_zone, draft.policy)
-    elif wanted.add and draft.policy.time_zone is None:
-        draft.notes.append(
-            Message.warning(
-                "times_in_utc",
-                "the times are in UTC.",
-                Hint(
-                    f"For local time, set {POLICY}.time_zone, for example to Europe/Oslo.",
-                    page="For local time, choose a time zone.",
-                ),
-            )
-        )
+    zone = wanted.time_zone
+    if zone is None and wanted.add and draft.policy.time_zone is None:
+        zone = first_time_zone(draft.settings, draft.schema, draft.now_s)
+    if zone is not None:
+        draft.set("time_zone", zone, draft.policy)
+    if wanted.add:
+        _note_time_zone(draft, zone)
+
+
+def _note_time_zone(draft: Draft, new: str | None = None) -> None:
+    zone = new or draft.policy.time_zone or "UTC"
+    hint = Hint(f"; SETTINGS {TIME_ZONE} changes that for all schedules", page=".")
+    draft.notes.append(Message.note("time_zone", "the times are in {zone:public}", hint, zone=zone))
 
 
 def move_period(draft: Draft, wanted: requests.PeriodMove) -> None:
@@ -87,19 +80,19 @@ def move_period(draft: Draft, wanted: requests.PeriodMove) -> None:
     new = read_value(period(), moved)
     others = [each for each in values if each is not found[0] and read_value(period(), each) != new]
     draft.set("schedule", [*others, moved])
-    draft.note_lifting(_LEAVE_VIEW)
+    _note_time_zone(draft)
 
 
 def warn_of_period(draft: Draft, new: Period) -> None:
     """Warn of the lists and names that the period *new* can't block."""
     for entry in new.block_lists:
         warn_if_disabled(draft, entry)
-        if is_zone(entry) and draft.snapshot.zone(parse_entry(entry).name) is None:
-            draft.notes.append(
-                Message.note(
+        if is_missing_zone(draft, entry):
+            draft.obstacles.append(
+                Message.warning(
                     "taken_as_list",
-                    "{entry:public} is taken for a list.",
-                    Hint(f"For a domain, write name={entry}"),
+                    "{entry:public} is neither a URL nor a zone of this cluster.",
+                    Hint(f"For a domain, write name={entry}", page="Enter a domain as a site."),
                     entry=entry,
                 )
             )

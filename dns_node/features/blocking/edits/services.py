@@ -30,7 +30,6 @@ def change_services(draft: Draft, wanted: requests.ServiceChange) -> None:
     exempt = [] if draft.is_common else [each.lower() for each in draft.get(EXEMPT) or ()]
     inherited = _inherited(draft)
     for service in dict.fromkeys(read_value(service_id(), text) for text in wanted.remove):
-        draft.note_lifting()
         is_inherited = service in inherited and service not in exempt
         if service in blocked:
             blocked = [each for each in blocked if each != service]

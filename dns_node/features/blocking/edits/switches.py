@@ -20,11 +20,6 @@ def set_safe_search(draft: Draft, wanted: requests.SafeSearch) -> None:
     draft.set("safe_search", wanted.enabled)
     if wanted.youtube is not None or (wanted.enabled is None and not draft.is_common):
         draft.set("safe_search_youtube", wanted.youtube)
-    if draft.layers.switch("safe_search").value:
-        if wanted.enabled is None and not draft.policy.safe_search:
-            draft.note_lifting("For this device only, write off and add the word alone.")
-        elif False in (wanted.enabled, wanted.youtube):
-            draft.note_lifting()
     _note_other_choices(draft, "safe_search", wanted.enabled)
 
 

@@ -1,0 +1,57 @@
+"""Gives the schedules a time zone. It is stored in the cluster, so that nodes on machines in
+different time zones agree on when a bedtime begins."""
+
+from dns_node.cluster.operations.conditions import SettingIs
+from dns_node.cluster.operations.settings import PutSetting
+from dns_node.config.block_lists import NARROW_SINCE
+from dns_node.config.schedules import TIME_ZONE
+from dns_node.config.schema import Settings
+from dns_node.config.stored_json import compose_value
+from dns_node.diagnostics.errors import StoreError
+from dns_node.service.alarms import refusal_text
+from dns_node.service.node import NodeApi
+from dns_node.service.reports.answer import Done
+from dns_node.service.requests.request import Actor, Edits
+from dns_node.service.scheduler import task
+from dns_node.system.machine_time_zone import machine_time_zone
+
+
+def first_time_zone(settings: Settings, schema: int, now_s: float) -> str:
+    """Return the time zone for schedules if *settings* have none. Older releases have used UTC."""
+    return "UTC" if schema < NARROW_SINCE and _has_schedules(settings) else machine_time_zone(now_s)
+
+
+def _has_schedules(settings: Settings) -> bool:
+    return any(group.schedule for group in settings.groups)
+
+
+class TimeZoneRecorder:
+    """Stores the time zone for schedules that came from a file, an import or `SETTINGS`."""
+
+    def __init__(self, api: NodeApi):
+        self._api = api
+
+    def _is_missing(self) -> bool:
+        settings = self._api.settings
+        return settings.recursion.policy.time_zone is None and _has_schedules(settings)
+
+    @task(
+        "recording the time zone",
+        interval_s=1.0,
+        has_work=_is_missing,
+        follows_settings=True,
+        is_leader_only=True,
+    )
+    async def record(self) -> None:
+        """Store this machine's time zone if there are schedules, and no time zone is set."""
+        store = self._api.store
+        if not self._is_missing():
+            return
+        with store.snapshot() as snapshot:
+            if snapshot.meta().schema < NARROW_SINCE or snapshot.setting(TIME_ZONE) is not None:
+                return
+        put = PutSetting(TIME_ZONE, compose_value(machine_time_zone(store.now_ms() / 1000)))
+        edits = Edits((put,), (SettingIs(TIME_ZONE, None),))
+        answer = await store.change(Actor.of_node("schedules", self._api.node_id), edits)
+        if not isinstance(answer, Done):
+            raise StoreError(refusal_text(answer))
