@@ -22,6 +22,7 @@ import dns.tsig
 import dns.update
 import pytest
 
+from dns_node.integrations.importing.model.differences import Gap, describe_gaps
 from dns_node.integrations.importing.rights import SIGNED_REQUESTS
 from tests.end_to_end.generated_access import (
     CATALOG,
@@ -203,7 +204,8 @@ def test_clients_gain_nothing_and_losses_are_reported(newcomer, tmp_path, progra
         done = newcomer.bring(*arguments)
         report = done.stdout
         print(old.file.read_text(), report)
-        assert done.returncode == 0, done.stderr
+        has_gap = describe_gaps({Gap.ADMITS_MORE}) in report
+        assert done.returncode == (has_gap or "its records are missing" in report), done.stderr
         copy_secondaries(newcomer, report)
         there = outcomes(old.port, requests)
         # Keys and rules take effect together, so the imported ones are in force once a later is.

@@ -245,6 +245,8 @@ def test_verification_skips_blackholed_clients_and_the_placeholder_view(newcomer
     old = OldServer(folder, "named.conf", text, awaited="open.example")
     old.start()
     try:
-        newcomer.moves_in(str(old.file), zones=2, old=old)
+        assert newcomer.bring(str(old.file)).returncode == 1
+        assert not newcomer.cluster.document(0, "ZONES")["zones"]
+        newcomer.moves_in(str(old.file), "--force", zones=2, old=old)
     finally:
         old.stop()

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from dns_node.__main__ import main
 from dns_node.config.devices_section import hash_id
 from dns_node.integrations.importing.import_state import (
     ImportedResolver,
@@ -171,7 +172,7 @@ def test_a_copy_of_the_root_joins_other_secondary_zones_and_hides_no_local_name(
         home.take("unbound.conf", server % "nas.lan" + copy)
         eventually(lambda: home.cluster.document(0, "ZONES")["zones"], 60, "the copy")
         home.wait_for({("missing.org", "127.0.0.1"): ("NXDOMAIN", [])})
-        home.take("unbound.conf", server % "tv.lan")
+        home.take("unbound.conf", server % "tv.lan", "--server", "unbound")
         home.wait_for({("tv.lan", "127.0.0.1"): ("NOERROR", ["192.168.1.10"])})
         assert [zone["name"] for zone in home.cluster.document(0, "ZONES")["zones"]] == ["."]
         settings = home.cluster.document(0, "SETTINGS list")["settings"]
@@ -207,7 +208,7 @@ def test_a_household_moves_from_pi_hole_and_adds_a_hosts_file(home: Home, lists:
     home.take("teleporter.zip", archive)
     assert home.contents() == before
     del tables["domainlist"][1]
-    home.take("teleporter.zip", teleporter_6(tables, home.upstream.port))
+    home.take("teleporter.zip", teleporter_6(tables, home.upstream.port), "--server", "pi-hole")
 
     # A hosts file with --replace keeps the upstreams, and the other source's names.
     hosts = "192.168.1.11 printer.lan\n192.168.1.99 nas.lan\n"
@@ -221,6 +222,67 @@ def test_a_household_moves_from_pi_hole_and_adds_a_hosts_file(home: Home, lists:
     })  # fmt: skip
     assert ask(home.port, "11.1.168.192.in-addr.arpa", "PTR") == ("NOERROR", ["printer.lan."])
     assert ask(home.port, "99.1.168.192.in-addr.arpa", "PTR") == ("NOERROR", ["nas.lan."])
+
+
+@pytest.mark.parametrize("options", [(), ("--replace",)])
+def test_two_resolvers_with_the_same_file_name_are_merged(home: Home, options: tuple[str]) -> None:
+    def export(*numbers: int) -> str:
+        lines = [f"no-resolv\nno-hosts\nserver=127.0.0.1#{home.upstream.port}"]
+        for n in numbers:
+            lines += f"host-record=pc{n}.lan,192.168.1.{n}", f"address=/ads{n}.example/"
+            lines.append(f"server=/office{n}.example/127.0.0.1#{home.upstream.port}")
+        return "\n".join(lines)
+
+    def check(*numbers: int) -> None:
+        listed = home.cluster.done(0, "LOCAL", "list").out, home.cluster.done(0, "ROUTE list").out
+        for n in range(1, 5):
+            assert [f"pc{n}." in listed[0], f"office{n}." in listed[1]] == [n in numbers] * 2
+        home.wait_for(
+            {(f"ads{n}.example", TV): BLOCKED if n in numbers else RESOLVED for n in range(1, 5)}
+        )
+
+    home.take("dnsmasq.conf", export(1, 2))
+    home.take("dnsmasq.conf", export(2, 3), *options)
+    check(1, 2, 3)
+    before = home.contents()
+    home.take("dnsmasq.conf", export(1, 2))
+    assert home.contents() == before
+    home.take("dnsmasq.conf", export(1, 4))  # The user forgets the name, and then gives it.
+    home.take("dnsmasq.conf", export(1, 4), "--server", "dnsmasq")
+    home.take("dnsmasq.conf", export(4), "--server", "dnsmasq")
+    check(2, 3, 4)
+
+
+def test_the_groups_of_two_pi_holes_keep_their_clients(home: Home, lists: str) -> None:
+    first, second = gravity(lists), gravity(lists)
+    second["client"][0] |= {"ip": "127.0.0.77", "comment": "Sam's tablet"}
+    for tables in (first, second):
+        home.take("teleporter.zip", teleporter_6(tables, home.upstream.port))
+    kids = {("chat.example", client): BLOCKED for client in (TABLET, "127.0.0.77")}
+    home.wait_for(kids | {("chat.example", TV): RESOLVED, ("ads.example", LAPTOP): RESOLVED})
+
+
+def test_a_second_nameserver_does_not_overwrite_the_first(home: Home) -> None:
+    def take(file: str, zones: str, host: str, *words: str, status: int = 0) -> None:
+        data = home.cluster.folder / "db"
+        data.write_text(f"$TTL 60\n@ SOA a. a. 1 60 60 60 60\n@ NS a.\n{host} A 192.0.2.9\n")
+        text = "".join(f'zone {n}.example {{ type primary; file "{data}"; }};' for n in zones)
+        home.take(file, text, *words, status=status)
+
+    take("named.conf", "ab", "first")
+    take("other.conf", "a", "second", status=1)
+    take("named.conf", "ac", "second", status=78)
+    take("named.conf", "de", "second")
+    assert ask(home.port, "first.a.example") == ("NOERROR", ["192.0.2.9"])
+    take("named.conf", "ab", "newer")
+    assert ask(home.port, "newer.a.example") == ("NOERROR", ["192.0.2.9"])
+
+
+def test_the_data_directory_alone_selects_the_node(home: Home, tmp_path: Path) -> None:
+    (tmp_path / "db").write_text("$TTL 60\n@ SOA a. a. 1 60 60 60 60\n@ NS a.\n")
+    file = tmp_path / "named.conf"
+    file.write_text(f'zone a.example {{ type primary; file "{tmp_path}/db"; }};')
+    assert main(["import", str(file), "--data-dir", str(home.cluster.data_dir(0))]) == 0
 
 
 def test_local_names_stay_private_in_a_cluster_with_public_zones(home: Home, lists: str) -> None:
@@ -280,7 +342,9 @@ def test_local_names_replace_the_zones_of_an_earlier_import_with_their_edits(hom
     home.cluster.done(0, "ADD:", "tv.lan", "A", "192.168.1.20")
     state = Remembered(resolvers={"hosts": ImportedResolver(zones={"lan."})})
     save_remembered(str(home.cluster.data_dir(0)), state)
-    home.take("hosts", "192.168.1.10 nas.lan\n192.168.1.11 printer.lan\n")
+    text = "192.168.1.10 nas.lan\n192.168.1.11 printer.lan\n"
+    home.take("hosts", text, status=78)  # The earlier release did not record enough to tell.
+    home.take("hosts", text, "--server", "hosts")
     assert "lan." not in home.cluster.done(0, "ZONES").out
     hosts = {"nas.lan": 10, "printer.lan": 11, "tv.lan": 20}
     home.wait_for({(name, TV): ("NOERROR", [f"192.168.1.{n}"]) for name, n in hosts.items()})
@@ -292,7 +356,7 @@ def test_a_name_inside_a_hosted_zone_is_only_for_the_clients_of_the_resolver(hom
     for address in ("192.168.1.10", "192.168.1.11"):
         text = "server:\n access-control: 127.0.0.0/8 refuse\n access-control: 127.0.0.1/32 allow\n"
         text += f' local-data: "git.example.org A {address}"\n'
-        home.take("unbound.conf", text)
+        home.take("unbound.conf", text, "--server", "router")
         home.wait_for({
             ("git.example.org", "127.0.0.1"): ("NOERROR", [address]),
             ("git.example.org", "127.0.1.1"): ("NOERROR", ["192.0.2.80"]),
@@ -355,7 +419,8 @@ def test_the_copied_lists_of_an_earlier_import_give_way_unless_they_were_edited(
 
 def test_a_later_import_replaces_a_roaming_id_and_remembers_only_its_hash(home: Home) -> None:
     for device_id in ("an-id-of-some-length", "another-id-of-some-length"):
-        home.take(ADGUARD, adguard(dns={"allowed_clients": ["127.0.0.1", device_id]}))
+        text = adguard(dns={"allowed_clients": ["127.0.0.1", device_id]})
+        home.take(ADGUARD, text, "--server", "home")
         assert hash_id(device_id) in home.cluster.done(0, "SETTINGS", "devices").out
         assert device_id not in repr(read_remembered(str(home.cluster.data_dir(0))))
 
@@ -364,7 +429,7 @@ def test_the_report_begins_and_ends_with_lost_protection(home: Home) -> None:
     home.cluster.done(0, "SETTINGS", "access.recursion", "add", "10.9.0.0/16")
     access = {"allowed_clients": ["127.0.0.1", "an-id-of-some-length"]}
     first, *_, last = home.take(
-        ADGUARD, adguard("||*^", "|.^", r"/\bads/", dns=access)
+        ADGUARD, adguard("||*^", "|.^", r"/\bads/", dns=access), status=1
     ).splitlines()
     assert describe_gaps(set(Gap)) in first and describe_gaps(set(Gap)) in last
     home.wait_for({("shop.example", "127.0.0.1"): BLOCKED, (".", "127.0.0.1"): BLOCKED})

@@ -65,7 +65,9 @@ def test_routes_answer_as_in_dnsmasq_and_follow_later_changes(tmp_path):
 
         home.cluster.done(0, "ROUTE remove d1.example")
         wait_for(d1=RESOLVED)
-        home.take("dnsmasq.conf", text.replace("/d2.example/", "/new.example/"))
+        home.take(
+            "dnsmasq.conf", text.replace("/d2.example/", "/new.example/"), "--server", "dnsmasq"
+        )
         wait_for(d1=RESOLVED, d2=RESOLVED, d3=ROUTED, new=ROUTED)
 
         check_forward_zones(home)

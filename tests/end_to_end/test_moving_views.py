@@ -350,7 +350,8 @@ def test_lua_records_of_powerdns_are_answered_the_same(newcomer, tmp_path, web_p
     ports = old.port, newcomer.cluster.ports[0]
     old.start()
     try:
-        assert "other.a.example. LUA TXT" in bring(newcomer, *words)
+        done = newcomer.bring(*words)
+        assert done.returncode == 1 and "other.a.example. LUA TXT" in done.stdout
         for source in INSIDE, ADMIN, GUEST, OUTSIDE:
             compare(old, newcomer, source, [("sides.a.example", "A"), ("sides.a.example", "TXT")])
         for name in "random.a.example", "weighted.a.example":
@@ -363,7 +364,7 @@ def test_lua_records_of_powerdns_are_answered_the_same(newcomer, tmp_path, web_p
                 ),
                 60, f"the member that is down to leave {name}",
             )  # fmt: skip
-        assert "0 zones imported" in bring(newcomer, *words)
+        assert "0 zones imported" in newcomer.bring(*words).stdout
         (folder / "zone").write_text(HEAD + "url A 127.3.0.1\n")
         run("pdnsutil", f"--config-dir={folder}", "load-zone", "a.example", str(folder / "zone"))
         bring(newcomer, *words, "--force")

@@ -34,7 +34,7 @@ Warn = Callable[[str], None]
 
 _ARPA: Final = parse_name("arpa")
 _IN_ADDR: Final = parse_name("in-addr.arpa")
-_COMMON_DOMAINS: Final = (b"com", b"net", b"org", b"arpa")
+COMMON_DOMAINS: Final = (b"com", b"net", b"org", b"arpa")
 """Top-level domains that nobody uses as a label within a zone."""
 
 _INVISIBLE: Final = "\ufeff\u200b\u200e\u200f\u2060"
@@ -84,7 +84,7 @@ def read_owner(text: str, context: Context) -> bytes:
     owner = _read_unambiguous(text, context)
     if owner is None:
         owner = spell_name(text, context.origin)
-        is_domain = labels(parse_name(text))[-1] in _COMMON_DOMAINS
+        is_domain = labels(parse_name(text))[-1] in COMMON_DOMAINS
         if is_domain or (address and not is_subdomain(zone, _ARPA)):
             context.warn(f"{text} is taken as a name in this zone: {display_name(owner)}")
     if not is_subdomain(owner.lower(), zone):
@@ -115,7 +115,7 @@ def read_host(text: str, context: Context) -> bytes:
         relative = spell_name(text, context.origin)
         context.warn(describe_relative(text, relative))
         return relative
-    if context.is_zone_file or (len(parts) == 2 and parts[-1] not in _COMMON_DOMAINS):
+    if context.is_zone_file or (len(parts) == 2 and parts[-1] not in COMMON_DOMAINS):
         inside = f"{text}.{display_name(context.origin)}"
         context.warn(f"{text} is taken as a complete name. For a name in this zone, write {inside}")
     return whole

@@ -38,7 +38,10 @@ _SIGNS: Final = {
         FileKind("a hosts file"),
     r"\A(?:\[Adblock|(?:@@)?\|\|)": FileKind("a block list", "", _SUBSCRIBE),
     r"^launch\+?=": FileKind("the configuration of PowerDNS", "", _API),
-    r"\A(?:\.|[\w.:/-]+:\d+)[ \t]*\{": FileKind("the configuration of CoreDNS", "", _TRANSFER),
+    r"\A(?:\.|[\w.:/-]+:\d+)[ \t]*\{"
+    r"|\A(?!(?s:.*?);[ \t]*(?:$|\}))[^{\"]+\{(?s:.*)(?<![\w-])"
+    r"(?:forward|file|auto|hosts|kubernetes|etcd|cache|errors|log|whoami|secondary|import)\s":
+        FileKind("a Corefile, the configuration of CoreDNS", "", _TRANSFER),
     r"\A[.Z&=+][\w.*-]+:[\w.-]*:": FileKind("the data file of tinydns", "", _TRANSFER),
     r"^config '?dnsmasq": FileKind("the configuration of OpenWrt"),
     r"^\[dns\]": FileKind("the configuration of Pi-hole"),

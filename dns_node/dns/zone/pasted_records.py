@@ -13,6 +13,7 @@ from dns_node.dns.zone.comment_lines import read_comments
 from dns_node.dns.zone.contents import PROBLEMS_MAX, ZERO_OCTET, ZoneBuilder
 from dns_node.dns.zone.entered_names import Context, read_owner, read_ttl
 from dns_node.dns.zone.entered_values import TEXT_TYPES, read_value
+from dns_node.dns.zone.foreign_names import ForeignNames, check_stated_zone
 from dns_node.dns.zone.leniency import without_age
 from dns_node.dns.zone.logical_lines import TOO_LONG, LineParseError, LogicalLines
 from dns_node.dns.zone.master_file import MasterFileReader
@@ -53,12 +54,15 @@ class PastedRRset:
     ttl_s: int | None = None
     rdatas: dict[bytes, bytes] = field(default_factory=dict)
     comment: str = ""
+    lines: list[int] = field(default_factory=list)
 
 
 @dataclass(slots=True)
 class Pasted:
-    """The parsed RRsets, and the *problems* and *warnings* with their line numbers."""
+    """The parsed RRsets, and the *problems* and *warnings* with their line numbers. *foreign*
+    can tell which of the RRsets belong to other zones."""
 
+    foreign: ForeignNames
     rrsets: dict[tuple[WireName, int], PastedRRset] = field(default_factory=dict)
     problems: list[tuple[int, str]] = field(default_factory=list)
     warnings: list[tuple[int, str]] = field(default_factory=list)
@@ -95,11 +99,12 @@ class _PasteReader(MasterFileReader):
         naming = ZoneNaming("", "", zone, lambda zone: False)
         super().__init__(ZoneBuilder(), (None, None), naming, allowance, keeps_lua=False)
         self.draft.start_file("")
-        self.found = Pasted()
+        self.found = Pasted(ForeignNames(zone))
         self._zone = zone
         self._header: Header | None = None
         self._warned: set[str] = set()
         self._owner_line = 0
+        self._stated_zone = ""
 
     def _warn(self, number: int, text: str) -> None:
         if text not in self._warned:
@@ -126,7 +131,7 @@ class _PasteReader(MasterFileReader):
         if is_comment and (line[0] != ";" or not self._header or self._header.delimiter != ";"):
             return
         if not is_comment and (header := read_header(line)):
-            self._header = header if header.is_complete else None
+            self._header, self._stated_zone = header if header.is_complete else None, ""
             if not header.is_complete:
                 warn("This is taken as a header row; the columns below it are guessed.")
             elif header.unknown:
@@ -186,13 +191,20 @@ class _PasteReader(MasterFileReader):
     def _add(self, row: Row, number: int, *, is_zone_file: bool) -> None:
         state, warn = self.state, partial(self._warn, number)
         context = Context(self._zone, state.origin or self._zone, warn, is_zone_file)
+        if not is_zone_file:  # A spreadsheet may name the zone only in its first row.
+            self._stated_zone = row.zone or self._stated_zone
+            check_stated_zone(self._stated_zone, self._zone)
         if row.name is not None or state.owner is None:
             state.owner, self._owner_line = b"", number
             state.owner = read_owner(row.name or "", context)
+            self.found.foreign.note_spelling(row.name or "", state.owner, context.origin)
         if not state.owner:
             raise ParseError("the line inherits an owner name that was refused")
         if row.rrtype == RRSIG:
             warn("RRSIG records are left out: signatures come from signing the zone.")
+            return
+        if row.is_summary:
+            warn("The SOA record is left out: the table has only a part of it.")
             return
         check_data_type(row.rrtype)
         ttl_s = read_ttl(row.ttl) if row.ttl else state.default_ttl_s
@@ -201,6 +213,7 @@ class _PasteReader(MasterFileReader):
             warn('The TTL 1 is one second here. If it stands for "automatic", write auto.')
         new = PastedRRset(state.owner, row.rrtype, number)
         rrset = self.found.rrsets.setdefault((state.owner.lower(), row.rrtype), new)
+        rrset.lines.append(number)
         rrset.rdatas.setdefault(fold_rdata(row.rrtype, rdata), rdata)
         if row.comment not in rrset.comment:
             rrset.comment = f"{rrset.comment}\n{row.comment}".strip()

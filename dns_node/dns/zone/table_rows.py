@@ -32,13 +32,17 @@ _TAG: Final = re.compile(r"\s*(?:[\w-]+=|mailto:)")
 """Matches the continuation of a DMARC or DKIM text after a semicolon or comma."""
 _TRAILING_PRIORITY: Final = re.compile(r"(\S++) \(Priority: (\d+)\)")
 _TYPE: Final = re.compile(r"([A-Za-z][A-Za-z0-9]{0,9})(?:[ -][Rr]ecord)?")
+_WINDOWS_TYPE: Final = re.compile(r"[A-Z][\w -]{2,40} \(([A-Z]{1,10})\)")
+_WINDOWS_APEX: Final = re.compile(r"\(\w+(?: [\w']+)+\)")
+_WINDOWS_NUMBER: Final = re.compile(r"\[(\d+)\] *")
+"""Windows DNS Manager writes ``Host (A)``, ``(same as parent folder)`` and ``[10] mail``."""
 _TYPE_NAMES: Final = frozenset(known.name for known in TYPES.values())
 
 _TITLES: Final = {
     "name": "name,host,hostname,host name,record name,host record,subdomain,owner,label,fqdn",
     "type": "type,record type,rr type,rrtype,typ",
     "value": "value,values,content,data,rdata,record data,record value,target,points to,answer,"
-    "destination,address,ip,ip address,value route traffic to,wert,ziel",
+    "destination,address,ip,ip address,value route traffic to,wert,ziel,daten",
     "ttl": "ttl,ttl s,ttl sec,ttl seconds,time to live",
     "priority": "priority,prio,preference,pref,mx priority,mx pref",
     "weight": "weight",
@@ -49,6 +53,8 @@ _TITLES: Final = {
     "service": "service",
     "protocol": "protocol,proto",
     "class": "class",
+    "zone": "zone,zone name,zonename,dns zone,hosted zone,domain,domain name,domainname,origin",
+    "timestamp": "timestamp,zeitstempel",
 }
 _COLUMNS: Final = {title: key for key, titles in _TITLES.items() for title in titles.split(",")}
 _NO_VALUE: Final[tuple[str, ...]] = ("", "-", "--", "\u2013", "\u2014", "n/a")
@@ -66,6 +72,9 @@ class Row:
     value: str
     ttl: str = ""
     comment: str = ""
+    zone: str = ""
+    is_summary: bool = False
+    """Whether the row shows only a part of the record's data."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,13 +119,15 @@ def _value(cell: str, rrtype: int, delimiter: str) -> str:
     has_strings = rrtype in TEXT_TYPES or rrtype not in (A, AAAA, *FIELDS)
     if rrtype == MX and (trailing := _TRAILING_PRIORITY.fullmatch(_unquote(cell))):
         return f"{trailing[2]} {trailing[1]}"
+    if rrtype in (MX, SRV):
+        return _WINDOWS_NUMBER.sub(r"\1 ", _unquote(cell))
     if has_strings and delimiter not in ",;" and not _DOUBLED_QUOTE.search(trim(cell)):
         return trim(cell)
     return _unquote(cell)
 
 
 def _type_in(cell: str) -> int | None:
-    found = _TYPE.fullmatch(_unquote(cell))
+    found = _TYPE.fullmatch(_unquote(cell)) or _WINDOWS_TYPE.fullmatch(_unquote(cell))
     if found and (found[1].upper() in _TYPE_NAMES or re.fullmatch(r"TYPE\d{1,4}", found[1])):
         return parse_type(found[1])
     return None
@@ -130,7 +141,12 @@ def read_header(line: str) -> Header | None:
         cells = line.split() if delimiter == " " else _split(line, delimiter)
         titles = [" ".join(re.findall(r"\w+", cell.lower())) for cell in cells]
         columns = [_COLUMNS.get(title, "") for title in titles]
-        words = [_unquote(word) for word in (*cells, *cells[0].split()[1:])]
+        if "name" not in columns and "zone" in columns:  # The column Domain has the full names.
+            columns[columns.index("zone")] = "name"
+        suspects = cells
+        if {"name", "type", "value"} <= set(columns):  # Another column may be called PTR.
+            suspects = cells[: columns.index("type")] if delimiter == " " else []
+        words = [_unquote(word) for word in (*suspects, *cells[0].split()[1:])]
         is_record = any(word != "Alias" and _type_in(word) is not None for word in words)
         is_table = {"name", "value"} & set(columns) or (delimiter != " " and len(cells) > 2)
         if "type" in columns and is_table and not is_record:
@@ -197,14 +213,19 @@ def read_row(line: str, header: Header, warn: Warn) -> Row | None:
     is_disabled = given.get("disabled", "").lower() in ("1", "true", "yes", "t")
     if is_disabled or given.get("status", "").lower() in ("disabled", "inactive"):
         raise ParseError("this record is disabled; remove the row, or change its status")
-    name, value = found.get("name", ""), _value(cells[at], rrtype, delimiter)
+    name, value = _read_name(found.get("name", "")), _value(cells[at], rrtype, delimiter)
     if rrtype in (MX, SRV):
         numbers = [given[key] for key in ("priority", "weight", "port") if key in given]
         value = " ".join([*numbers[: _missing_numbers(rrtype, value)], value])
     if rrtype == SRV and not name.startswith("_"):
         prefix = [f"_{given[key].lstrip('_')}" for key in ("service", "protocol") if key in given]
         name = ".".join([*prefix, name or "@"])
-    return Row(name, rrtype, value, given.get("ttl", ""), given.get("comment", ""))
+    ttl, comment, zone = (given.get(key, "") for key in ("ttl", "comment", "zone"))
+    return Row(name, rrtype, value, ttl, comment, zone, rrtype == SOA and value.startswith("["))
+
+
+def _read_name(cell: str) -> str:
+    return "@" if _WINDOWS_APEX.fullmatch(cell) else cell
 
 
 def _end_of_text(cells: list[str], at: int, columns: int) -> int:
@@ -229,6 +250,9 @@ def guess_row(line: str, warn: Warn, delimiters: tuple[str, ...] = _DELIMITERS) 
         assert rrtype is not None
         head = [_unquote(cell) for cell in cells[:at]] if at else [_unquote(cells[1])]
         tail = cells[at + 1 :] if at else cells[2:]
+        if at == 1 and _WINDOWS_TYPE.fullmatch(_unquote(cells[at])):  # A timestamp may follow.
+            value = _value(tail[0], rrtype, delimiter)
+            return Row(_read_name(head[0]), rrtype, value, is_summary=rrtype == SOA)
         if delimiter == "\t" and _is_zone_file_line(head, rrtype, tail):
             return None
         name, ttl = _read_head(head)
@@ -255,7 +279,7 @@ def _find_type(cells: list[str]) -> int | None:
     for at, cell in enumerate(cells[: min(5, len(cells) - 1)]):
         if _type_in(cell) is not None and (at > 0 or len(cells) > 2):
             found.append((not _unquote(cell)[0].isupper(), at == 0, at))
-        elif len(_unquote(cell).split()) > 1 and not is_entered_ttl(_unquote(cell)):
+        elif len(_read_name(_unquote(cell)).split()) > 1 and not is_entered_ttl(_unquote(cell)):
             break
     return min(found)[2] if found else None
 

@@ -70,6 +70,7 @@ class ImportActions:
             "query_address": str(query_address(node)),
             "upload_dir": self._upload_dir,
             "file_clients": list(self._api.settings.access.recursion),
+            "file_querying": list(self._api.settings.access.query),
         }
         os.mkdir(self._upload_dir, mode=0o700)
         # Unlike pipes, files in memory never make the reactor wait for the helper.

@@ -18,6 +18,7 @@ from dns_node.integrations.importing.checklist import (
     Checklist,
     SwitchTask,
 )
+from dns_node.integrations.importing.identity import identify
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_steps import import_all
 from dns_node.integrations.importing.model.configuration import (
@@ -36,6 +37,7 @@ from dns_node.integrations.importing.transferred_zones import with_transfers
 from dns_node.integrations.importing.verify.zones import Verification
 from dns_node.interfaces.console.node_selection import with_running_node
 from dns_node.system.privileges import service_user
+from dns_node.system.running_nodes import running_nodes
 from dns_node.system.world import World
 from dns_node.transfers.client import Primary
 from dns_node.transfers.tsig_key import BadKey, read_key
@@ -43,7 +45,7 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 EXIT_NOT_ALL: Final = 1
-"""Exit status if some zones were not imported, or ``--verify`` found differences."""
+"""Exit status if something was not imported, or ``--verify`` found differences."""
 EXIT_NOT_VERIFIED: Final = 2
 """Exit status with ``--strict`` if nothing differs, but something could not be compared."""
 
@@ -51,7 +53,7 @@ EXIT_NOT_VERIFIED: Final = 2
 def import_command(words: list[str], world: World) -> int:
     """Run ``dns-node import``; returns the exit status."""
     options = _parse_options(words)
-    launch = prepare(member_arguments(with_running_node(options)))
+    launch = prepare(member_arguments(_with_configuration(with_running_node(options))))
     node = launch.node
     if options.directdnsonly is not None:
         file = options.directdnsonly or None
@@ -78,10 +80,12 @@ def import_command(words: list[str], world: World) -> int:
     found = _choose(source.configuration, wanted) if wanted else source.configuration
     if server is not None:
         source = with_transfers(source, found.zones, server, world)
-    name = source.resolver.name if source.resolver else _name_of(options)
-    result = ImportRun(running, here, source, name, launch.settings.access.recursion)
+    access = launch.settings.access
+    result = ImportRun(running, here, source, _name_of(options), access.recursion, access.query)
     checklist = Checklist()
     with running.locked():
+        for line in identify(result, options.server):
+            say_report(line)
         for section in import_all(result, found, node.id, checklist):
             for line in section.lines:
                 say_report(with_node(line, node_words(options)))
@@ -102,6 +106,15 @@ def import_command(words: list[str], world: World) -> int:
     for line in checklist.lines():
         say_report(f"  {line}")
     return status
+
+
+def _with_configuration(options: argparse.Namespace) -> argparse.Namespace:
+    """Return *options* with the -n and -c of the node that runs in their ``--data-dir``."""
+    for node in running_nodes() if options.data_dir and options.config is None else ():
+        if node.data_dir == os.path.realpath(options.data_dir):
+            own = {"node": options.node or node.id, "config": node.config or None}
+            return argparse.Namespace(**vars(options) | own)
+    return options
 
 
 def _parse_options(words: list[str]) -> argparse.Namespace:
@@ -125,7 +138,7 @@ def _new_parser() -> argparse.ArgumentParser:
         "(http://127.0.0.1:8081), or any server that allows transfers (@192.0.2.53).\n"
         "It can also be a resolver: a Teleporter archive of Pi-hole, AdGuardHome.yaml,\n"
         "dnsmasq.conf, /etc/config/dhcp of OpenWrt, unbound.conf or a hosts file.\n"
-        "Exit status: 0 done, 1 some zones were not imported or are answered differently,\n"
+        "Exit status: 0 done, 1 something was not imported or is answered differently,\n"
         "2 with --strict: not everything was verified, 78 not done.",
     )
     parser.add_argument(
@@ -140,7 +153,13 @@ def _new_parser() -> argparse.ArgumentParser:
         "--replace", action="store_true",
         help="overwrite zones that already exist here with different contents",
     )  # fmt: skip
-    parser.add_argument("--force", action="store_true", help="allow destructive changes")
+    parser.add_argument(
+        "--server", metavar="NAME", default="",
+        help="your name for the old server; a later import with this name updates this one",
+    )  # fmt: skip
+    parser.add_argument(
+        "--force", action="store_true", help="allow destructive changes, and accept losses"
+    )
     parser.add_argument(
         "--verify", metavar="HOST:PORT",
         help="then compare the answers and rights of both servers, for each kind of client",
@@ -195,7 +214,7 @@ def _open(options: argparse.Namespace, world: World) -> Source:
 
 
 def _name_of(options: argparse.Namespace) -> str:
-    """Return the identifier of the old server, which stays the same across imports from it."""
+    """Return the location of the old server."""
     source: str = options.source
     if source.startswith(("@", "http://", "https://")):
         return source.rstrip("/")

@@ -20,6 +20,7 @@ from dns_node.integrations.importing.checklist import (
     Checklist,
     SwitchTask,
 )
+from dns_node.integrations.importing.identity import identify
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_steps import import_all
 from dns_node.integrations.importing.model.differences import Gap
@@ -47,6 +48,7 @@ class Start(msgspec.Struct, frozen=True):
     query_address: str
     upload_dir: str
     file_clients: tuple[str, ...] = ()
+    file_querying: tuple[str, ...] = ()
 
     def shown(self, text: str) -> str:
         """Return *text* as valid Unicode, with the old server's paths instead of temporary ones."""
@@ -89,18 +91,20 @@ def open_upload(upload: UploadSource, root: str) -> tuple[Source, UploadedFiles]
 
 
 def _import(request: ImportRequest, start: Start, world: World) -> ImportReport:
-    given, files = request.source, None
+    given, files, server = request.source, None, ""
     if isinstance(given, UploadSource):
         source, files = open_upload(given, start.upload_dir)
-        name = source.resolver.name if source.resolver else f"upload:{given.server}"
+        name, server = "upload:", given.server
     else:
         source, name = open_powerdns(given.url, given.key.strip(), world), given.url.rstrip("/")
     node = RunningNode(world, start.data_dir, None, request.replace, request.force, request.dry_run)
     source = without_stock_zones(source, node.zone_names())
-    run = ImportRun(node, parse_address(start.query_address), source, name, start.file_clients)
+    here = parse_address(start.query_address)
+    run = ImportRun(node, here, source, name, start.file_clients, start.file_querying)
     topics: dict[Topic, list[str]] = {"gaps": [], "not_imported": []}
     checklist = Checklist()
     with node.locked():
+        topics["settings"] = list(identify(run, server))
         try:
             for section in import_all(run, source.configuration, start.node_id, checklist):
                 topics.setdefault(section.topic, []).extend(section.lines)

@@ -20,6 +20,7 @@ from dns_node.integrations.importing.import_state import (
     save_remembered,
 )
 from dns_node.integrations.importing.model.configuration import ConfiguredZone
+from dns_node.integrations.importing.model.differences import is_harmful
 from dns_node.integrations.importing.node_client import Loaded, RunningNode
 from dns_node.integrations.importing.notes import import_notes
 from dns_node.integrations.importing.overlay_import import Overlays
@@ -68,6 +69,14 @@ class ImportRun:
     name: str
     file_clients: Sequence[str] = ()
     """The value of `access.recursion` on this node, which matters if its file sets the key."""
+    file_querying: Sequence[str] = ()
+    """Likewise, the value of `access.query`."""
+    facts: set[str] = field(default_factory=set)
+    """Digests of everything that a resolver has, by which a later import recognizes it."""
+    suffix: str = ""
+    """Distinguishes the folders and catalogs of a nameserver from those of other imports."""
+    has_losses: bool = False
+    """Whether records were left out of a zone."""
     taken: set[str] = field(default_factory=set)
     changed: set[str] = field(default_factory=set)
     left_out: set[WireName] = field(default_factory=set)
@@ -91,7 +100,9 @@ class ImportRun:
     def rehearsal(self) -> "ImportRun":
         """Return a new dry run of the same import."""
         node = replace(self.node, is_dry_run=True)
-        return ImportRun(node, self.here, self.source, self.name, self.file_clients)
+        return ImportRun(
+            node, self.here, self.source, self.name, self.file_clients, suffix=self.suffix
+        )
 
     def check_views(self, zones: Sequence[ConfiguredZone]) -> None:
         """In a dry run, note the problems of the configured views, without reading *zones*."""
@@ -172,6 +183,7 @@ class ImportRun:
             else:
                 for contents, _ in result.files.values():
                     self.notes += map(str, contents.warnings)
+                    self.has_losses |= any(map(is_harmful, contents.warnings))
                     name = name_text(contents.origin)
                     self._repeated.update(f"{name}: {each.what}" for each in contents.warnings)
                 read, takeover, warnings = plan_takeover(

@@ -63,17 +63,27 @@ class ImportedResolver(msgspec.Struct):
 
     settings: dict[str, Any] = {}
     zones: set[str] = set()
+    facts: set[str] = set()
+    """Digests of everything that the resolver had; empty for imports by release 1.4 and before."""
+
+
+class ImportedServer(msgspec.Struct):
+    """The *suffix* of a nameserver's folders and catalogs, and the *zones* that it had last."""
+
+    suffix: str
+    zones: set[str] = set()
 
 
 class Remembered(msgspec.Struct):
     """The state of all earlier imports: the entries of the setting `views`, by source and view
-    name, the *zones* that have views, geo records or pools, and the *rules*, *resolvers* and
-    *domain_sets* by source."""
+    name, the *zones* that have views, geo records or pools, and the *rules*, *resolvers*,
+    *servers* and *domain_sets* by source."""
 
     views: dict[str, dict[str, dict[str, Any]]] = {}
     zones: dict[str, RememberedZone] = {}
     rules: dict[str, ImportedRules] = {}
     resolvers: dict[str, ImportedResolver] = {}
+    servers: dict[str, ImportedServer] = {}
     domain_sets: dict[str, dict[str, list[str]]] = {}
 
 

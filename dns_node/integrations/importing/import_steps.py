@@ -27,11 +27,16 @@ from dns_node.integrations.importing.model.configuration import (
     OtherConfiguration,
     ZoneProblem,
 )
-from dns_node.integrations.importing.model.differences import Difference, Gap, describe_gaps, gap_of
-from dns_node.integrations.importing.node_client import RunningNode
+from dns_node.integrations.importing.model.differences import (
+    Difference,
+    Gap,
+    describe_gaps,
+    gap_of,
+    is_harmful,
+)
 from dns_node.integrations.importing.printed import in_groups
 from dns_node.integrations.importing.report import ImportSection
-from dns_node.integrations.importing.resolver_import import RECURSION, ResolverImport
+from dns_node.integrations.importing.resolver_import import QUERY, RECURSION, ResolverImport
 from dns_node.integrations.importing.rights import (
     WIDE_RULE,
     confine_rules,
@@ -66,7 +71,7 @@ def import_all(
     yield from _describe_gaps(gaps, checklist)
     yield from _describe(found, node_id)
     _list_configuration_tasks(run, found, checklist)
-    if problems := rehearsal.problems:
+    if problems := [*rehearsal.problems, *_check_exposure(run, found)]:
         run.problems += problems
         checklist.add(SwitchTask.ERRORS)
         refusals = (f"Not imported: {problem}" for problem in problems)
@@ -83,8 +88,9 @@ def import_all(
     if resolver:
         yield ImportSection("settings", resolver.finish(found))
     zones = tuple(zone for zone in found.zones if zone.apex not in run.left_out)
-    yield ImportSection("secondaries", list(_take_secondaries(run.node, zones, checklist)))
+    yield ImportSection("secondaries", list(_take_secondaries(run, zones, checklist)))
     _list_zone_tasks(run, zones, checklist)
+    run.problems += _check_losses(run, found)
     yield ImportSection("warnings", [warning_line(note) for note in dict.fromkeys(run.notes)])
     yield ImportSection("not_imported", [f"Not imported: {problem}" for problem in run.problems])
     yield ImportSection("zones", list(run.lines()))
@@ -160,17 +166,58 @@ def _check_plan(
         imported = read_remembered(node.data_dir).rules.get(rehearsal.name, ImportedRules())
     try:
         lines += _confine_other_rules(rehearsal, found.zones)
+        if any(isinstance(line, Message) for line in lines) and not node.is_forced:
+            what = "the rules of another import would cover these zones too, as shown above."
+            rehearsal.problems.append(Problem("", what, "Narrow those rules, or add --force."))
         if resolver:
             resolver.check()
             rehearsal.run(found.zones)
         else:
             rehearsal.check_views(found.zones)
-            list(_take_secondaries(node, found.zones, Checklist()))
+            list(_take_secondaries(rehearsal, found.zones, Checklist()))
             lines += import_rights(node, found, found.zones, imported)
     except InputError as error:
         rehearsal.problems += error.problems
     wide = (line for line in lines if isinstance(line, Message) and line.code == WIDE_RULE)
     return [Difference("Rights", line.text, gap=Gap.ADMITS_MORE) for line in wide]
+
+
+def _check_exposure(run: ImportRun, found: OtherConfiguration) -> Iterator[Problem]:
+    """Refuse to serve records to clients from which the old server withholds them."""
+    if run.node.is_forced:
+        return
+    if any(isinstance(each, Difference) and each.is_exposing for each in found.left):
+        what = "clients would get records that the old server withholds from them, as shown above."
+        yield Problem("", what, "Add --force to import them anyway.")
+    if _is_blackhole_open(run, found):
+        what = "the addresses in the old server's blackhole could query the zones."
+        yield Problem("", what, f"First exclude them from {QUERY}, or add --force.")
+
+
+def _is_blackhole_open(run: ImportRun, found: OtherConfiguration) -> bool:
+    if not found.dropped or all(zone.is_private for zone in found.zones):
+        return False
+    query = run.node.setting(QUERY)
+    return bool(
+        found.dropped & addresses_of(run.file_querying if query.overridden else query.value)
+    )
+
+
+def _check_losses(run: ImportRun, found: OtherConfiguration) -> Iterator[Problem]:
+    """Report the import as incomplete if zones, records, signatures or protection are missing."""
+    apexes = {zone.apex for zone in found.zones}
+    problems, present = (*found.left, *run.key_warnings), run.node.zone_names()
+    unsigned = (
+        each.apex
+        for each in problems
+        if isinstance(each, SwitchProblem) and each.task is SwitchTask.SIGNING
+    )
+    lacks_data = any(isinstance(each, ZoneProblem) and each.apex not in apexes for each in problems)
+    lacks_data |= any(name_text(a) not in present or run.node.signer(a) != "here" for a in unsigned)
+    has_losses = lacks_data or run.has_losses or any(map(is_harmful, found.left))
+    if has_losses and not run.node.is_forced:
+        what = "some of the old server's records or protection, as shown above."
+        yield Problem("", what, "Correct that and import again, or add --force to accept it.")
 
 
 def _check_suggestions(run: ImportRun, found: OtherConfiguration) -> Iterator[Problem]:
@@ -218,18 +265,19 @@ def _describe(found: OtherConfiguration, node_id: str) -> Iterator[ImportSection
 
 
 def _take_secondaries(
-    node: RunningNode, zones: Sequence[ConfiguredZone], checklist: Checklist
+    run: ImportRun, zones: Sequence[ConfiguredZone], checklist: Checklist
 ) -> Iterator[str]:
-    """Load the catalog zones needed for the secondary zones among *zones* into *node*, and yield
+    """Load the catalog zones needed for the secondary zones among *zones* into the node, and yield
     instructions for configuring their transfers. Raises InputError."""
+    node = run.node
     if node.is_dry_run and any(zone.is_private and zone.primaries for zone in zones):
         yield "Private secondary zones are left out of a dry run, since nothing hides them yet."
         zones = [zone for zone in zones if not zone.is_private]
-    entries, catalogs = list_secondaries(zones)
+    entries, catalogs = list_secondaries(zones, run.suffix)
     before = node.setting(SECONDARIES).value
     for catalog in catalogs:
         name = name_text(catalog.origin)
-        if problems := node.load([catalog], "import").problems:
+        if problems := node.load([catalog], f"import{run.suffix}").problems:
             raise InputError(problems)
         made = "An import without --dry-run lists" if node.is_dry_run else "The cluster now lists"
         yield f"{made} many secondary zones in a catalog, the zone {name}"

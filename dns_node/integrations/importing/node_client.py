@@ -11,7 +11,7 @@ import os
 import re
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from glob import escape
 from hashlib import sha256
@@ -41,6 +41,7 @@ from dns_node.service.reading import rrsets_of
 from dns_node.service.reports.extent import Extent
 from dns_node.system.local_addresses import reachable_here
 from dns_node.system.privileges import User, acting_as
+from dns_node.system.running_nodes import listening
 from dns_node.system.world import World
 from dns_node.transfers.tsig_key import TsigKeyText
 from dns_node.wire.names import canonical_key, name_text, parse_name
@@ -217,6 +218,8 @@ class RunningNode:
         lines = [f"ZONE remove {zone}" for zone in removed]
         lines += (f"SETTINGS {name} {json.dumps(value)}" for name, value in values.items())
         options = ["wait=all"] * is_awaited + self._options()
+        if any(self.setting(name).overridden for name in values):
+            options.append("force")  # The import reports that the file must give up the key.
         return self._change("BEGIN", *lines, " ".join(["COMMIT", *options])) if lines else Change()
 
     def set_domains(self, name: str) -> list[str]:
@@ -320,7 +323,11 @@ class RunningNode:
 def query_address(node: NodeSettings) -> Address:
     """Return the address at which this machine can query *node*; raises InputError if there is
     none."""
-    places = reachable_here((each.host, each.port) for each in node.query_loc)
+    configured = ((each.host, each.port) for each in node.query_loc)
+    recorded: Sequence[tuple[str, int]] = ()
+    with suppress(OSError):  # The node's command line may override its configuration.
+        recorded = listening(node.data_dir)
+    places = reachable_here(recorded or configured)
     if not places:
         what = "it answers no queries on this machine; run this on another node."
         raise InputError([Problem(f"node {node.id}", what)])

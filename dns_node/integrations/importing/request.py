@@ -24,7 +24,7 @@ class UploadedFile(Struct, forbid_unknown_fields=True):
 
 class UploadSource(Struct, tag="upload", tag_field="kind", forbid_unknown_fields=True):
     """The *files* of the old server; *configuration* is the path of the main one. *server* is any
-    name that tells this server from others: a later upload with the same name updates its views."""
+    name that tells this server from others: a later upload with this name updates its import."""
 
     configuration: str
     files: list[UploadedFile]

@@ -28,6 +28,7 @@ from dns_node.integrations.importing.import_state import (
 from dns_node.integrations.importing.local_name_merge import by_name, edited_records, merge_names
 from dns_node.integrations.importing.model.clients import EVERYBODY, LOOPBACK, Addresses, Clients
 from dns_node.integrations.importing.model.configuration import OtherConfiguration, OtherView
+from dns_node.integrations.importing.model.differences import Difference
 from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.integrations.importing.node_client import Change, RunningNode
 from dns_node.integrations.importing.resolvers.client_layers import Destination
@@ -86,7 +87,10 @@ class ResolverImport:
         with acting_as(self._node.user):
             self._remembered = read_remembered(self._node.data_dir)
         self._last = self._remembered.resolvers.setdefault(run.name, ImportedResolver())
+        self._last.facts = run.facts
+        self._others = {n: r for n, r in self._remembered.resolvers.items() if n != run.name}
         self._changes: dict[str, Any] = {}
+        self._edited: list[Difference] = []
         self.domain_sets: Sets = {}
         self._replaced_zones: list[str] = []
         self._hosted = set(map(parse_name, self._own_zones() - self._last.zones))
@@ -121,7 +125,9 @@ class ResolverImport:
         needs_limit = has_zones or (is_limited and found.serves_clients)
         if needs_limit and not self._limit_queries(clients):
             configuration = self._private
-        return replace(configuration, left=(*found.problems(), *self._check_access()))
+        return replace(
+            configuration, left=(*found.problems(), *self._edited, *self._check_access())
+        )
 
     def _check_access(self) -> Iterator[Problem]:
         """Report where the planned access lists differ from those of the old server."""
@@ -241,7 +247,7 @@ class ResolverImport:
 
     def _with_earlier_copies(self, entries: Sequence[Any]) -> list[Any]:
         """Return the secondary zones *entries*, and those that the source no longer has. Without
-        its entry, a copy would become an own zone, which hides local names and is never updated."""
+        its entry, a copy would be suspended, although the user has not asked for that."""
         present = self._node.setting(SECONDARIES).value
         gone = set(map(_identity, present)) - set(map(_identity, entries))
         kept = [each for each in self._last.settings[SECONDARIES] if _identity(each) in gone]
@@ -311,7 +317,8 @@ class ResolverImport:
                 self._found.leave(name, "this node's configuration file overrides it.", gap=gap)
             elif _lacks(value, wanted):
                 what = "it was changed here, and lacks something that the old server has."
-                self._found.leave(name, what, "Add --replace to overwrite it.", gap=gap)
+                hint = "Add --replace to overwrite it."
+                self._edited.append(Difference(name, what, hint, gap=gap, is_intended=True))
         if value != (present.value if name == LOCAL_NAMES else here):
             self._changes[name] = value
 
@@ -392,8 +399,7 @@ class ResolverImport:
         """Return the new local names, and report those that keep other records than *wanted*."""
         sources = {
             name: source
-            for source, imported in self._remembered.resolvers.items()
-            if source != self._run.name
+            for source, imported in self._others.items()
             for name in by_name(imported.settings.get(LOCAL_NAMES, ()))
         }
         shared = sources.keys() - by_name(wanted).keys()
@@ -413,26 +419,45 @@ class ResolverImport:
         """Return the new value of the setting *name*: changes made here since the *last* import
         stay, unless the import is to replace them."""
         default, is_replacing = find_setting(name).default, self._node.is_replacing
-        if present == last or (name == QUERY and addresses_of(present).is_public):
+        theirs = [each.settings[name] for each in self._others.values() if name in each.settings]
+        is_shared = present in theirs or (isinstance(wanted, list) and any(theirs))
+        if (present == last and not is_shared) or (
+            name == QUERY and addresses_of(present).is_public
+        ):
             return wanted
         if name == DEVICE_RULES:
             return merge_device_rules(present, last, wanted, is_exact=is_replacing)
         if isinstance(wanted, list) and name not in _WHOLE_LISTS:
             known = last if name in self._last.settings and not is_replacing else []
-            gone = [each for each in last if each not in wanted and each not in default]
+            shared = [each for items in theirs for each in items]
+            staying = [*wanted, *default, *shared]
+            gone = [each for each in last if each not in staying]
             kept = {_identity(each): each for each in present if each not in gone}
             new = {_identity(each): each for each in wanted if each not in known}
             # Policy zones with the user's exceptions must come before the subscribed lists.
             first = {key: each for key, each in new.items() if key.endswith(".rpz")}
+            if not is_replacing:
+                self._check_conflicts(name, new, {k: v for k, v in kept.items() if v in shared})
+            if not is_replacing and name not in self._last.settings:  # Earlier imports win.
+                first = {
+                    k: v for k, v in kept.items() if k.endswith(".rpz") and v in shared
+                } | first
             merged = first | kept | new if is_replacing else first | new | kept
             is_same = merged == {_identity(each): each for each in present}
             return present if is_same else list(merged.values())
-        if is_replacing or (present == default and wanted != last):
+        is_free = present == default and (not is_shared or gap_without(name))
+        if is_replacing or (wanted != last and (is_free or present == last != default)):
             return wanted
         if wanted != present and (wanted != last or name not in self._last.settings):
-            what = f"{name} was changed here, so it does not become {_shown(wanted)}."
+            what = f"{name} has another value here, so it does not become {_shown(wanted)}."
             self._run.notes.append(f"{what} Add --replace to overwrite it.")
         return present
+
+    def _check_conflicts(self, name: str, new: Mapping[str, Any], kept: Mapping[str, Any]) -> None:
+        """Report the *new* items of the setting *name* that give way to another import's."""
+        for key in (key for key, item in new.items() if kept.get(key, item) != item):
+            what = f"another import has {key} too, so that entry is kept."
+            self._run.problems.append(Problem(name, what, "Add --replace to overwrite it."))
 
 
 def _lacks(value: Any, wanted: Any) -> bool:

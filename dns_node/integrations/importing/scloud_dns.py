@@ -4,6 +4,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
+from msgspec import structs
+
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import to_copy
 from dns_node.integrations.importing.model.configuration import (
@@ -183,7 +185,8 @@ class _Reader:
         if zone.get("allow_query_acl"):
             what = "only some clients get answers there; here, all clients in access.query do."
             hint = "If others must not see it, list it in the zones of a view first."
-            self.left.append(zone_problem(self.where, found.apex, what, hint, gap=Gap.ADMITS_MORE))
+            problem = zone_problem(self.where, found.apex, what, hint, gap=Gap.ADMITS_MORE)
+            self.left.append(structs.replace(problem, is_exposing=True))
         return replace(found, file=zone.get("file", ""))
 
     def _grants(self, zone: Mapping[str, Any], update: Mapping[str, Any] | None) -> Iterator[Grant]:

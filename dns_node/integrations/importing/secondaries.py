@@ -25,10 +25,10 @@ version 3600 TXT "2"
 
 
 def list_secondaries(
-    zones: Iterable[ConfiguredZone],
+    zones: Iterable[ConfiguredZone], suffix: str = ""
 ) -> tuple[list[dict[str, Any]], list[ZoneContents]]:
     """Return the `transfers.secondaries` entries for the secondary zones among *zones*, and the
-    catalog zones that these entries need."""
+    catalog zones that these entries need, with *suffix* in their names."""
     groups: dict[tuple[OtherServer, ...], list[ConfiguredZone]] = {}
     entries, catalogs = [], []
     for zone in zones:
@@ -43,7 +43,7 @@ def list_secondaries(
             entries += [_entry(name_text(zone.apex), primaries) for zone in group]
             continue
         digest = sha256(" ".join(map(str, primaries)).encode()).hexdigest()[:12]
-        name = f"secondaries-{digest}.invalid."
+        name = f"secondaries-{digest}{suffix}.invalid."
         entries.append({**_entry(name, primaries), "own_catalog": True})
         catalogs.append(_catalog(name, group))
     return entries, catalogs

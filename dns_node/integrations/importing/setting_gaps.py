@@ -32,7 +32,7 @@ def check_clients(admitted: Addresses, before: Addresses) -> Iterator[Difference
     """Report the other machines that are *admitted* to the resolver, but were not *before*."""
     if surplus := (admitted - before - LOOPBACK).networks():
         what = f"it admits clients that the old server refuses, such as {', '.join(surplus[:3])}."
-        yield Difference("access.recursion", what, gap=Gap.ADMITS_MORE)
+        yield Difference("access.recursion", what, gap=Gap.ADMITS_MORE, is_intended=True)
 
 
 def check_suggestions(settings: Mapping[str, Any], admitted: Addresses) -> Iterator[Difference]:

@@ -170,7 +170,7 @@ def _open_resolver(resolver: OtherResolver) -> Source:
         records = None if native is None else native.ZoneRecords()
         return read_master_file(zone.file, zone.text, origin=zone.apex, records=records)
 
-    return Source(OtherConfiguration(), read, f"import-{resolver.name}", resolver=resolver)
+    return Source(OtherConfiguration(), read, resolver=resolver)
 
 
 def _read_other(

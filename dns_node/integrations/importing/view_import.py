@@ -51,9 +51,10 @@ class ViewsSetting:
             raise InputError([Problem("", what, "Add --replace to overwrite it.")])
         names = {entry["name"] for entry in wanted}
         others = (views for key, views in self.remembered.views.items() if key != self.source)
-        shared = {name for views in others for name in views} - names
-        own = {name: entry for name, entry in last.items() if name not in shared}
-        entries = merge_entries(present, own, wanted, is_exact=self.node.is_replacing)
+        theirs = {name for views in others for name in views}
+        own = {name: entry for name, entry in last.items() if name not in theirs - names}
+        is_exact = self.node.is_replacing and (bool(conflicting) or not theirs & names)
+        entries = merge_entries(present, own, wanted, is_exact=is_exact)
         if overlaps := find_overlaps(entries, names):
             raise InputError([_overlapping(overlaps)])
         listing = find_listing(present)

@@ -15,7 +15,7 @@ NOBODY: Final[Entry] = {"name": "_nobody", "networks": ["100::1/128"]}
 prefix (RFC 6666), so it matches nobody."""
 _RULE_LISTS: Final = frozenset((
     "extra_block_lists", "allow_lists", "disabled_lists", "allowed_names", "blocked_services",
-    "exempt_services", "schedule",
+    "exempt_services", "schedule", "devices",
 ))  # fmt: skip
 """The keys of views and devices that are merged item by item."""
 

@@ -233,3 +233,31 @@ def test_a_comment_without_its_closing_quote_does_not_swallow_rows():
     pasted = paste('name,ttl,type,value,note\na,1h,A,192.0.2.2,"x\nwww,300,A,192.0.2.1,"y"')
     assert lines_of(pasted) == [WWW]
     assert [line for line, _ in pasted.problems] == [2]
+
+
+@pytest.mark.parametrize("header", ["Name,Type,Value,TTL,PTR", "Name,Type,Value,TTL,cname,MX"])
+def test_a_header_may_have_a_column_that_is_named_like_a_type(header):
+    pasted = paste(f"{header}\nwww,A,192.0.2.1,300,true")
+    assert (lines_of(pasted), pasted.problems) == ([WWW], [])
+
+
+@pytest.mark.parametrize("delimiter", ["\t", ","])
+@pytest.mark.parametrize("header", ["", "Name|Type|Data|Timestamp\n"])
+def test_rows_of_windows_dns_manager_are_read(header, delimiter):
+    rows = """(same as parent folder)|Start of Authority (SOA)|[25], dc.a.test., me.a.test.|static
+(same as parent folder)|Mail Exchanger (MX)|[10]  mail.a.test.|static
+www|Host (A)|192.0.2.1|1/5/2026 9:00:00 AM
+www|IPv6 Host (AAAA)|2001:0db8:0000:0000:0000:0000:0000:0001|static
+ftp|Alias (CNAME)|www.a.test.|
+_ldap._tcp|Service Location (SRV)|[0][100][389] dc.a.test.|static
+txt|Text (TXT)|v=spf1 -all|static"""
+    pasted = paste((header + rows).replace("|", delimiter))
+    assert not pasted.problems
+    assert lines_of(pasted) == [
+        "@ - MX 10 mail.a.test.",
+        "www - A 192.0.2.1",
+        "www - AAAA 2001:db8::1",
+        "ftp - CNAME www.a.test.",
+        "_ldap._tcp - SRV 0 100 389 dc.a.test.",
+        'txt - TXT "v=spf1 -all"',
+    ]

@@ -107,12 +107,12 @@ class _Comparison:
         old.start()
         try:
             # AdGuard Home has rewritten its file by now, with all of its defaults.
-            report = self._home.take(made.file, old.file.read_text(), "--force")
+            report = self._home.take(made.file, old.file.read_text(), "--force", "--server", "old")
             self._home.cluster.done(0, "FLUSH", "all")
             self._wait_for_marker(old.port, is_blocked=True)
             self._wait_for_marker(self._home.port, is_blocked=True)
             self._compare(seed, made, old, report, is_paused=False)
-            self._home.cluster.done(0, "BLOCKING", "pause", "for", "1h")
+            self._home.cluster.done(0, "BLOCKING", "pause", "for", "1h", "lift-own-rules")
             self._wait_for_marker(self._home.port, is_blocked=False)
             if program == "adguard-home":
                 self._pause_adguard_home()

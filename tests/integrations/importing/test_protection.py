@@ -97,7 +97,6 @@ def test_a_wide_expression_of_pi_hole_may_have_options(tmp_path):
         ("unbound.conf", UNBOUND + "rpz:\n name: ads.rpz", LESS),
         ("unbound.conf", UNBOUND + "access-control: 10.0.0.0/99 deny", MORE),
         ("named.conf", "options { sortlist { any; }; };", None),
-        ("named.conf", "options { blackhole { 192.0.2.0/24; }; };", MORE),
         ("named.conf", "options { response-policy { zone a policy cname b; }; };", LESS),
     ],
     ids=lambda value: str(value)[-40:],

@@ -168,5 +168,6 @@ def _elements_of(view: Statement, lists: MatchLists) -> Elements:
         one.where,
         f'view "{view.value}": {one.name} has no counterpart, so {effect}.',
         gap=None if is_lost else Gap.ADMITS_MORE,
+        is_exposing=not is_lost,
     )
     return () if is_lost else elements

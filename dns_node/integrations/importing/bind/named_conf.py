@@ -170,7 +170,8 @@ class _NamedConf:
         for one in chosen.items:
             if one.name == "match-clients" and not lists.allowed(one.items).is_public:
                 what = "only some clients get answers there; with --view, all clients do here."
-                self.leave(one.where, f'view "{wanted}": {what}', gap=Gap.ADMITS_MORE)
+                what = f'view "{wanted}": {what}'
+                self.left.append(Difference(one.where, what, gap=Gap.ADMITS_MORE, is_intended=True))
         return chosen
 
     def read_views(self, lists: MatchLists) -> tuple[NamedView, list[NamedView]]:

@@ -100,9 +100,6 @@ def join_views(
     if access := dict(_access_settings(base, views)):
         settings["access"] = settings.get("access", {}) | access
     others = _resolving(base, views, settings, lists) if views else ()
-    if base.access.unwanted():
-        what = "blackhole: its addresses can query public zones until you set access.query."
-        lists.leave(base.access.options["blackhole"].where, what, gap=Gap.ADMITS_MORE)
     dropped = base.access.blackholed()
     return OtherConfiguration(
         zones, tuple(keys.values()), settings, views=tuple(others), dropped=dropped

@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from msgspec import structs
+
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.integrations.importing.checklist import SwitchTask, with_task
 from dns_node.integrations.importing.knot.kasp import KaspDatabase, KaspKeys, parse_lifetimes
@@ -220,9 +222,8 @@ class _Reader:
                 # The first module that answers wins, and later records replace earlier ones.
                 answers = self.modules[name].within(apex) + answers
             elif problem := check_statement(MODULES, zone.where, name.partition("/")[0], ""):
-                self.left.append(
-                    zone_problem(zone.where, apex, str(problem.what), str(problem.hint))
-                )
+                report = zone_problem(zone.where, apex, str(problem.what), str(problem.hint))
+                self.left.append(structs.replace(report, is_loss=problem.is_loss))
         return answers
 
     def _servers(self, zone: Block, option: str) -> Iterator[OtherServer]:

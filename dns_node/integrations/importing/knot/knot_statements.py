@@ -71,7 +71,7 @@ _ZONE: Final = classify(
         "serial-policy serial-modulo",
     ),
     (
-        Reported("records are no longer generated from other zones."),
+        Reported("records are no longer generated from other zones.", is_loss=True),
         "reverse-generate include-from",
     ),
     (
@@ -112,7 +112,7 @@ _DATABASE: Final = classify(
         "comment journal-db-mode journal-db-max-size kasp-db-max-size timer-db timer-db-max-size "
         "timer-db-sync catalog-db-max-size max-journal-db-size max-kasp-db-size max-timer-db-size",
     ),
-    (Reported("the member zones in this database are not read."), "catalog-db"),
+    (Reported("the member zones in this database are not read.", is_loss=True), "catalog-db"),
 )
 _ZONE_DATABASE: Final = Reported(
     "zones in Redis are neither read nor written.", "Import them by zone transfer.", ("-1",)
@@ -145,7 +145,10 @@ MODULES: Final = classify(
     (Imported(), QUERYACL),
     (Reported("the node's own rules for cookies apply.", "See cookies.enabled."), "mod-cookies"),
     (
-        Reported("the module is unreadable or in a secondary zone, so its records are missing."),
+        Reported(
+            "the module is unreadable or in a secondary zone, so its records are missing.",
+            is_loss=True,
+        ),
         "mod-geoip",
     ),
     (shared.RATE_LIMIT, "mod-rrl"),
@@ -154,11 +157,14 @@ MODULES: Final = classify(
     (Reported("queries are not forwarded.", "See recursion.routes."), "mod-dnsproxy"),
     (Reported("queries over UDP get full answers."), "mod-noudp"),
     (
-        Reported("the zone is unsigned here, and fails validation if its parent has a DS record."),
+        Reported(
+            "the zone is unsigned here, and fails validation if its parent has a DS record.",
+            is_loss=True,
+        ),
         "mod-onlinesign",
     ),
     (
-        Reported("the records that it generates are missing."),
+        Reported("the records that it generates are missing.", is_loss=True),
         "mod-synthrecord mod-whoami mod-authsignal",
     ),
 )

@@ -216,7 +216,13 @@ class ProblemReporter(Protocol):
     zone's *apex* if only one zone is affected, and the *gap* that this leaves."""
 
     def __call__(
-        self, where: str, what: str, apex: WireName | None = None, *, gap: Gap | None = None
+        self,
+        where: str,
+        what: str,
+        apex: WireName | None = None,
+        *,
+        gap: Gap | None = None,
+        is_exposing: bool = False,
     ) -> None: ...
 
 
@@ -234,10 +240,15 @@ def report_into(left: list[Problem]) -> ProblemReporter:
     """Return a callback that records what can't be imported by appending to *left*."""
 
     def leave(
-        where: str, what: str, apex: WireName | None = None, *, gap: Gap | None = None
+        where: str,
+        what: str,
+        apex: WireName | None = None,
+        *,
+        gap: Gap | None = None,
+        is_exposing: bool = False,
     ) -> None:
         if apex is None:
-            left.append(Difference(where, what, gap=gap))
+            left.append(Difference(where, what, gap=gap, is_exposing=is_exposing))
         else:
             left.append(zone_problem(where, apex, what, gap=gap))
 

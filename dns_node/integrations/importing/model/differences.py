@@ -17,11 +17,24 @@ class Difference(Problem, frozen=True, kw_only=True):
     """Something that works differently after the import, and the *gap* that it leaves, if any."""
 
     gap: Gap | None = None
+    is_loss: bool = False
+    """Whether records or routes of the old server are missing."""
+    is_intended: bool = False
+    """Whether the gap follows from a choice that the operator has made."""
+    is_exposing: bool = False
+    """Whether clients would get records that the old server withholds from them."""
 
 
 def gap_of(problem: Problem) -> Gap | None:
     """Return the gap that *problem* leaves, if any."""
     return problem.gap if isinstance(problem, Difference) else None
+
+
+def is_harmful(problem: Problem) -> bool:
+    """Return whether *problem* makes the import incomplete."""
+    if not isinstance(problem, Difference):
+        return False
+    return problem.is_loss or (problem.gap is not None and not problem.is_intended)
 
 
 def describe_gaps(gaps: Collection[Gap]) -> str:

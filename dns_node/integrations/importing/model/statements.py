@@ -25,13 +25,14 @@ class Reported:
     """The statement is not imported, which has the given *consequence*.
 
     It is not reported if its value is in *equivalent* (in lower case), because dns-node already
-    behaves that way. *gap* is the protection that is lost with it.
+    behaves that way. *gap* is the protection that is lost with it. If it *is_loss*, records are.
     """
 
     consequence: str
     hint: str = ""
     equivalent: tuple[str, ...] = ()
     gap: Gap | None = None
+    is_loss: bool = False
 
 
 StatementTable = Mapping[str, Imported | Irrelevant | Reported]
@@ -45,6 +46,9 @@ def check_statement(table: StatementTable, where: str, name: str, value: str) ->
         case None:
             what = f"{name} is unknown to the import, and has no effect here."
             return Difference(where, what, "Check what it does on the old server.")
-        case Reported(consequence, hint, equivalent, gap) if value.lower() not in equivalent:
-            return Difference(where, f"{name} is not imported: {consequence}", hint, gap=gap)
+        case Reported(consequence, hint, equivalent, gap, is_loss) if (
+            value.lower() not in equivalent
+        ):
+            what = f"{name} is not imported: {consequence}"
+            return Difference(where, what, hint, gap=gap, is_loss=is_loss)
     return None

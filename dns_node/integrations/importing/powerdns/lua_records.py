@@ -14,6 +14,7 @@ from dns_node.dns.zone.pool import Pool, PoolMember, validate_pool
 from dns_node.dns.zone.pool_checks import FOLLOW_REDIRECTS, REDIRECTS, PoolCheck
 from dns_node.dns.zone.signed import is_signed
 from dns_node.integrations.importing.model.clients import Addresses, Clients, first_matches
+from dns_node.integrations.importing.model.differences import Difference
 from dns_node.integrations.importing.model.geo_records import (
     DynamicAnswers,
     GeoRecords,
@@ -63,7 +64,8 @@ def without_lua(contents: ZoneContents) -> ZoneContents:
     if is_signed(nodes[contents.origin]):
         what = "the zone is signed, so its LUA records are copied as they are and answer nothing."
         hint = "Import its keys, then import it from the API of PowerDNS with --replace."
-        return replace(contents, warnings=[Problem(name_text(contents.origin), what, hint)])
+        loss = Difference(name_text(contents.origin), what, hint, is_loss=True)
+        return replace(contents, warnings=[loss])
     rest, records = PlainNodes(nodes), []
     for owner in owners:
         rrset = nodes[owner][LUA]
@@ -94,6 +96,7 @@ def read_lua_records(contents: ZoneContents, warn: Callable[[Problem], None]) ->
         if kind == "LUA":
             continue
         notes: list[str] = []
+        is_left_out = False
         try:
             reader = _Reader(record, parse_type(kind), notes)
             read = reader.read(parse_script(script, include))
@@ -101,9 +104,11 @@ def read_lua_records(contents: ZoneContents, warn: Callable[[Problem], None]) ->
             found = reader.join(read, pools, node) if isinstance(read, Pool) else read
         except (UnsupportedLuaError, ParseError) as error:
             found, notes = None, [f"it is left out, and gives no answer: {error}".rstrip(".")]
+            is_left_out = True
         records += [replace(found, is_added=True)] if found else []
         for note in dict.fromkeys(notes):
-            warn(Problem(record.where, f"{name_text(record.owner)} LUA {kind}: {note}."))
+            what = f"{name_text(record.owner)} LUA {kind}: {note}."
+            warn(Difference(record.where, what, is_loss=is_left_out))
     return DynamicAnswers(tuple(records), tuple(pools.items()))
 
 

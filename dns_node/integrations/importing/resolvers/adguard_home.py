@@ -116,7 +116,11 @@ class _Reader:
                 try:
                     lines = self._read_files(value)[0][1].split("\n")
                 except InputError:
-                    found.leave(self._path, f"{value} can't be read, so its upstreams are missing.")
+                    found.leave(
+                        self._path,
+                        f"{value} can't be read, so its upstreams are missing.",
+                        is_loss=True,
+                    )
                 else:
                     found.upstreams += self._convert_upstreams(lines, may_route=True)
             case "dns.fallback_dns" if value:

@@ -25,7 +25,7 @@ def read_services(found: OtherResolver, value: Any) -> Keys:
     zone = schedule.get("time_zone") or "Local"
     if zone == "Local" or found.settings.setdefault(_TIME_ZONE, zone) != zone:
         what = f"a schedule follows the cluster's time zone, not {zone}."
-        found.leave(_WHERE, what, f"Check {_TIME_ZONE}; its default is UTC.")
+        found.leave(_WHERE, what, f"Check {_TIME_ZONE}; by default, it is the machine's.")
     what = "a pause for everybody does not lift the services that have a schedule."
     found.leave(_WHERE, what, "Pause their view or device too.")
     periods = [

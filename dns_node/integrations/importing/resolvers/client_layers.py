@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from ipaddress import ip_network
 from typing import Final
 
-from dns_node.config.block_lists import KEEP_OWN_RULES
+from dns_node.config.block_lists import KEEP_OWN_RULES, LIFT_OWN_RULES
 from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.view_checks import VIEWS_MAX
 from dns_node.integrations.importing.model.clients import Addresses, Clients
@@ -166,6 +166,8 @@ class ClientLayers:
         elif names:
             what = "exceptions become allowed names, so they also lift any bedtime that you add."
             self._found.leave("Rules", what)
+            if self._destination.has_layers:
+                names = [f"{name} {LIFT_OWN_RULES}" for name in names]
         if names:
             self.settings["recursion.policy.allowed_names"] = names
 

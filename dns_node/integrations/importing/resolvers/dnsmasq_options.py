@@ -64,7 +64,7 @@ OPTIONS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
      Reported("dns-node neither reads nor changes the firewall.")),
     ("dnssec-check-unsigned", Reported("unsigned answers are always checked.", "", ("",))),
     ("dynamic-host interface-name localmx selfmx synth-domain",
-     Reported("these records don't exist here.", "Add them with ctl ADD:.")),
+     Reported("these records don't exist here.", "Add them with ctl ADD:.", is_loss=True)),
     ("filter-A filterwin2k", Reported("only AAAA records can be filtered.", gap=Gap.BLOCKS_LESS)),
     ("ignore-address", Reported("answers with this address are passed on.", gap=Gap.BLOCKS_LESS)),
     ("localise-queries", Reported("a name with several addresses is answered with all of them.")),

@@ -65,9 +65,10 @@ class GroupLists:
         self._exceptions.lines += (_exception(key, name, devices) for key in exempt)
         blocking = {key: action for key, action in rules.actions.items() if action != EXEMPT}
         own = self._add_zone(name, Rules(blocking, rules.lines))
+        extra = [*own, *_without(filters.block_lists, general.block_lists)]
         keys = {
-            "extra_block_lists": [*own, *_without(filters.block_lists, general.block_lists)],
-            "allow_lists": _without(filters.allow_lists, general.allow_lists),
+            "extra_block_lists": extra,
+            "allow_lists": self._own_allow_lists(filters, has_own_lists=bool(extra)),
             "disabled_lists": disabled,
         }
         return {key: value for key, value in keys.items() if value}
@@ -79,7 +80,8 @@ class GroupLists:
         if filters.rules != general.rules:
             own = self._add_zone(name, filters.rules)
         keys = {"block_lists": [*self._for_all, *own, *dict.fromkeys(filters.block_lists)]}
-        if extra := _without(filters.allow_lists, general.allow_lists):
+        has_own_lists = own != self._default or _without(filters.block_lists, general.block_lists)
+        if extra := self._own_allow_lists(filters, has_own_lists=bool(has_own_lists)):
             keys["allow_lists"] = extra
         if keys["block_lists"] and _without(general.allow_lists, filters.allow_lists):
             self._found.leave(
@@ -88,6 +90,12 @@ class GroupLists:
                 gap=Gap.BLOCKS_LESS,
             )
         return keys
+
+    def _own_allow_lists(self, filters: Filters, *, has_own_lists: bool) -> list[str]:
+        """Return a group's allow lists. A common one lifts own lists only if it is repeated."""
+        common = self._found.filters.allow_lists
+        off = [each for each in common if each in self._found.disabled_lists]
+        return _without(filters.allow_lists, off if has_own_lists else common)
 
     def _add_zone(self, label: str, rules: Rules) -> list[str]:
         name = f"{self._found.name}-{label}.rpz"

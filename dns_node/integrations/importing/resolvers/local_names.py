@@ -11,6 +11,7 @@ from dns_node.config.local_names import ABSENT, DEFAULT_TTL_S, PASS
 from dns_node.config.recursion import TTL_S_MAX
 from dns_node.features.local_names.alias_check import check_alias
 from dns_node.integrations.importing.model.differences import Gap
+from dns_node.integrations.importing.resolvers.hosts import LOOPBACK_NAMES_MAX
 from dns_node.integrations.importing.resolvers.other_resolver import (
     WILDCARD,
     OtherResolver,
@@ -27,6 +28,7 @@ _BUILT_IN: Final = frozenset(
     map(parse_name, ("localhost", "127.in-addr.arpa", ip_address("::1").reverse_pointer))
 )
 """Domains that are never forwarded anyway, and whose built-in records must stay."""
+_PFBLOCKER_ADDRESS: Final = ip_address("10.10.10.1")
 _WHERE: Final = "Local names"
 
 Entry = dict[str, Any]
@@ -43,6 +45,7 @@ def compose_local_names(found: OtherResolver) -> list[Entry]:
     records = _without_conflicts(found)
     if everything := records.pop(WILDCARD + ROOT, None):
         _redirect_all(found, everything)
+    _block_sinkholed(found, records)
     used = {each for name in records for each in ancestors(name)}
     kinds: dict[WireName, str] = {}
     for domain in _local_domains(found, used):
@@ -74,10 +77,33 @@ def check_aliases(found: OtherResolver, entries: list[Entry]) -> None:
 
 def _redirect_all(found: OtherResolver, node: Records) -> None:
     """Add a rule that answers all names with *node*. That blocks the Internet, as a portal does."""
-    rrsets = tuple(RRset(kind, min(data.values()), tuple(data)) for kind, data in node.items())
-    action = Action(ActionKind.DATA, min(rrset.ttl_s for rrset in rrsets), rrsets)
-    found.common_rules.actions[bytes((Trigger.QNAME,)) + WILDCARD + ROOT] = action
+    found.common_rules.actions[bytes((Trigger.QNAME,)) + WILDCARD + ROOT] = _answer_with(node)
     found.leave(_WHERE, "the address for all names becomes a blocking rule, which a pause lifts.")
+
+
+def _answer_with(node: Records) -> Action:
+    rrsets = tuple(RRset(kind, min(data.values()), tuple(data)) for kind, data in node.items())
+    return Action(ActionKind.DATA, min(rrset.ttl_s for rrset in rrsets), rrsets)
+
+
+def _block_sinkholed(found: OtherResolver, records: dict[WireName, Records]) -> None:
+    """Replace the *records* that are really a block list with rules: those that give one address
+    to many unrelated public domains. The rules keep the address, unless it is a known sinkhole."""
+    owners: dict[bytes, list[WireName]] = {}
+    for name, node in records.items():
+        if node.keys() <= {A, AAAA} and _is_public(name):
+            for rdata in (*node.get(A, ()), *node.get(AAAA, ())):
+                owners.setdefault(rdata, []).append(name)
+    for rdata, names in owners.items():
+        if len({_suffixes().privatesuffix(name_text(n)) for n in names}) <= LOOPBACK_NAMES_MAX:
+            continue
+        address = ip_address(rdata)
+        is_sinkhole = address.is_loopback or address.is_unspecified or address == _PFBLOCKER_ADDRESS
+        records.pop(parse_name(address.reverse_pointer), None)
+        for name in filter(records.__contains__, names):
+            node = records.pop(name)
+            action = BLOCK if is_sinkhole else _answer_with(node)
+            found.common_rules.actions.setdefault(bytes((Trigger.QNAME,)) + name, action)
 
 
 def _exceptions(
@@ -144,7 +170,8 @@ def _without_conflicts(found: OtherResolver) -> dict[WireName, Records]:
     records = {}
     for name, node in found.records.items():
         if CNAME in node and (len(node) > 1 or len(node[CNAME]) > 1):
-            found.leave(_WHERE, f"a CNAME of {name_text(name)} is left out: it must stand alone.")
+            what = f"a CNAME of {name_text(name)} is left out: it must stand alone."
+            found.leave(_WHERE, what, is_loss=True)
             others = {rrtype: rdatas for rrtype, rdatas in node.items() if rrtype != CNAME}
             node = others or {CNAME: dict([next(iter(node[CNAME].items()))])}
         records[name] = node

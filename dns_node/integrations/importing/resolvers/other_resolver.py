@@ -150,6 +150,8 @@ class OtherResolver:
     """The old resolver's configuration. *name* is a valid label, and the same in each import."""
 
     name: str
+    program: str = ""
+    """The start of *name*, if the rest comes from the name of the file."""
     settings: dict[str, Any] = field(default_factory=dict)
     """Cluster settings by their dotted names, except for those that follow from other fields."""
     upstreams: list[str] = field(default_factory=list)
@@ -190,23 +192,32 @@ class OtherResolver:
     """Networks that the configuration shows to be local, such as that of its DHCP range."""
     listen_addresses: list[str] = field(default_factory=list)
     """The only addresses at which the old server answers; empty if there is no such limit."""
-    _left: dict[tuple[str, str, Gap | None], list[str]] = field(default_factory=dict)
+    _left: dict[tuple[str, str, Gap | None, bool], list[str]] = field(default_factory=dict)
 
-    def leave(self, where: str, what: str, hint: str = "", *, gap: Gap | None = None) -> None:
+    def leave(
+        self,
+        where: str,
+        what: str,
+        hint: str = "",
+        *,
+        gap: Gap | None = None,
+        is_loss: bool = False,
+    ) -> None:
         """Report *what* is not taken over from the place *where*, and the *gap* that it leaves."""
-        self._left.setdefault((what, hint, gap), []).append(where)
+        self._left.setdefault((what, hint, gap, is_loss), []).append(where)
 
     def problems(self) -> Iterator[Problem]:
         """Yield each report once, with its first place and the number of further ones."""
-        for (what, hint, gap), places in self._left.items():
+        for (what, hint, gap, is_loss), places in self._left.items():
             first, *others = dict.fromkeys(places)
             where = f"{first} and {len(others)} more" if others else first
-            yield Difference(where, what, hint, gap=gap)
+            yield Difference(where, what, hint, gap=gap, is_loss=is_loss)
 
     def check(self, table: StatementTable, where: str, name: str, value: object) -> bool:
         """Report the statement *name* if *table* says so; return whether the reader converts it."""
         if problem := check_statement(table, where, name[:80], str(value)):
-            self.leave(problem.where, str(problem.what), str(problem.hint), gap=problem.gap)
+            what, hint = str(problem.what), str(problem.hint)
+            self.leave(problem.where, what, hint, gap=problem.gap, is_loss=problem.is_loss)
         return isinstance(table.get(name.lower()), Imported)
 
     @contextmanager
@@ -216,7 +227,8 @@ class OtherResolver:
         try:
             yield
         except (ValueError, TypeError, LookupError, AttributeError, OverflowError):
-            self.leave(where, f"{name} is not imported: its value can't be read.", gap=gap)
+            what = f"{name} is not imported: its value can't be read."
+            self.leave(where, what, gap=gap, is_loss=True)
 
     def add_record(self, name: WireName, rrtype: int | str, text: str, ttl_s: int = TTL_S) -> None:
         """Add a local record with the data *text*. Raises ValueError."""
@@ -249,7 +261,8 @@ class OtherResolver:
         """Return [*server*] if it is valid as an upstream here; otherwise report it."""
         if not _is_upstream(server):
             what = f"the server {shown_url(server)} can't be used, so it is not asked."
-            self.leave(where, what, "docs/guides/resolving.md lists the kinds of upstreams.")
+            hint = "docs/guides/resolving.md lists the kinds of upstreams."
+            self.leave(where, what, hint, is_loss=True)
             return []
         if re.match(r"(\w+://)?(127\.|\[?::1\b|localhost\b)", server):
             what = f"the server {shown_url(server)} is kept, and now means each node's own machine."

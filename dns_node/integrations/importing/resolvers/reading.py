@@ -35,13 +35,13 @@ def read_resolver(path: str, text: str, read_files: ReadFiles) -> OtherResolver 
         hint = "Import the archive from Settings, Teleporter instead."
         raise InputError([Problem(path, "this is only a part of a Pi-hole.", hint)])
     if is_unbound_conf(path, text):
-        found = OtherResolver(_name("unbound", file))
+        found = OtherResolver(_name("unbound", file), "unbound")
         UnboundReader(found, read_files).read(path, text)
     elif is_hosts_file(text):
-        found = OtherResolver(_name("hosts", file), serves_clients=False)
+        found = OtherResolver(_name("hosts", file), "hosts", serves_clients=False)
         read_hosts(found, number_lines(path, text))
     elif is_dnsmasq_conf(text) or file == "dnsmasq.conf":
-        found = OtherResolver(_name("dnsmasq", file))
+        found = OtherResolver(_name("dnsmasq", file), "dnsmasq")
         lines = list(number_lines(path, text))
         if file == "dnsmasq.conf":  # Debian adds this on the command line.
             directory = os.path.join(os.path.dirname(path), "dnsmasq.d")

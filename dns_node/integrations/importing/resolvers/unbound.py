@@ -2,16 +2,13 @@
 
 import os
 import re
-from collections.abc import Iterator
 from ipaddress import ip_address, ip_network
-from typing import Final, NamedTuple
+from typing import Final
 
 from dns_node.config.secondary_list import SECONDARIES
-from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.answer.closest_zone import may_be_public_copy
 from dns_node.integrations.importing.model.clients import Addresses
 from dns_node.integrations.importing.model.configuration import (
-    FILES_MAX,
     ConfiguredZone,
     OtherServer,
     ReadFiles,
@@ -37,14 +34,16 @@ from dns_node.integrations.importing.resolvers.unbound_options import (
     SERVER,
     SWITCHES,
 )
+from dns_node.integrations.importing.resolvers.unbound_syntax import KEYWORD, Option, UnboundLexer
 from dns_node.integrations.importing.secondaries import list_secondaries
-from dns_node.wire.names import ROOT, ancestors, name_text, parse_name
+from dns_node.wire.names import ROOT, ancestors, labels, name_text, parse_name
+from dns_node.wire.private_domains import UNDELEGATED_DOMAINS
 from dns_node.wire.rrset import WireName
 
 TTL_S: Final = 3600
-_WORD: Final = re.compile(r"""#.*|"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s"']+)""")
-_KEY: Final = re.compile(r"([a-z][a-z0-9-]*):(.*)")
 _RECORD: Final = re.compile(r"(\S+)\s+(?:IN\s+)?(?:(\d+)\s+)?(?:IN\s+)?(\w+)\s+(.+)", re.IGNORECASE)
+_PFBLOCKER_FILE: Final = "/pfb_dnsbl."
+_LOCAL_TOPS: Final = (*UNDELEGATED_DOMAINS, "arpa")
 _ALLOWING: Final = ("allow", "allow_setrd", "allow_snoop")
 _CLOSED: Final = ("static", "refuse", "deny", "inform_deny", "redirect", "inform_redirect")
 _BLOCKED: Final = (
@@ -53,21 +52,16 @@ _BLOCKED: Final = (
 _RESOLVED: Final = ("transparent", "typetransparent", "always_transparent", "inform", "nodefault")
 _WITHOUT_AAAA: Final = ("block_aaaa", "block_aaaa_wdata")
 _OWN_KEYS: Final = re.compile(
-    r"^\s*(forward-zone|stub-zone|access-control|local-(zone|data)|auto-trust-anchor-file"
-    r"|include-toplevel|harden-[a-z-]+|private-address|num-threads|prefetch)\s*:",
+    r"^[ \t]*(?:server:[^#\n]*?)?(forward-zone|stub-zone|access-control|local-(zone|data(-ptr)?)"
+    r"|auto-trust-anchor-file|include-toplevel|harden-[a-z-]+|private-address|num-threads|prefetch"
+    r"|module-config)\s*:",
     re.MULTILINE,
 )
 
 
-class _Option(NamedTuple):
-    where: str
-    name: str
-    words: list[str]
-
-
 def is_unbound_conf(path: str, text: str) -> bool:
     """Return whether the file is Unbound's rather than NSD's, which has the same syntax."""
-    is_keyed = _KEY.match(next(number_lines("", text), ("", ""))[1]) is not None
+    is_keyed = KEYWORD.match(next(number_lines("", text), ("", ""))[1]) is not None
     if re.search(r"^(resolver|cache|logging):", text, re.MULTILINE):
         return False  # Sections of dns-go, which shares keys with Unbound.
     return is_keyed and (os.path.basename(path) == "unbound.conf" or bool(_OWN_KEYS.search(text)))
@@ -78,7 +72,6 @@ class UnboundReader:
 
     def __init__(self, found: OtherResolver, read_files: ReadFiles):
         self._found, self._read_files = found, read_files
-        self._files = 0
         self._last: dict[str, str] = {}
         self._access = {"127.0.0.0/8": True, "::1/128": True}
         self._zones: dict[WireName, str] = {}
@@ -89,9 +82,14 @@ class UnboundReader:
         found = self._found
         found.is_recursive = True
         found.settings["recursion.validation"] = True
-        clauses: list[tuple[_Option, list[_Option]]] = [(_Option(path, "server", []), [])]
-        for option in self._options(path, text, 0):
-            if option.name in CLAUSES and not option.words:
+        clauses: list[tuple[Option, list[Option]]] = [(Option(path, "server", []), [])]
+        lexer = UnboundLexer(path, self._read_files)
+        lexer.read(path, text)
+        for where, _, (pattern,) in lexer.unmatched:
+            hint = "If this is a copy, copy the included files with their paths, and add --root."
+            found.leave(where, f"no file matches {pattern}", hint, is_loss=True)
+        for option in lexer.options:
+            if option.name in CLAUSES:
                 clauses.append((option, []))
             else:
                 clauses[-1][1].append(option)
@@ -117,18 +115,6 @@ class UnboundReader:
                 found.denied |= addresses
         found.allowed = [network for network, is_allowed in self._access.items() if is_allowed]
 
-    def _options(self, path: str, text: str, depth: int) -> Iterator[_Option]:
-        for option in _parse(path, text):
-            if option.name not in ("include", "include-toplevel"):
-                yield option
-                continue
-            pattern = os.path.join(os.path.dirname(path), " ".join(option.words))
-            for name, included in self._read_files(pattern):
-                self._files += 1
-                if self._files > FILES_MAX or depth > 20:
-                    raise InputError([Problem(option.where, "too many files are included.")])
-                yield from self._options(name, included, depth + 1)
-
     def _convert(self, where: str, name: str, words: list[str]) -> None:
         found, settings, value = self._found, self._found.settings, words[0]
         match name:
@@ -140,11 +126,15 @@ class UnboundReader:
                 self._access[parse_network(value)] = words[1:2] != [] and words[1] in _ALLOWING
                 if words[1] not in (*_ALLOWING, "deny", "refuse"):
                     found.leave(where, "the clients of this access-control get no answers at all.")
+            case "local-zone" if _PFBLOCKER_FILE in where and words[1] in _CLOSED:
+                found.common_rules.block(parse_name(value), has_below=True)
             case "local-zone":
                 self._add_zone(where, parse_name(value), words[1])
             case "local-data":
                 owner, ttl, rrtype, data = _RECORD.findall(value.strip())[0]
-                if rrtype.upper() not in ("SOA", "NS"):
+                if _PFBLOCKER_FILE in where:  # Its address is that of the firewall's block page.
+                    found.common_rules.block(parse_name(owner), has_below=False)
+                elif rrtype.upper() not in ("SOA", "NS"):
                     found.add_record(parse_name(owner), rrtype, data, int(ttl or TTL_S))
                 else:
                     found.leave(where, "local names have no SOA or NS records.")
@@ -214,7 +204,10 @@ class UnboundReader:
             elif kind.endswith("redirect") and owner == apex:
                 found.records[WILDCARD + owner] = found.records[owner]
         for name, kind in self._zones.items():
-            if kind not in _RESOLVED:
+            top = b"".join(labels(name)[-1:]).decode("latin-1")
+            if kind in _BLOCKED and top not in _LOCAL_TOPS and name not in found.routes:
+                found.common_rules.block(name, has_below=True)
+            elif kind not in _RESOLVED:
                 found.local_domains.add(name)
             elif kind == "nodefault":
                 names = found.settings.setdefault("recursion.policy.resolved_special_names", [])
@@ -222,7 +215,7 @@ class UnboundReader:
             elif any(self._zones.get(each) in _CLOSED + _BLOCKED for each in ancestors(name)):
                 found.add_route(name, ())
 
-    def _convert_auth_zone(self, clause: _Option, options: list[_Option]) -> None:
+    def _convert_auth_zone(self, clause: Option, options: list[Option]) -> None:
         """Convert a copy of the root or of a top-level domain. Other zones are only reported: as
         secondary zones, they would not be validated, and might become public."""
         found, last = self._found, {name: " ".join(words) for _, name, words in options}
@@ -242,7 +235,7 @@ class UnboundReader:
             what = f"auth-zone {name_text(apex)} is not imported: the zone is not served here."
             remedy = f"Add it to {SECONDARIES}" if stated else "Load its file with ctl LOAD"
             hint = f"{remedy}. All clients in access.query then get its records."
-            found.leave(clause.where, what, hint)
+            found.leave(clause.where, what, hint, is_loss=True)
             return
         for where, name, words in options:
             found.check(AUTH_ZONE, where, name, " ".join(words))
@@ -252,7 +245,7 @@ class UnboundReader:
         if all(each["zone"] != entry["zone"] for each in entries):
             entries.append(entry)
 
-    def _read_primary(self, option: _Option) -> list[OtherServer]:
+    def _read_primary(self, option: Option) -> list[OtherServer]:
         """Return the servers in ``HOST@PORT``; report the *option* if there are none."""
         host, _, port = option.words[0].partition("@")
         places = (read_place(f"{each}@{port}") for each in root_addresses(host) or [host])
@@ -262,7 +255,7 @@ class UnboundReader:
             self._found.leave(option.where, what, f"Add its address to {SECONDARIES}.")
         return servers
 
-    def _convert_route(self, clause: _Option, options: list[_Option]) -> None:
+    def _convert_route(self, clause: Option, options: list[Option]) -> None:
         found, kind = self._found, clause.name.removesuffix("-zone")
         given = [
             (name.removeprefix(f"{kind}-").replace("ssl", "tls"), " ".join(words))
@@ -293,23 +286,5 @@ class UnboundReader:
         if servers:
             found.add_route(suffix, servers, **({"kind": kind} if kind == "stub" else {}))
         else:
-            found.leave(clause.where, f"{name_text(suffix)} gets no route: it has no servers.")
-
-
-def _parse(path: str, text: str) -> Iterator[_Option]:
-    """Yield the options in *text*; a line may have several. Raises InputError."""
-    option: _Option | None = None
-    for where, line in number_lines(path, text):
-        for match in _WORD.finditer(line):
-            if match.lastindex is None:
-                continue
-            key = _KEY.fullmatch(match[3] or "")
-            # An IPv6 address, such as fd00::/8, looks like an option with a value.
-            if key and not re.fullmatch(r"[0-9a-f]{1,4}", key[1]):
-                yield from [option] if option else []
-                option = _Option(where, key[1], [key[2]] if key[2] else [])
-            elif option is None:
-                raise InputError([Problem(where, "expected an option, such as server:.")])
-            else:
-                option.words.append(match[match.lastindex])
-    yield from [option] if option else []
+            what = f"{name_text(suffix)} gets no route: it has no servers."
+            found.leave(clause.where, what, is_loss=True)

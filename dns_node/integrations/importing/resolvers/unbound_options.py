@@ -146,7 +146,7 @@ CLAUSES: Final = compose_table("server forward-zone stub-zone auth-zone", "remot
         "Add its URL or file to the block lists: docs/guides/blocking.md.",
         gap=Gap.BLOCKS_LESS)),
     ("view", Reported("its names are missing.", "See docs/guides/views.md.", gap=Gap.BLOCKS_LESS)),
-    ("python dynlib", Reported("modules are not run.")),
+    ("python dynlib", Reported("modules are not run.", gap=Gap.BLOCKS_LESS)),
     ("dnscrypt", Reported("clients can't use DNSCrypt.")),
     ("cachedb", Reported("the cache is not shared.", "See docs/guides/shared-cache.md.")),
     ("dnstap", Reported("no dnstap messages are sent.", "See logging.dnstap.")),

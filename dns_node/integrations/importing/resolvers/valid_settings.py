@@ -46,7 +46,8 @@ def _check_item(found: OtherResolver, name: str, item: Any) -> bool:
         if isinstance(item, Mapping):
             label = str(next(filter(None, map(item.get, NAMING_KEYS)), None))
         reason = "it can't be used here." if "://" in str(item) else why  # URLs may hold secrets.
-        found.leave(name, f"{shown_url(label)} is left out: {reason}", gap=gap_without(name))
+        what = f"{shown_url(label)} is left out: {reason}"
+        found.leave(name, what, gap=gap_without(name), is_loss=name != "access.recursion")
     return not why
 
 
