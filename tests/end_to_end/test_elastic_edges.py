@@ -167,7 +167,6 @@ def test_a_forgotten_edge_comes_back_by_itself_until_its_token_is_revoked(
         if not is_valid:
             cluster.done(0, "REVOKE-TOKENS")
         edge.start()
-        edge.has("example.com", "1.2.3.4")
         if is_valid:
             edge.has("true.example.com", "192.0.2.9")
             assert list(edges_of(cluster)) == [name]

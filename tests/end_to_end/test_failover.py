@@ -138,6 +138,9 @@ def test_the_check_sends_the_unlogged_probe_and_retries_after_servfail(tmp_path,
                     assert is_probe(query, peer[0])
                     server.sendto(query[:2] + bytes([128, rcode]) + query[4:], peer)
             assert check.returncode == 0
+            (tmp_path / "removed").touch()
+            with subprocess.Popen([*machine.prefix, FILES / "check-node", tmp_path]) as check:
+                assert check.wait(timeout=5) == 1, "a removed node is not even asked"
 
 
 @pytest.mark.needs("keepalived")

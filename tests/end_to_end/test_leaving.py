@@ -43,17 +43,54 @@ def test_a_leader_that_is_removed_hands_over_and_says_that_it_was_removed(
     assert len(followed) == 1
     cluster.done(rest[1], "ADD:", "after.example.com", "A", "192.0.2.9", "wait=all")
 
-    # What it has it goes on answering; changes it refuses.
-    assert cluster.values(leader, "example.com") == ["1.2.3.4"]
+    cluster.wait_rcode(leader, "example.com", "REFUSED")
+    assert not cluster.is_healthy(leader)
     answer = cluster.say(leader, "ADD:", "lost.example.com", "A", "192.0.2.9")
     assert answer.status == REFUSED, answer
     cluster.kill(leader, signal.SIGTERM)
     cluster.forget(leader)
     started = cluster._spawn(leader)
     started.out.wait_for(rf"REMOVED: node {leader} was removed")
+    cluster.wait_rcode(leader, "example.com", "REFUSED")
     term = int(cluster.status(rest[0])["term"])
     always(lambda: members(cluster, rest[0]) == set(map(str, rest)), 1.0, "two members")
     assert int(cluster.status(rest[0])["term"]) == term
+
+
+def test_a_node_that_was_removed_while_down_learns_it_without_the_leader_and_can_recover(
+    cluster_of: ClusterOf,
+) -> None:
+    cluster = cluster_of()
+    cluster.start_all()
+    leader = int(cluster.status(0)["leader"])
+    gone = min({0, 1, 2} - {leader})
+    cluster.down(gone)
+    cluster.done(leader, "REMOVE-MEMBER", str(gone))
+    cluster.cut(gone, leader)
+    cluster._spawn(gone)
+    cluster.wait_answer(gone, "example.com", "A", ["1.2.3.4"])
+    cluster.wait_rcode(gone, "example.com", "REFUSED", 30)
+
+    cluster.down(gone)
+    assert cluster.run(gone, "recover", "--force-new-cluster", "--yes").status == 0
+    cluster._spawn(gone)
+    cluster.wait_answer(gone, "example.com", "A", ["1.2.3.4"], 30)
+    assert cluster.is_healthy(gone)
+
+
+def test_a_node_whose_id_another_node_has_taken_stops_answering(cluster_of: ClusterOf) -> None:
+    cluster = cluster_of()
+    cluster.start_all()
+    cluster.down(2)
+    old = cluster.data_dir(2).rename(cluster.folder / "old")
+    cluster._spawn(2)
+    cluster.wait_answer(2, "example.com", "A", ["1.2.3.4"], 60)
+    cluster.down(2)
+    shutil.rmtree(cluster.data_dir(2))
+    old.rename(cluster.data_dir(2))
+    cluster._spawn(2)
+    cluster.wait_answer(2, "example.com", "A", ["1.2.3.4"])
+    cluster.wait_rcode(2, "example.com", "REFUSED", 30)
 
 
 def test_an_emptied_node_has_no_vote_under_its_old_id_until_a_leader_binds_it_again(

@@ -7,6 +7,7 @@ import msgspec
 
 from dns_node.cluster.members.frames import HELLO_OCTETS_MAX
 from dns_node.cluster.members.location import seen_from
+from dns_node.config.own_keys import OwnKeys
 from dns_node.diagnostics.errors import WireError
 from dns_node.store.layout import OLDEST_SCHEMA, STORE_SCHEMA
 
@@ -21,6 +22,7 @@ _Uuid = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9._-]{0,64}\Z")]
 _Proof = Annotated[bytes, msgspec.Meta(max_length=64)]
 _Number = Annotated[int, msgspec.Meta(ge=0, lt=1 << 62)]
 _Short = Annotated[str, msgspec.Meta(max_length=300)]
+_NO_KEYS = OwnKeys()
 
 
 class Hello(msgspec.Struct, frozen=True, kw_only=True):
@@ -45,6 +47,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     - *pre_vote* and *zlib* mean that it answers pre-votes and reads compressed envelopes.
     - *settings* holds checksums of the configuration keys that must be equal on all members.
     - *limits* lists the keys that keep clients out, if its own configuration sets them.
+    - *own_keys* describes the cluster-wide settings that its own configuration overrides.
     """
 
     format: int = FORMAT
@@ -72,6 +75,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     limits: tuple[_Short, ...] = ()
     instance: _Proof = b""
     linked_ms: _Number = 0
+    own_keys: OwnKeys = _NO_KEYS
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,6 +111,7 @@ class Peer:
     settings: tuple[tuple[str, int], ...] = ()
     instance: bytes = b""
     limits: tuple[str, ...] = ()
+    own_keys: OwnKeys = _NO_KEYS
 
 
 @dataclass(frozen=True, slots=True)
@@ -232,6 +237,7 @@ def peer_of(
         supports_compression=hello.zlib,
         settings=tuple(hello.settings.items()),
         limits=hello.limits,
+        own_keys=hello.own_keys,
         instance=hello.instance,
     )
 

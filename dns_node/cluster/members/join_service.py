@@ -33,6 +33,9 @@ EDGES_MAX = 1000
 a reusable join token could add edges indefinitely."""
 DELIVERY_S = 15.0
 """Timeout for a joining node to read the reply, which can hold a large member table."""
+FORMER_SINCE = 20
+"""Nodes that read this schema understand the refusal ``former``. It means that they were removed,
+unless they have only just joined."""
 
 REMOVED = (
     "node {node} was removed from the cluster; to bring it back, move its data directory away and "
@@ -80,11 +83,16 @@ class JoinService:
         members = self._members()
         has_token = kind == "join" and bool(self._find_token(peer))
         refusal = evaluate_key(peer, kind, members, has_token)
-        if refusal is None or kind == "join" or not peer.cluster_uuid or peer.node in members:
+        if refusal is None or kind == "join" or not peer.cluster_uuid:
             return refusal
+        member, is_ours = members.get(peer.node), peer.cluster_uuid == self._log.cluster_uuid()
         # Other nodes may not know a new member yet; the leader knows all members.
-        is_ours = self._log.is_leading() and peer.cluster_uuid == self._log.cluster_uuid()
-        return PeerRefusal("removed", REMOVED.format(node=peer.node)) if is_ours else refusal
+        if is_ours and member is None and self._log.is_leading():
+            return PeerRefusal("removed", REMOVED.format(node=peer.node))
+        is_gone = member is None or bool(member.fingerprint)  # Another node may have its id now.
+        if is_ours and is_gone and peer.reads >= FORMER_SINCE and self._log.is_current():
+            return PeerRefusal("former", refusal.text)
+        return refusal
 
     def welcome(self) -> Welcome:
         """Return the reply that admits a new member. It holds the cluster uuid, the voters and the

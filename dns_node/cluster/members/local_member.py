@@ -44,6 +44,7 @@ from dns_node.cluster.replication.journal_repair import JOURNAL
 from dns_node.cluster.replication.proposer import StoreQueries
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
+from dns_node.config.own_keys import OwnKeys
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.store.lmdb_snapshot import Tables
 from dns_node.store.reader import LmdbReader, describe_copy
@@ -128,6 +129,7 @@ class LocalMember:
         self._is_calm, self._is_mute, self._is_compacting = True, False, False
         self._checksums: dict[str, int] = {}
         self._limits: tuple[str, ...] = ()
+        self._own_keys = OwnKeys()
         self.identity = open_identity(data_directory, node)
         self.key = open_key(data_directory, world.rng)
         self.replica = self._build_replica(settings, new_executor)
@@ -372,6 +374,16 @@ class LocalMember:
             self._limits = own
             self.links.send_hello()
 
+    def announce_own_keys(self, own_keys: OwnKeys) -> None:
+        """Announce which cluster-wide settings this node's own configuration overrides."""
+        if own_keys != self._own_keys:
+            self._own_keys = own_keys
+            self.links.send_hello()
+
+    def keys_of_peers(self) -> dict[str, OwnKeys]:
+        """Return the settings that each connected peer overrides, by its id."""
+        return {node: peer.own_keys for node, peer in self.links.peers().items()}
+
     def find_differing(self, key: str) -> list[str]:
         """Return the connected peers whose own configuration gives *key* another value."""
         peers, own = self.links.peers().values(), self._checksums.get(key)
@@ -488,6 +500,7 @@ class LocalMember:
             "zlib": True,
             "settings": self._checksums,
             "limits": self._limits,
+            "own_keys": self._own_keys,
             **self.members.hello_fields(),
         }
 

@@ -13,7 +13,7 @@ from dns_node.cluster.members import clones
 from dns_node.cluster.members.catch_up import CatchUp
 from dns_node.cluster.members.hello import Peer, PeerRefusal
 from dns_node.cluster.members.join_reply import Welcome, compose_join_reply, parse_join_reply
-from dns_node.cluster.members.join_service import JoinService
+from dns_node.cluster.members.join_service import REMOVED, JoinService
 from dns_node.cluster.members.membership import (
     AddVoter,
     BeginCluster,
@@ -106,7 +106,7 @@ class MembershipDriver:
         self._on_cluster, self._on_founded = on_cluster, on_founded
         self._may_cluster_exist = may_cluster_exist
         self.removed: Event[[str]] = Event()
-        """Emitted, with the text of the refusal, when the cluster reports that this node is no
+        """Emitted, with a text for the user, when the cluster reports that this node is no
         longer a member."""
         self.turned_away: Event[[]] = Event()
         """Emitted when an existing cluster refuses this new node as unknown."""
@@ -126,6 +126,7 @@ class MembershipDriver:
         self._welcomed = {each.node: each for each in welcomed}
         self._began_s = reactor.seconds()
         self._rejected_at_s = self._founder_since_s = float("-inf")
+        self._former_first_s = self._former_last_s = float("-inf")
         self._refused_s: dict[str, float] = {}
         self._refused_as_clone_s: dict[str, float] = {}
         self.port_problem = self._fault = ""
@@ -235,16 +236,28 @@ class MembershipDriver:
         now_s = self._reactor.seconds()
         if refusal.code == clones.REFUSAL_CODE:
             self._refused_as_clone(fingerprint, refusal.text, now_s)
-        if refusal.code == "unknown" and not self._log.is_formed():
+        if refusal.code in ("unknown", "former") and not self._log.is_formed():
             self._rejected_at_s = now_s
             self.turned_away.emit()
-        if refusal.code not in ("unknown", "removed") or self.is_removed:
+        if refusal.code not in ("unknown", "removed", "former") or self.is_removed:
             return
         self._refused_s[fingerprint] = now_s
-        if refusal.code == "removed" and self._is_refused_by_voters(self._refused_s, now_s):
+        is_certain = refusal.code == "removed"
+        is_certain |= refusal.code == "former" and self._note_former(fingerprint, now_s)
+        if is_certain and self._is_refused_by_voters(self._refused_s, now_s):
             self.is_removed = True
             self._links.set_peers({})
-            self.removed.emit(refusal.text)
+            self.removed.emit(REMOVED.format(node=self._node))
+
+    def _note_former(self, fingerprint: str, now_s: float) -> bool:
+        """Note a ``former`` refusal. Return whether members have repeated it for too long to be
+        unaware of a new node. A node that was away may not know the leader, who says it at once."""
+        if all(member.fingerprint != fingerprint for member in self._table().values()):
+            return False
+        if self._log.leader() is not None or now_s - self._former_last_s > REJECTION_HOLD_S:
+            self._former_first_s = now_s
+        self._former_last_s = now_s
+        return now_s - self._former_first_s >= REJECTION_HOLD_S
 
     def _refused_as_clone(self, fingerprint: str, text: str, now_s: float) -> None:
         if all(member.fingerprint != fingerprint for member in self._table().values()):

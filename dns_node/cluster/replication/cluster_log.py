@@ -17,6 +17,7 @@ from dns_node.cluster.operations.conditions import MemberHasRole
 from dns_node.cluster.operations.join_tokens import is_unexpired
 from dns_node.cluster.operations.members import PutMember
 from dns_node.cluster.replication.replica import Replica
+from dns_node.cluster.replication.status import NEAR_ENTRIES
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import Keyring, Member, TokenRow
 
@@ -60,6 +61,11 @@ class ClusterLog:
     def leader(self) -> str | None:
         """Return the leader's id, if one is known."""
         return self._replica.status().leader
+
+    def is_current(self) -> bool:
+        """Return whether this node knows a leader, and has applied nearly all committed entries."""
+        status = self._replica.status()
+        return status.leader is not None and status.lag <= NEAR_ENTRIES
 
     def voters(self) -> frozenset[str]:
         """Return raft's voters."""

@@ -44,6 +44,6 @@ class EdgeRejoin:
 
     def _give_up(self, text: str) -> None:
         log.error("{text}", text=text)
-        what = f"REMOVED: {text}. Stop this node: until then it answers DNS with its last records."
+        what = f"REMOVED: {text}. Stop this node: it keeps its data, but refuses all queries."
         self._removal.begin(what)
         self._say(what, is_always=True)

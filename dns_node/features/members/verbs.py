@@ -62,7 +62,7 @@ REVOKE_TOKENS: Final = Verb(
 KEY_EXPORTED: Final = Verb(
     "KEY-EXPORTED",
     "record that the cluster key was exported",
-    "`dns-node key export` does so itself. Until then STATUS shows a reminder.",
+    "`dns-node key export` does so itself. Later backups do not contain the key.",
     rank=240,
     topic=Topic.ACCESS,
     may_lag=True,
@@ -353,7 +353,7 @@ def _render_removal(subject: str, removal: actions.MemberRemoval, call: Call) ->
     member = f"node {node} ({' at '.join(filter(None, (removal.role, removal.address)))})"
     if options.is_dry_run:
         return VerbReply((f"would remove {member}, and renew the keys that it has", *reply.lines))
-    advice = f"Stop node {node} too: until then it answers DNS with its last records."
+    advice = f"Stop node {node} too: it refuses all queries once it learns of its removal."
     if is_generated_edge_name(node):
         advice += " To keep it from joining again, run REVOKE-TOKENS."
     return VerbReply((advice, f"removed {member}", *reply.lines), reply.exit_status)

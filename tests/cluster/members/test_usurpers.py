@@ -183,7 +183,9 @@ class TestUsurpers(MemberCase):
                 octets = self.speech(member, removed.replica.node, kind)
                 await self.attack(member, removed.key, octets)
             refused = Counter(member.kept_out())
-            assert refused["refused_removed"] + refused["refused_unknown"] >= 3, refused
+            assert (
+                sum(refused[f"refused_{code}"] for code in ("removed", "former", "unknown")) >= 3
+            ), refused
         await self.put(stay[1], "after")
         await self.all_have(stay, "after")
 

@@ -4,6 +4,7 @@ from pathlib import Path
 
 from dns_node.features.members.removal import Removal
 from dns_node.service.alarms import REMOVAL, Alarms
+from dns_node.service.workers import Workers
 from tests.interfaces.fake_node import FakeNode
 from tests.interfaces.http.conftest import Client
 from tests.worlds import WORLD
@@ -33,12 +34,12 @@ def test_rules_for_keys_tell_upper_from_lower_case(node: FakeNode, client: Clien
 
 
 def test_a_removed_node_knows_it_after_a_restart_until_it_is_a_member(tmp_path: Path) -> None:
-    Removal(WORLD, str(tmp_path), Alarms(WORLD.clock)).begin("REMOVED")
+    Removal(WORLD, str(tmp_path), Alarms(WORLD.clock), Workers([])).begin("REMOVED")
     alarms = Alarms(WORLD.clock)
-    removal = Removal(WORLD, str(tmp_path), alarms)
+    removal = Removal(WORLD, str(tmp_path), alarms, Workers([]))
     removal.recall()
     assert alarms.by_subject() == {REMOVAL: "REMOVED"}
     removal.end()
     assert not alarms.by_subject()
-    Removal(WORLD, str(tmp_path), alarms).recall()
+    Removal(WORLD, str(tmp_path), alarms, Workers([])).recall()
     assert not alarms.by_subject()

@@ -71,7 +71,7 @@ def test_status_members_and_tokens(console: Session) -> None:
         > REMOVE-MEMBER 7
         < REFUSED REMOVE-MEMBER 7: nothing changed. There is no such member; …0, 1.
         > REMOVE-MEMBER 1
-        < Stop node 1 too: until then it answers DNS with its last records.
+        < Stop node 1 too: it refuses all queries once it learns of its removal.
         < removed node 1 (voter at 127.0.0.1:4322)
         < OK revision #
         > MOVE-LEADER 1

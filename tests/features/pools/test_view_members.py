@@ -88,7 +88,8 @@ def test_the_leader_moves_members_that_an_earlier_release_put_into_the_base_zone
 def test_a_private_zone_at_its_name_does_not_stop_a_public_pool(node):
     node.do(f"POOL {MAIL} {PUBLIC}")
     node.say(f"DNSSEC {ZONE} off force")
-    node.do(f'SETTINGS views [{{"name": "lab", "networks": ["10.9.0.0/16"], "zones": ["{MAIL}"]}}]')
+    views = f'[{{"name": "lab", "networks": ["10.9.0.0/16"], "zones": ["{MAIL}"]}}]'
+    node.do(f"SETTINGS views {views} force")
     node.load(MAIL, {OWNER: node.nodes(ZONE)[APEX]}, "new")
     with node.store.snapshot() as snapshot:
         assert not find_pool(snapshot, OWNER).obstacle
