@@ -624,7 +624,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-ba138a80
+  name: dns-node-setup-3f81d9d9
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node
@@ -658,6 +658,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+          resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {cpu: 500m, memory: 256Mi}}
           command: [/opt/dns-node/bin/python, -u, /setup/cluster_secrets.py]
           env:
             - {name: NAME, value: dns-node}

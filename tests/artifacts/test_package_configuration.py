@@ -51,6 +51,16 @@ def test_a_new_installation_has_its_page_on_loopback_until_it_is_purged(system):
     assert not system.path(CONFIG).exists()
 
 
+def test_purging_deletes_the_data_but_no_backup(system):
+    install_this_release(system)
+    data = system.path("/var/lib/dns-node/node-0")
+    for name in "store/data.mdb", "cluster.keys", "backups/0-1.backup":
+        (data / name).parent.mkdir(parents=True, exist_ok=True)
+        (data / name).touch()
+    system.build("dpkg --purge dns-node")
+    assert [each.name for each in data.rglob("*")] == ["backups", "0-1.backup"]
+
+
 def test_an_upgrade_leaves_the_unedited_conffile_of_an_earlier_release_alone(system):
     install(system, "1", {"/DEBIAN/conffiles": f"{CONFIG}\n", CONFIG: "{}"})
     install_this_release(system)

@@ -92,6 +92,19 @@ def render(*values):
     return {each["kind"]: each for each in YAML(typ="safe").load_all(text) if each}
 
 
+def test_pods_that_run_once_have_resources_and_go_where_the_voters_do():
+    values = "--set=voters.tolerations[0].key=dns,voters.nodeSelector.pool=dns"
+    text = helm("template", "dns", str(CHART), "--kube-version=1.34.0", values)
+    objects = filter(None, YAML(typ="safe").load_all(text))
+    specs = [each["spec"] for each in objects if each["kind"] in ("Job", "Pod")]
+    pods = [each["template"]["spec"] if "template" in each else each for each in specs]
+    assert len(pods) == 3
+    for pod in pods:
+        assert (pod["tolerations"], pod["nodeSelector"]) == ([{"key": "dns"}], {"pool": "dns"})
+        resources = pod["containers"][0]["resources"]
+        assert resources["requests"].keys() == resources["limits"].keys() == {"cpu", "memory"}
+
+
 def test_a_job_whose_pod_changes_gets_another_name():
     values = "image.pullSecrets[0].name=a", "image.pullPolicy=Always", "priorityClassName=high"
     names = {render(*values[:count])["Job"]["metadata"]["name"] for count in range(4)}

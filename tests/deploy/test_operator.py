@@ -109,6 +109,15 @@ def test_only_a_service_inside_the_cluster_resolves_for_private_addresses(kind):
     assert clients_of(job) == (FORMER_DEFAULT if kind == "ClusterIP" else None)
 
 
+def test_the_job_goes_where_the_voters_do_with_resources_of_its_own():
+    voters = {"tolerations": [{"key": "dns"}], "resources": {"requests": {"cpu": "8"}}}
+    resource = {"metadata": {"name": "a", "namespace": "b"}, "spec": {"controlPlane": voters}}
+    (job,) = (each for key, each in cluster.compose(resource, TEMPLATE).items() if key[0] == "Job")
+    pod = job["spec"]["template"]["spec"]
+    assert pod["tolerations"] == voters["tolerations"]
+    assert pod["containers"][0]["resources"]["requests"]["cpu"] != "8"
+
+
 def test_what_the_pods_decide_themselves_is_no_setting_in_force():
     wanted = {"workers": 10, "recursion.mode": "full"}
     assert settings.find_differences(wanted, wanted, {}) == []

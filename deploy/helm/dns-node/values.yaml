@@ -44,13 +44,20 @@ service:
   type: LoadBalancer
   # Local keeps the addresses of clients, on which access.recursion depends.
   externalTrafficPolicy: Local
-  # Some clouds can't have UDP and TCP in one load balancer: then there are two Services.
+  # Some clouds can't have UDP and TCP in one load balancer: then the Services NAME-udp and
+  # NAME-tcp have these values, and NAME is a ClusterIP.  A change gives the load balancers new addresses.
   split: false
   # How long a pod that is replaced still answers: longer than load balancers take to notice.
   drainSeconds: 30
   clusterIP: ""
   loadBalancerClass: ""
   annotations: {}
+
+# The Jobs that set the cluster up, and the pod of `helm test`.  They have the voters' tolerations,
+# nodeSelector and node affinity.
+jobs:
+  # Empty: requests of 50m and 64Mi, limits of 500m and 256Mi.
+  resources: {}
 
 # Settings of the whole cluster; docs/reference/configuration.md lists them.  A value is set when it is new or
 # has changed here, so what is changed on the web page stays.  A refused value fails the upgrade.

@@ -128,6 +128,7 @@ def compose(
         if "template" in each["spec"] if "spec" in each else False:
             pod = each["spec"]["template"]["spec"]
             pod["containers"][0]["image"] = spec.get("image") or pod["containers"][0]["image"]
+    _place_job(objects, spec.get("controlPlane", {}))
     _rename_job(objects, name)
     return objects
 
@@ -188,6 +189,12 @@ def _set_pod(template: dict[str, Any], wanted: Mapping[str, Any]) -> None:
     for key in ("nodeSelector", "tolerations"):
         if wanted.get(key):
             template["spec"][key] = wanted[key]
+
+
+def _place_job(objects: Objects, voters: Mapping[str, Any]) -> None:
+    """Let the Job run where the *voters* may run.  It needs fewer resources than they do."""
+    (job,) = (each for key, each in objects.items() if key[0] == "Job")
+    _set_pod(job["spec"]["template"], {**voters, "resources": None})
 
 
 def _admit_pods(objects: Objects) -> None:

@@ -71,9 +71,9 @@ def _configure(body: kopf.Body, patch: kopf.Patch, cluster_id: str) -> None:
     if secondaries := cluster.read_secondaries(spec):
         wanted["transfers.secondaries"] = secondaries
     to = node(body["metadata"]["namespace"], body["metadata"]["name"])
-    patch.status.update(apply_settings(to, cluster_id, wanted, status))
+    patch.status.update(state := apply_settings(to, cluster_id, wanted, status))
     # In a patch, None removes a key.
-    patch.status["settings"] = {**dict.fromkeys(status.get("settings", ())), **wanted}
+    patch.status["settings"] = {**dict.fromkeys(status.get("settings", ())), **state["settings"]}
 
 
 def apply_settings(
@@ -84,12 +84,17 @@ def apply_settings(
     Raises NotThere, Refused."""
     known_id = state.get("clusterId", "")
     is_new = cluster_id and known_id and cluster_id != known_id  # Release 1.0.0 has no ids.
-    change_settings(to, wanted, {} if is_new else state.get("settings", {}))
+    fixed = {each["name"]: each["overridden"] for each in to.ask("GET", "/v1/settings")["settings"]}
+    # The node would refuse the whole change for a key that the pods set themselves.
+    applied, before = (
+        {name: value for name, value in values.items() if not fixed.get(name)}
+        for values in (wanted, {} if is_new else state.get("settings", {}))
+    )
+    change_settings(to, applied, before)
     found = to.ask("GET", "/v1/settings")["settings"]
     there = {each["name"]: each["value"] for each in found}
-    fixed = {each["name"]: each["overridden"] for each in found}
     differences = settings.find_differences(wanted, there, fixed)
-    return {"clusterId": cluster_id or known_id, "settings": wanted, "differences": differences}
+    return {"clusterId": cluster_id or known_id, "settings": applied, "differences": differences}
 
 
 def _apply(body: kopf.Body, patch: kopf.Patch) -> None:

@@ -783,7 +783,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: cluster-name-setup-feab93f9
+  name: cluster-name-setup-6151bcbb
   namespace: cluster-namespace
   labels:
     app.kubernetes.io/name: dns-node
@@ -817,6 +817,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+          resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {cpu: 500m, memory: 256Mi}}
           command: [/opt/dns-node/bin/python, -u, /setup/cluster_secrets.py]
           env:
             - {name: NAME, value: cluster-name}

@@ -58,6 +58,32 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
+{{/* Pods that run once go where the voters may run. */}}
+{{- define "dns-node.jobPod" -}}
+{{ include "dns-node.pod" . }}
+restartPolicy: Never
+{{- with .Values.voters.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.voters.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with (.Values.voters.affinity).nodeAffinity }}
+affinity:
+  nodeAffinity: {{- toYaml . | nindent 4 }}
+{{- end }}
+{{- end }}
+
+{{/* The default is here, because `helm upgrade --reuse-values` ignores new values. */}}
+{{- define "dns-node.jobContainer" -}}
+{{ include "dns-node.container" . }}
+{{- with (.Values.jobs).resources }}
+resources: {{- toYaml . | nindent 2 }}
+{{- else }}
+resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {cpu: 500m, memory: 256Mi}}
+{{- end }}
+{{- end }}
+
 {{/* A pod stays ready without a majority: it goes on answering DNS. */}}
 {{- define "dns-node.probes" -}}
 startupProbe:
@@ -104,12 +130,11 @@ template:
   metadata:
     labels: {app.kubernetes.io/name: {{ include "dns-node.name" . }}-setup}
   spec:
-    {{- include "dns-node.pod" . | nindent 4 }}
-    restartPolicy: Never
+    {{- include "dns-node.jobPod" . | nindent 4 }}
     serviceAccountName: {{ $name }}-setup
     containers:
       - name: setup
-        {{- include "dns-node.container" . | nindent 8 }}
+        {{- include "dns-node.jobContainer" . | nindent 8 }}
         command: [/opt/dns-node/bin/python, -u, /setup/cluster_secrets.py]
         env:
           - {name: NAME, value: {{ $name }}}

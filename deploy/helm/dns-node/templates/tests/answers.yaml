@@ -6,10 +6,9 @@ metadata:
   labels: {app.kubernetes.io/name: {{ include "dns-node.name" . }}-test}
   annotations: {helm.sh/hook: test, helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded"}
 spec:
-  {{- include "dns-node.pod" . | nindent 2 }}
+  {{- include "dns-node.jobPod" . | nindent 2 }}
   automountServiceAccountToken: false
-  restartPolicy: Never
   containers:
     - name: query
-      {{- include "dns-node.container" . | nindent 6 }}
+      {{- include "dns-node.jobContainer" . | nindent 6 }}
       args: [query, "@{{ include "dns-node.fullname" . }}", localhost, A]
