@@ -3,6 +3,7 @@
 from contextlib import closing, suppress
 from pathlib import Path
 
+from dns_node.config.sample_files import is_sample
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.dns.zone.file_formats import read_zone_file
@@ -11,9 +12,12 @@ from dns_node.wire.names import name_text
 
 
 def find_sample(settings: Settings, node_id: str) -> Path | None:
-    """Return the sample zone file of a node, if it has one."""
+    """Return the sample zone file of a node, if it has one. A cluster that other machines can
+    reach gets none, unless the user has edited the file."""
     path = Path(settings.base_dir, "zone-files", f"zf{node_id}.txt")
-    return path if path.exists() else None
+    nodes = map(settings.node, settings.nodes)
+    is_public = any(each.is_reachable or not each.raft_loc.is_loopback for each in nodes)
+    return path if path.exists() and not (is_public and is_sample(str(path))) else None
 
 
 def find_conflicts(settings: Settings, sample: Path) -> list[str]:

@@ -60,6 +60,9 @@ def test_a_refused_tablet_is_shown_and_arrives_after_the_setup(home):
     page.locator("[name=log]").check()
     assert person.find_barriers() == []
     person.click(page.locator(".setup [type=submit]"))
+    page.locator(".setup [role=alert]", has_text="quad9").wait_for()  # This network has no way out.
+    assert "quad9" not in person.cluster.done(0, "SETTINGS").out
+    person.click(page.locator(".setup [name=force]"))
     page.locator(".setup pre", has_text=NODE).wait_for()
     page.reload()
     page.locator(".arrived", has_text=TABLET).wait_for()

@@ -31,11 +31,12 @@ effect(() => {
   return () => clearInterval(timer);
 });
 
-/** Carry out a step of the setup. */
+/** Carry out a step of the setup. With *isForced*, an upstream is used even if it fails. */
 export async function changeSetup(
   step: "ads" | "allow" | "ignore",
   body: Partial<Schemas["AdBlocking"]>,
+  isForced = false,
 ): Promise<void> {
-  await ask("POST", `/v1/setup/${step}`, body);
+  await ask("POST", `/v1/setup/${step}${isForced ? "?force=true" : ""}`, body);
   await loadRefused();
 }

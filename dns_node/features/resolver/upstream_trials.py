@@ -1,5 +1,6 @@
 """A request that tests upstream servers and routes before they are saved."""
 
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Any, Final
 
@@ -23,6 +24,7 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.changes.known_domains import WORKER_S
+from dns_node.service.node import NodeApi
 from dns_node.service.reports.failing_routes import describe_failure
 from dns_node.service.requests.sealed_settings import UrlSecrets
 from dns_node.wire.names import ROOT, name_text
@@ -56,43 +58,56 @@ class TriedServers(Struct):
     servers: list[TriedServer]
 
 
-@action(
-    "POST /v1/resolver/trials",
-    TriedServers,
-    right=Need("settings"),
-    body=Trial,
-    is_survey=True,
-)
-async def try_upstreams(call: Call[object, Trial]) -> TriedServers:
-    """Send test queries to each server, and report the results. The servers of routes are asked
-    through the resolver. Changes nothing."""
-    now, node = call.api.settings.recursion, call.api.launch.node
-    with call.api.store.snapshot() as snapshot:
-        secrets = UrlSecrets(snapshot, call.api.store.keys(), call.api.settings)
-        text = replace_urls(json.encode(call.body).decode(), lambda u: secrets.with_keys(u) or u)
-    section = _read(json.decode(text, type=Trial))
-    candidates = _candidates(section, now)
-    places = [*node.query_loc, *(one for each in node.encrypted.values() for one in each)]
-    own = OwnAddresses(((place.host, place.port) for place in places), call.api.clock)
-    obstacles = {one: why for one in candidates if (why := _find_obstacle(one, now, own))}
-    asked = [one for one in candidates if one not in obstacles]
-    lookups = bootstrap_settings(replace(now, routes=section.routes or now.routes))
-    trials = _route_trials(section, asked)
-    resolved = {one: ensureDeferred(_try_route(call, trial)) for one, trial in trials.items()}
-    found = (
-        await try_servers(call.api.world, call.api.reactor, asked, lookups, own) if asked else ()
+class UpstreamTrials:
+    """Tests servers from this node. *try_servers* sends the queries."""
+
+    def __init__(
+        self, api: NodeApi, try_servers: Callable[..., Awaitable[list[Verdict]]] = try_servers
+    ):
+        self._api, self._try_servers = api, try_servers
+
+    @action(
+        "POST /v1/resolver/trials",
+        TriedServers,
+        right=Need("settings"),
+        body=Trial,
+        is_survey=True,
     )
-    verdicts = dict(zip(asked, found, strict=True))
-    for one, result in resolved.items():
-        verdicts[one] = _as_for_clients(verdicts[one], trials[one], await result)
-    rows = []
-    for one in candidates:
-        verdict = verdicts.get(one) or Verdict(False, obstacles[one])
-        suffix = None if one.suffix == ROOT else name_text(one.suffix)
-        rows.append(
-            TriedServer(_text(one.server), suffix, verdict.works, verdict.text, verdict.time_ms)
+    async def try_upstreams(self, call: Call[object, Trial]) -> TriedServers:
+        """Send test queries to each server, and report the results. The servers of routes are asked
+        through the resolver. Changes nothing."""
+        return TriedServers(call.api.node_id, await self.run(call.body))
+
+    async def run(self, wanted: Trial) -> list[TriedServer]:
+        """Return the result for each server of *wanted*. Raises ActionError if it is invalid."""
+        api = self._api
+        now, node = api.settings.recursion, api.launch.node
+        with api.store.snapshot() as snapshot:
+            secrets = UrlSecrets(snapshot, api.store.keys(), api.settings)
+            text = replace_urls(json.encode(wanted).decode(), lambda u: secrets.with_keys(u) or u)
+        section = _read(json.decode(text, type=Trial))
+        candidates = _candidates(section, now)
+        places = [*node.query_loc, *(one for each in node.encrypted.values() for one in each)]
+        own = OwnAddresses(((place.host, place.port) for place in places), api.clock)
+        obstacles = {one: why for one in candidates if (why := _find_obstacle(one, now, own))}
+        asked = [one for one in candidates if one not in obstacles]
+        lookups = bootstrap_settings(replace(now, routes=section.routes or now.routes))
+        trials = _route_trials(section, asked)
+        resolved = {one: ensureDeferred(_try_route(api, trial)) for one, trial in trials.items()}
+        found = (
+            await self._try_servers(api.world, api.reactor, asked, lookups, own) if asked else ()
         )
-    return TriedServers(call.api.node_id, rows)
+        verdicts = dict(zip(asked, found, strict=True))
+        for one, result in resolved.items():
+            verdicts[one] = _as_for_clients(verdicts[one], trials[one], await result)
+        rows = []
+        for one in candidates:
+            verdict = verdicts.get(one) or Verdict(False, obstacles[one])
+            suffix = None if one.suffix == ROOT else name_text(one.suffix)
+            rows.append(
+                TriedServer(_text(one.server), suffix, verdict.works, verdict.text, verdict.time_ms)
+            )
+        return rows
 
 
 def _route_trials(section: RecursionSection, asked: list[Candidate]) -> dict[Candidate, TryRoute]:
@@ -107,9 +122,9 @@ def _route_trials(section: RecursionSection, asked: list[Candidate]) -> dict[Can
     return found
 
 
-async def _try_route(call: Call[object, Trial], trial: TryRoute) -> RouteResult | None:
+async def _try_route(api: NodeApi, trial: TryRoute) -> RouteResult | None:
     """Return the result of *trial*, or None if this node has no resolver."""
-    replies = await call.api.ask_workers(trial, trial.timeout_s + WORKER_S, 0)
+    replies = await api.ask_workers(trial, trial.timeout_s + WORKER_S, 0)
     results = (convert(each, RouteResult) for each in replies.values() if "is_answered" in each)
     return next(results, None)
 

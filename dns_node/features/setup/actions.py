@@ -1,15 +1,26 @@
 """The actions of the first run, and those about refused clients."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Annotated, Any
 
 from msgspec import Meta, Struct
 from msgspec.structs import replace
 
 from dns_node.config.devices_section import Devices, parse_address
+from dns_node.config.list_passwords import hide_secrets
 from dns_node.config.shared_settings import in_force
+from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.setup.edits import EDITED, QUERY, AdBlocking, SetupEditor, suggested_networks
+from dns_node.features.resolver.upstream_trials import Trial, UpstreamTrials
+from dns_node.features.setup.edits import (
+    EDITED,
+    QUERY,
+    AdBlocking,
+    SetupEditor,
+    other_operators,
+    suggested_networks,
+)
 from dns_node.features.setup.first_run import is_first_run
 from dns_node.features.setup.instructions import (
     Instruction,
@@ -31,6 +42,7 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
+from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
 from dns_node.service.local_networks import Lan, NetworkReader
 from dns_node.service.reports.answer import Answer
@@ -70,8 +82,15 @@ class ClientNetworks(Struct, forbid_unknown_fields=True):
 class SetupActions:
     """The actions behind SETUP and the first steps on the web page."""
 
-    def __init__(self, networks: NetworkReader, refusals: RefusalWatch, traffic: TrafficStatistics):
+    def __init__(
+        self,
+        networks: NetworkReader,
+        refusals: RefusalWatch,
+        traffic: TrafficStatistics,
+        trials: UpstreamTrials,
+    ):
         self._networks, self._refusals, self._traffic = networks, refusals, traffic
+        self._trials = trials
 
     @action("GET /v1/setup", Setup, right=Need("read"))
     async def show_setup(self, call: Call) -> Setup:
@@ -115,10 +134,42 @@ class SetupActions:
 
     @action("POST /v1/setup/ads", Changed, body=AdBlocking, **_CHANGE)
     async def block_ads(self, call: Call[object, AdBlocking]) -> Answer:
-        """Set who may ask, the upstreams and a block list, in one change."""
-        return await self._change(
-            call, lambda editor: editor.block_ads(call.body, is_first_run=is_first_run(call.api))
-        )
+        """Set who may ask, the upstreams and a block list, in one change. New upstreams are tried
+        first. If none of them works, the change needs `force`."""
+        api, lan = call.api, await self._networks.read()
+
+        def edit(editor: SetupEditor) -> None:
+            editor.block_ads(call.body, is_first_run=is_first_run(api))
+
+        with api.store.snapshot() as snapshot:
+            editor = SetupEditor(draft := SettingsDraft(snapshot, api.settings), api.launch, lan)
+            before = editor.upstreams
+            edit(editor)
+            draft.edits()  # An invalid request is refused before any server is asked.
+            after = editor.upstreams
+        if editor.overrides or editor.too_wide or _is_forced(call):
+            return await self._change(call, edit)
+        return await self._change(call, edit, await self._try(call, after, is_new=after != before))
+
+    async def _try(self, call: Call, upstreams: list[str], *, is_new: bool) -> list[Message]:
+        """Return a warning for each of *upstreams* that fails. Raises ActionError if they are new
+        and all fail. No other operator is asked, because the user has not chosen it."""
+        tried = await self._trials.run(Trial(upstreams, call.api.settings.recursion.upstream_tls))
+        failed = {hide_secrets(each.server): each.text for each in tried if not each.works}
+        if is_new and failed and not any(each.works for each in tried):
+            choices = ", ".join(f"upstream={name}" for name in other_operators(upstreams))
+            hint = Hint(
+                f"Choose another operator with {choices or 'upstream=ADDRESS'}, or the root "
+                "servers with upstream=none. To set it up anyway, as when offline, add force.",
+                page="Choose another operator, or set it up anyway.",
+            )
+            what = " ".join(f"The upstream {each} fails. {why}" for each, why in failed.items())
+            raise ActionError(Code.NEEDS_FORCE, Problem("", what, hint), pointer="/force")
+        template = "the upstream {server} fails. {why}"
+        return [
+            Message.warning("failing_upstream", template, server=server, why=why)
+            for server, why in failed.items()
+        ]
 
     @action("POST /v1/setup/allow", Changed, body=ClientNetworks, **_CHANGE)
     async def allow_clients(self, call: Call[object, ClientNetworks]) -> Answer:
@@ -130,14 +181,26 @@ class SetupActions:
         """Stop reporting that the clients of these networks are refused."""
         return await self._change(call, lambda editor: editor.ignore(call.body.networks))
 
-    async def _change(self, call: Call, edit: Callable[[SetupEditor], None]) -> Answer:
+    async def _change(
+        self, call: Call, edit: Callable[[SetupEditor], None], notes: Sequence[Message] = ()
+    ) -> Answer:
         lan = await self._networks.read()
 
         def plan(draft: SettingsDraft) -> None:
             edit(editor := SetupEditor(draft, call.api.launch, lan))
+            draft.notes += notes
             if editor.overrides:
                 raise ActionError.of(Code.CONFLICT, " ".join(editor.overrides))
+            if editor.too_wide and not _is_forced(call):
+                what = f"{editor.too_wide[0]} would open the resolver to much of the Internet."
+                hint = Hint("Check the network, or add force.", page="Check the network.")
+                raise ActionError(Code.NEEDS_FORCE, Problem("", what, hint), pointer="/force")
             if not draft.edits().operations:
                 draft[QUERY] = draft[QUERY]  # The reply is then "nothing to change".
 
         return await edit_settings(call, EDITED, plan)
+
+
+def _is_forced(call: Call) -> bool:
+    assert call.query is None or isinstance(call.query, ChangeOptions), "the action is a change"
+    return options_of(call, call.query).is_forced

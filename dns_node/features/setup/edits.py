@@ -74,6 +74,13 @@ class SetupEditor:
     def __init__(self, draft: SettingsDraft, launch: Launch, lan: Lan):
         self._draft, self._launch, self._lan = draft, launch, lan
         self.overrides: list[str] = []
+        self.too_wide: list[str] = []
+        """The allowed networks that are too large to have one owner."""
+
+    @property
+    def upstreams(self) -> list[str]:
+        """The upstreams that the node forwards to, with the edits so far."""
+        return [] if self._value(MODE) == "recursive" else self._items(UPSTREAMS)
 
     def block_ads(self, wanted: AdBlocking, *, is_first_run: bool) -> None:
         """Set who may ask, the upstreams, the lists and the query log."""
@@ -94,8 +101,7 @@ class SetupEditor:
         self._add(LISTS, [new for new in lists if not any(is_same_list(new, n) for n in present)])
         if wanted.query_log is not None:
             self._set(QUERY_LOG, wanted.query_log)
-        is_forwarding = self._value(MODE) != "recursive"
-        servers = self._items(UPSTREAMS) if is_forwarding else ["the root servers"]
+        servers = self.upstreams or ["the root servers"]
         labels = (list_label(hide_secrets(each)) for each in lists)
         self._draft.notes += [
             Message.note("clients", "may ask: {networks:public}", networks=", ".join(networks)),
@@ -122,6 +128,7 @@ class SetupEditor:
         for name in (QUERY, RECURSION):
             self._add_networks(name, items)
         if public := [each for each in items if each != CONNECTED and not is_private(each)]:
+            self.too_wide += [each for each in public if ip_network(each).prefixlen < 8]
             self._draft.notes.append(
                 Message.warning(
                     "public_networks",
@@ -167,6 +174,11 @@ class SetupEditor:
             self.overrides.append(override)
         else:
             self._draft[name] = value
+
+
+def other_operators(upstreams: Sequence[str]) -> list[str]:
+    """Return the names of the `PROVIDERS` that are not among *upstreams*."""
+    return [name for name in PROVIDERS if set(upstreams).isdisjoint(_servers(name))]
 
 
 def _servers(upstream: str) -> list[str]:

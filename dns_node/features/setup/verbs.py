@@ -29,7 +29,8 @@ SETUP: Final = Verb(
     "SETUP ads is one change, which UNDO reverses. By default, it allows the private networks of "
     f"this machine, and adds the list {FIRST_LIST}. A new node also forwards to Quad9 over "
     "HTTPS. An upstream is "
-    f"an address, a URL, {', '.join(PROVIDERS)}, or none to ask the root servers. With query-log, "
+    f"an address, a URL, {', '.join(PROVIDERS)}, or none to ask the root servers. If a new "
+    "upstream fails a test, nothing is changed unless you add force. With query-log, "
     "the node records which device asks for which name.",
     rank=185,
     topic=Topic.CLUSTER,

@@ -27,7 +27,7 @@ from dns_node.resolver.question import ExtendedError, Outcome, Question, Securit
 from dns_node.resolver.responsibility import Source
 from dns_node.resolver.upstreams.response_kinds import NoDataResponse
 from dns_node.wire.codes import NOERROR, NXDOMAIN, SERVFAIL
-from dns_node.wire.edns_codes import NO_REACHABLE_AUTHORITY, RRSIGS_MISSING
+from dns_node.wire.edns_codes import DNSKEY_MISSING, NO_REACHABLE_AUTHORITY, RRSIGS_MISSING
 from dns_node.wire.names import NAME_OCTETS_MAX, is_subdomain, labels, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import PTR, SOA, A
@@ -120,7 +120,7 @@ def _evaluate(unsigned: Outcome, outcomes: list[Outcome]) -> RouteResult:
     bogus = list(filter(is_bogus, outcomes))
     will_fail = bool(bogus) or (unsigned.rcode != NOERROR and not is_answered)
     failed = (bogus or [unsigned]) if will_fail else () if is_answered else outcomes
-    errors = (error for each in failed for error in each.errors if error.code != RRSIGS_MISSING)
-    return RouteResult(
-        is_answered, will_fail, next((each.text for each in errors), ""), bool(bogus)
-    )
+    errors = [error for each in failed for error in each.errors if error.code != RRSIGS_MISSING]
+    lacks_keys = any(each.code == DNSKEY_MISSING for each in errors)
+    reason = errors[0].text if errors else ""
+    return RouteResult(is_answered, will_fail, reason, bool(bogus), lacks_keys=lacks_keys)

@@ -1,11 +1,10 @@
-"""Tests servers before they are configured as upstreams, with one query each, sent the way the
-resolver would send it."""
+"""Tests servers before they are configured as upstreams, with queries that are sent the way
+the resolver would send them."""
 
 import logging
 from collections.abc import Sequence
 from typing import Any, Final
 
-import dns.rcode
 import msgspec
 from twisted.internet.defer import Deferred
 
@@ -19,18 +18,24 @@ from dns_node.resolver.upstreams.message import compose_query, parse_response
 from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries
 from dns_node.resolver.upstreams.own_addresses import OwnAddresses
 from dns_node.resolver.upstreams.random_numbers import RandomBits
+from dns_node.resolver.upstreams.stated_reasons import describe_error, stated_reason
 from dns_node.resolver.upstreams.streams import Streams
 from dns_node.system.world import World
 from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, RA, REFUSED, TC
-from dns_node.wire.edns_codes import EDE, NOT_READY
-from dns_node.wire.names import ROOT, name_text
-from dns_node.wire.rrtypes import NS, RRSIG, SOA
+from dns_node.wire.edns_codes import BLOCKING_CODES, NOT_READY
+from dns_node.wire.names import ROOT, name_text, parse_name
+from dns_node.wire.rrtypes import DNSKEY, NS, RRSIG, SOA, A
 from dns_node.wire.transport import Transport
 
 TIMEOUT_S: Final = 3.0
 NAMED_TIMEOUT_S: Final = 8.0
 PAYLOAD_OCTETS: Final = 1232
 ONLY_OWN_NAMES: Final = "It answers only for the names that it knows."
+
+REAL_NAME: Final = Question(parse_name("example.com."), A)
+"""The test for a resolver of all names. Some refuse the SOA of the root zone, but work."""
+ROOT_KEYS: Final = Question(ROOT, DNSKEY)
+"""The second test for such a resolver, if its answers are validated."""
 
 _log = logging.getLogger("dns_node.recursion")
 
@@ -45,6 +50,13 @@ class Candidate(msgspec.Struct, frozen=True):
     is_stub: bool = False
     needs_signatures: bool = False
     is_route: bool = False
+
+    @property
+    def questions(self) -> tuple[Question, ...]:
+        """The questions that the server must answer."""
+        if self.is_stub or self.suffix != ROOT:
+            return (Question(self.suffix, SOA),)
+        return (REAL_NAME, ROOT_KEYS) if self.needs_signatures else (REAL_NAME,)
 
     @property
     def timeout_s(self) -> float:
@@ -68,7 +80,7 @@ async def try_servers(
     lookups: ResolverSettings,
     own: OwnAddresses,
 ) -> list[Verdict]:
-    """Ask all *candidates* at once for the SOA record of their suffix; return a verdict for each,
+    """Ask all *candidates* at once their `Candidate.questions`; return a verdict for each,
     within `TIMEOUT_S`, or `NAMED_TIMEOUT_S` if a host name has to be resolved with the settings
     *lookups*."""
     datagrams, streams = Datagrams(RandomBits(world.rng)), Streams(reactor, world.clock.monotonic)
@@ -77,26 +89,28 @@ async def try_servers(
     asks = OutgoingQueries(datagrams, streams, reactor, bootstrap.named_servers)
     began_s = reactor.seconds()
 
-    def begin(candidate: Candidate) -> Deferred[tuple[Event, float]]:
+    def begin(candidate: Candidate, question: Question) -> Deferred[Verdict]:
         query = compose_query(
-            Question(candidate.suffix, SOA), world.rng.getrandbits(16), is_rd=not candidate.is_stub,
+            question, world.rng.getrandbits(16), is_rd=not candidate.is_stub,
             is_do=True, payload=PAYLOAD_OCTETS, is_padded=candidate.transport.is_padded,
         )  # fmt: skip
         ask = Ask(0, candidate.server, candidate.transport, query, candidate.timeout_s)
-        ended: Deferred[tuple[Event, float]] = Deferred()
-        asks.put(ask, lambda event: ended.callback((event, reactor.seconds() - began_s)))
-        return ended
+        ended: Deferred[Event] = Deferred()
+        asks.put(ask, ended.callback)
+        return ended.addCallback(
+            lambda event: Verdict(
+                *evaluate(candidate, question, event), round((reactor.seconds() - began_s) * 1e3, 1)
+            )
+        )
 
     datagrams.start(reactor)
     try:
-        events = [await ended for ended in list(map(begin, candidates))]
+        begun = [[begin(one, question) for question in one.questions] for one in candidates]
+        verdicts = [[await ended for ended in each] for each in begun]
     finally:
         # Close later: this code may be running in the callback of one of these sockets.
         reactor.callLater(0, _close, reactor, bootstrap, datagrams, streams)
-    return [
-        Verdict(*evaluate(candidate, event), round(time_s * 1000, 1))
-        for candidate, (event, time_s) in zip(candidates, events, strict=True)
-    ]
+    return [next((one for one in each if not one.works), each[0]) for each in verdicts]
 
 
 def _report(what: str, error: BaseException) -> None:
@@ -110,8 +124,8 @@ def _close(reactor: Any, bootstrap: Bootstrap, datagrams: Datagrams, streams: St
     streams.close()
 
 
-def evaluate(candidate: Candidate, event: Event) -> tuple[bool, str]:
-    """Evaluate *event*, the reply to the test query or its failure. Return whether *candidate* is
+def evaluate(candidate: Candidate, question: Question, event: Event) -> tuple[bool, str]:
+    """Evaluate *event*, the reply to *question* or its failure. Return whether *candidate* is
     usable, and a one-sentence explanation for the operator."""
     if isinstance(event, Failed):
         if event.is_timeout:
@@ -121,13 +135,15 @@ def evaluate(candidate: Candidate, event: Event) -> tuple[bool, str]:
         reply = parse_response(event.octets)
     except WireError:
         return False, "Its reply is malformed."
-    name = "the root zone" if candidate.suffix == ROOT else name_text(candidate.suffix)[:-1]
-    error = b"" if reply.edns is None else reply.edns.options.get(EDE, b"")
-    if candidate.is_route and reply.rcode == REFUSED and int.from_bytes(error[:2]) == NOT_READY:
+    name = name_text(question.qname)[:-1] or "the root zone"
+    if question == ROOT_KEYS:
+        name = "the keys of the root zone, which recursion.validation needs"
+    reason = stated_reason(reply)
+    code = None if reason is None else reason.code
+    if candidate.is_route and reply.rcode == REFUSED and code == NOT_READY:
         return True, ONLY_OWN_NAMES  # This is what dnsmasq sends if it has no upstream.
-    if reply.rcode not in (NOERROR, NXDOMAIN):
-        rcode = dns.rcode.to_text(dns.rcode.Rcode.make(reply.rcode))
-        return False, f"It answers {rcode} when asked for {name}."
+    if reply.rcode not in (NOERROR, NXDOMAIN) or code in BLOCKING_CODES:
+        return False, f"When asked for {name}, it answers {describe_error(reply.rcode, reason)}."
     if candidate.is_stub:
         is_referral = any(
             record.rrtype == NS and record.owner == candidate.suffix for record in reply.authority
@@ -137,7 +153,7 @@ def evaluate(candidate: Candidate, event: Event) -> tuple[bool, str]:
     elif not reply.flags & (RA if candidate.suffix == ROOT else RA | AA):
         return False, "It answers, but does not resolve names for this node."
     is_signed = any(record.rrtype == RRSIG for record in reply.answer)
-    if candidate.needs_signatures and not is_signed and not reply.flags & TC:
+    if question == ROOT_KEYS and not is_signed and not reply.flags & TC:
         return False, "It answers without DNSSEC signatures, which recursion.validation needs."
     return True, f"It answers that {name} does not exist." if reply.rcode else "It answers."
 

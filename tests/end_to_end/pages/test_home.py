@@ -38,7 +38,7 @@ ip netns exec pc dhclient -1 -cf pc.conf -lf $PWD/pc.leases -pf $PWD/pc.pid -sf 
 def test_a_client_of_dnsmasq_has_a_name_and_gets_no_ads() -> None:
     with Reader("guides/dhcp.md") as reader:
         reader.do(PACKAGE)
-        for line in "ctl SETUP ads query-log; ctl SETUP", "ctl SETUP page":
+        for line in "ctl SETUP ads query-log force; ctl SETUP", "ctl SETUP page":
             reader.do("\n".join(re.findall(r"^  (.*sudo .*)", reader.do(line), re.MULTILINE)))
         assert "https://192.168.1.2:" in reader.do("ctl LOGIN")
         reader.do("echo ads.example.net >/etc/ads; ctl SETUP ads list=file:///etc/ads")

@@ -131,7 +131,7 @@ def test_in_kubernetes_nothing_advises_allowing_a_node_or_a_balancer(node, run, 
 
 def test_a_variable_overrides_the_clusters_setting(node, run):
     start_with(node, config=CONFIG, environment={"DNS_NODE_ACCESS_RECURSION": GUEST})
-    run("SETTINGS access.recursion any")
+    run("SETTINGS access.recursion any force")
     assert admitted(node.launch) == {GUEST}
 
 

@@ -56,7 +56,41 @@ def test_a_cluster_in_use_is_not_asked_and_keeps_its_way_of_resolving(node, clie
 @pytest.mark.parametrize("words", ["any", "list=unknown", "list=ads.example", "upstream=quad8"])
 def test_one_wrong_choice_changes_nothing(node, console, words):
     assert ask(console, f"SETUP ads {words}").exit_status == REFUSED
-    assert stored(node) == {}
+    assert stored(node) == {} and not node.tried
+
+
+QUAD9 = ("9.9.9.9", "149.112.112.112")
+REASON = "It serves {nobody} in this country."
+
+
+def test_a_failing_upstream_changes_nothing_and_another_operator_is_only_offered(node, console):
+    node.failing_upstreams = dict.fromkeys(QUAD9, REASON)
+    reply = ask(console, "SETUP ads")
+    said = "\n".join(reply.lines)
+    assert reply.exit_status == REFUSED and stored(node) == {}
+    assert REASON in said and "upstream=cloudflare" in said and "upstream=quad9" not in said
+    assert node.tried == list(QUAD9)
+    assert ask(console, "SETUP ads upstream=cloudflare").exit_status != REFUSED
+
+
+def test_force_sets_up_a_failing_upstream_which_then_blocks_no_other_choice(node, client, run):
+    node.failing_upstreams = dict.fromkeys(QUAD9, REASON)
+    status, problem = client.ask("POST", "/v1/setup/ads", {})
+    assert (status, [each["pointer"] for each in problem["problems"]]) == (409, ["/force"])
+    assert client.ask("POST", "/v1/setup/ads?force=true", {})[0] == 200
+    assert REASON in run("SETUP ads upstream=quad9 query-log")
+    assert node.settings.logging.keep_queries
+
+
+def test_one_working_upstream_is_enough_and_the_other_is_named(node, run):
+    node.failing_upstreams = {QUAD9[0]: REASON}
+    assert REASON in run("SETUP ads")
+
+
+@pytest.mark.parametrize("line", ["allow 0.0.0.0/0", "allow ::/0", "ads 192.168.1.0/2"])
+def test_opening_the_resolver_to_the_internet_needs_force(node, console, run, line):
+    assert ask(console, f"SETUP {line}").exit_status == REFUSED and stored(node) == {}
+    run(f"SETUP {line} force")
 
 
 def test_the_neighbours_of_a_public_server_are_never_allowed_by_default(node, console):

@@ -113,12 +113,13 @@ function AdsForm({ setup }: { setup: Setup }) {
     const data = new FormData(event.currentTarget as HTMLFormElement);
     const items = (name: string) => String(data.get(name) ?? "").match(/[^\s,]+/g) ?? [];
     void run(async () => {
-      await changeSetup("ads", {
+      const choices = {
         networks: items("networks"),
         upstreams: items(upstream === "other" ? "servers" : "upstream"),
         lists: items("list"),
         query_log: data.has("log") || null,
-      });
+      };
+      await changeSetup("ads", choices, event.submitter?.getAttribute("name") === "force");
       go("connect");
     });
   };
@@ -183,6 +184,11 @@ function AdsForm({ setup }: { setup: Setup }) {
         <button type="submit" class="main" disabled={isBusy}>
           {texts.start}
         </button>
+        {problems.some(({ pointer }) => pointer === "/force") && (
+          <button type="submit" name="force" disabled={isBusy}>
+            {texts.force}
+          </button>
+        )}
         <StepButton to="question">{texts.back}</StepButton>
       </div>
     </form>

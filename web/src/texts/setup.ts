@@ -25,6 +25,7 @@ export const texts = {
   list: "Block list",
   log: "Keep a query log, which shows what each device asks for",
   start: "Start blocking",
+  force: "Set it up anyway",
   undoable: "This is one change. You can undo it under Last changes.",
   connect: "Connect your devices",
   waiting: "Waiting for the first device …",

@@ -29,7 +29,10 @@ PLANS = {
             ("dns-node import", "ctl POLICY", "ctl SETTINGS"), "test_moving_resolvers.py has it"
         ),
     ),
-    "guides/devices.md": Plan(left_out={"cache-size=0": "test_devices.py has it"}),
+    "guides/devices.md": Plan(
+        before={"ctl SETTINGS access.recursion": "configure 'del(.access)'; ctl RELOAD"},
+        left_out={"cache-size=0": "test_devices.py has it"},
+    ),
     "guides/blocking.md": Plan(
         needs=INTERNET,
         before={"ctl LIST add https://lists.example/hosts": "resolve_for_the_office"},
@@ -64,7 +67,7 @@ PLANS = {
             "$ kdig +tls-ca": "get_certificates; systemctl restart dns-node",
         },
         configured=('"encrypted_dns"',),
-        after={"ctl SETTINGS recursion.mode": "ctl SETTINGS recursion.mode recursive"},
+        after={"ctl SETTINGS recursion.upstreams": "ctl SETTINGS recursion.upstreams default"},
         own_words={"dns.quad9.net": "198.51.100.1"},
     ),
     "guides/shared-cache.md": Plan(
