@@ -211,11 +211,13 @@ class OwnedRRset(msgspec.Struct, frozen=True, gc=False):
         return sum(ALLOCATION_OCTETS + len(part) for part in parts)
 
 
-class ExtendedError(msgspec.Struct, frozen=True, gc=False):
-    """An extended DNS error (RFC 8914): info code and printable text."""
+class ExtendedError(msgspec.Struct, frozen=True, gc=False, array_like=True):
+    """An extended DNS error (RFC 8914): info code and printable text. *reason* is the error that an
+    upstream has stated, if it has caused this one."""
 
     code: int
     text: str = ""
+    reason: "ExtendedError | None" = None
 
 
 class Step(msgspec.Struct, frozen=True, gc=False):

@@ -212,7 +212,9 @@ def test_a_client_that_floods_a_zone_takes_its_new_names_from_nobody_else(tmp_pa
     with Upstream() as server:
         servers = [f"127.0.0.1:{server.port}"]
         route = {"suffix": "example", "servers": servers, "kind": "stub"}
-        given = {**settings(), "recursion": {"routes": [route], "validation": False}}
+        limits = {"negative_answers_per_s": 100}  # The default is beyond what `Flooder` sends.
+        recursion = {"routes": [route], "validation": False, "limits": limits}
+        given = {**settings(), "recursion": recursion}
         cluster = Cluster(tmp_path, nodes=1, workers=2, settings=given)
         try:
             cluster.start_all()

@@ -106,8 +106,9 @@ def test_servers_are_tried_before_they_are_saved(person: Person, upstreams: list
     page.wait_for_selector(".trial")
     assert page.locator(".trial .badge").all_inner_texts() == ["works", "fails", "works"]
     assert upstreams[2] not in person.cluster.done(0, "SETTINGS", "recursion.upstreams").out
-    with page.expect_response("**/v1/changes"):
-        person.click("Save")
+    person.click("Save")
+    with page.expect_response(lambda response: response.url.endswith("/changes") and response.ok):
+        assert "recursion.upstreams" in person.answer()  # The node's file has that key too.
     assert upstreams[2] in person.cluster.done(0, "SETTINGS", "recursion.upstreams").out
 
 

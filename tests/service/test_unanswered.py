@@ -1,4 +1,4 @@
-"""The reply to a change points out the records and names that it leaves without an answer."""
+"""A change that leaves records or names without an answer is refused, or its reply names them."""
 
 import asyncio
 import json
@@ -54,6 +54,11 @@ class Site(FakeNode):
             assert reply.exit_status == 0, reply
         return [line for line in reply.lines if line.startswith("warning") and "hides" in line]
 
+    def refuses(self, line):
+        before = self.store.shared_snapshot().revision()
+        is_refused = ask(self._console, line).exit_status == 1
+        return is_refused and self.store.shared_snapshot().revision() == before
+
     def apexes(self):
         with self.store.snapshot() as snapshot:
             return {name_text(apex) for apex, _ in snapshot.zones()}
@@ -91,12 +96,31 @@ def route(suffix):
 )
 @pytest.mark.parametrize("is_first", [False, True])
 def test_a_delegation_hides_all_but_glue(site, record, is_hidden, view, is_first):
-    lines = [f"ADD: {record}{view}", DELEGATE]
-    assert len(site.do(*(lines if is_first else lines[::-1]))) == is_hidden
+    first, second = [f"ADD: {record}{view}", DELEGATE][:: 1 if is_first else -1]
+    site.do(first)
+    assert site.refuses(f"{second} dry-run") == is_hidden
+    assert not is_hidden or site.refuses(second)
+    assert len(site.do(second + " force" * is_hidden)) == is_hidden
+
+
+def test_a_dname_and_the_records_below_it_are_refused_in_either_order(site):
+    site.do("ADD: www.a.own.example A 192.0.2.1", "ADD: b.own.example DNAME example.net.")
+    assert site.refuses("ADD: a.own.example DNAME example.net.")
+    assert site.refuses("ADD: www.b.own.example A 192.0.2.1")
+
+
+def test_a_record_for_a_name_of_a_child_zone_is_refused_in_the_parent(site):
+    site.make(zone_with("sub.own.example."))
+    assert site.refuses("ADD: zone=own.example www.sub.own.example A 192.0.2.1")
+
+
+def test_undo_brings_hidden_records_back_without_force(site):
+    site.do(DELEGATE, "ADD: www.sub.own.example A 192.0.2.1 force")
+    assert site.do("REMOVE: www.sub.own.example A", "UNDO")
 
 
 def test_a_delegation_in_a_view_hides_records_of_the_base_zone(site):
-    (warning,) = site.do("ADD: www.sub.own.example A 192.0.2.1", f"{DELEGATE} view=lab")
+    (warning,) = site.do("ADD: www.sub.own.example A 192.0.2.1", f"{DELEGATE} view=lab force")
     assert "lab" in warning and "www.sub.own.example" in warning
 
 
@@ -162,8 +186,10 @@ def test_a_ptr_record_leaves_the_other_addresses_to_their_route(site):
 
 
 def test_a_zone_and_a_route_for_the_same_name_conflict_in_either_order(site):
-    assert site.do(route("own.example"))
-    site.do(route("corp.example"))
+    assert site.refuses(route("own.example"))
+    assert site.do("ROUTE add own.example 192.0.2.53 force")
+    site.do("ROUTE add int.own.example 192.0.2.53", route("corp.example"))
+    assert site.refuses("ADD: www.corp.example A 192.0.2.1")
     apex = parse_name("corp.example.")
     assert site.make(zone_with("corp.example.")) == [RouteShadowed(apex, apex)]
 
@@ -194,7 +220,7 @@ def test_a_route_counts_from_the_next_change_of_records(site):
 
 def test_a_dry_run_gives_the_same_warning(site):
     site.do("ADD: www.sub.own.example A 192.0.2.1")
-    assert site.do(f"{DELEGATE} dry-run") == site.do(DELEGATE) != []
+    assert site.do(f"{DELEGATE} dry-run force") == site.do(f"{DELEGATE} force") != []
 
 
 def test_an_actor_that_may_not_read_the_zone_learns_no_names(site):

@@ -57,7 +57,7 @@ _decode_with_proofs: Final = msgspec.msgpack.Decoder(_RRsetWithProofs).decode
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode_rrset: Final = msgspec.msgpack.Decoder(RRset).decode
 _decode_absence: Final = msgspec.msgpack.Decoder(tuple[int, tuple[_Packed, ...]]).decode
-_decode_failure: Final = msgspec.msgpack.Decoder(tuple[tuple[int, str], ...]).decode
+_decode_failure: Final = msgspec.msgpack.Decoder(tuple[ExtendedError, ...]).decode
 
 
 class RRsetEntry(msgspec.Struct, gc=False):
@@ -176,13 +176,12 @@ def _unpack_section(sets: tuple[_Packed, ...], ttl_s: int) -> tuple[OwnedRRset, 
 
 def pack_failure(errors: tuple[ExtendedError, ...]) -> bytes:
     """Serialize the extended errors of a resolution failure for the cache."""
-    return _encode([(error.code, error.text) for error in errors])
+    return _encode(errors)
 
 
 def unpack_failure(question: Question, entry: RRsetEntry) -> ResolutionFailure:
     """Decode *entry* as the cached failure to resolve *question*."""
-    errors = _decode_failure(entry.packed)
-    return ResolutionFailure(question, tuple(ExtendedError(code, text) for code, text in errors))
+    return ResolutionFailure(question, _decode_failure(entry.packed))
 
 
 def ttl_s_of(entry: RRsetEntry) -> int:

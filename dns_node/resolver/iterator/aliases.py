@@ -301,7 +301,7 @@ def _has_cached_failure(state: ResolutionState, question: Question) -> bool:
         return False
     state.is_known_failure |= question is state.question
     for error in failure.errors:
-        state.explain(error.code, error.text)
+        state.explain(error.code, error.text, error.reason)
         state.is_bogus |= error.code in BOGUS_CODES
     state.explain(CACHED_ERROR)
     state.step("{name:found} {type:word} failed recently, and the failure is cached", question)

@@ -8,8 +8,6 @@ when a server may not have understood the query (`capabilities`).
 
 from typing import Final
 
-import dns.rcode
-
 from dns_node.diagnostics import messages
 from dns_node.diagnostics.errors import WireError
 from dns_node.resolver.iterator.handover import Exchange
@@ -29,6 +27,11 @@ from dns_node.resolver.upstreams.name_servers import (
     NameServer,
 )
 from dns_node.resolver.upstreams.response_kinds import ErrorResponse, UnusableResponse
+from dns_node.resolver.upstreams.stated_reasons import (
+    describe_error,
+    describe_reason,
+    stated_reason,
+)
 from dns_node.wire.codes import BADCOOKIE, BADVERS, FORMERR, NOTIMP, TC
 from dns_node.wire.edns import UDP_SIZE_OCTETS
 from dns_node.wire.edns_codes import COOKIE, NETWORK_ERROR
@@ -265,6 +268,8 @@ def _handle_reply(
         state.step("truncated: retrying over TCP")
         attempt.transport = TCP
         return True
+    if state.steps is not None and (reason := stated_reason(response)):
+        state.step("{host:found} sends {why}", name_server.server.address, describe_reason(reason))
     return response
 
 
@@ -390,8 +395,8 @@ def explain_unusable(
     extended error."""
     address = name_server.server.address
     if isinstance(classified, ErrorResponse):
-        rcode = dns.rcode.to_text(dns.rcode.Rcode.make(classified.rcode))
-        state.explain(NETWORK_ERROR, f"{address} answers with {rcode}")
+        rcode = describe_error(classified.rcode, None)
+        state.explain(NETWORK_ERROR, f"{address} answers with {rcode}", classified.reason)
         state.step("{host:found} answers with {rcode:word}", address, rcode)
     else:
         state.step("{host:found} gave no usable response: {why}", address, classified.reason)

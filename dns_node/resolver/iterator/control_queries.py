@@ -2,8 +2,6 @@
 
 from typing import Final
 
-import dns.rcode
-
 from dns_node.resolver.failure_causes import (
     Cause,
     cause_of_failures,
@@ -24,6 +22,7 @@ from dns_node.resolver.upstreams.response_kinds import (
     UnusableResponse,
 )
 from dns_node.resolver.upstreams.server_sets import Finding, ServerSet
+from dns_node.resolver.upstreams.stated_reasons import describe_error
 from dns_node.wire.codes import AA, RA, REFUSED
 from dns_node.wire.messages import Message
 from dns_node.wire.names import ROOT
@@ -178,10 +177,10 @@ def _evaluate(
         apex, is_forwarder = server_set.delegation.apex, server_set.delegation.is_forwarder
         result = classify_response(response, question, apex, is_forwarder=is_forwarder)
     if isinstance(result, Refusal):
-        result = ErrorResponse(REFUSED)
+        result = ErrorResponse(REFUSED, result.reason)
     if isinstance(result, ErrorResponse):
         cause = Cause.REFUSED if result.rcode == REFUSED else Cause.ERRORS
-        detail = dns.rcode.to_text(dns.rcode.Rcode.make(result.rcode))
+        detail = describe_error(result.rcode, result.reason)
     elif isinstance(result, UnusableResponse):
         cause, detail = Cause.ERRORS, result.reason
     else:

@@ -102,6 +102,13 @@ class Resolution:
         return self._main_task.upstream
 
     @property
+    def has_failed(self) -> bool:
+        """Whether the outcome is a new failure, and not one from the cache or from the limit on the
+        load of a zone."""
+        is_error = self.outcome is not None and self.outcome.rcode == SERVFAIL
+        return is_error and not self._main_task.is_known_failure
+
+    @property
     def has_due(self) -> bool:
         """Whether Python has used a cache entry that is about to expire."""
         return self._main_task.has_due

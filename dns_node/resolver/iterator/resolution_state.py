@@ -378,10 +378,11 @@ class ResolutionState:
             name_server.in_flight -= 1
             self.actions.append(Forget(number))
 
-    def explain(self, code: int, text: str = "") -> None:
-        """Add an extended error (RFC 8914) to the outcome; the first one of each code counts."""
-        if code not in self.errors:
-            self.errors[code] = ExtendedError(code, text)
+    def explain(self, code: int, text: str = "", reason: ExtendedError | None = None) -> None:
+        """Add an extended error (RFC 8914) to the outcome. For each code, the first one with an
+        upstream's *reason* counts, or else the first one."""
+        if code not in self.errors or (reason and not self.errors[code].reason):
+            self.errors[code] = ExtendedError(code, text, reason)
 
     def step(self, line: str | Message, *values: object) -> None:
         """Add *line* to the `WHY` trace, if there is one. Text is a template for `trace_line`."""

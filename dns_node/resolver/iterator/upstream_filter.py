@@ -30,7 +30,7 @@ from dns_node.resolver.upstreams.response_kinds import (
     block_code_of,
 )
 from dns_node.wire.codes import REFUSED
-from dns_node.wire.edns_codes import BLOCKED
+from dns_node.wire.edns_codes import BLOCKED, CENSORED
 from dns_node.wire.messages import Message
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrtypes import RRSIG, SOA
@@ -81,15 +81,19 @@ def _ask_forwarders(
         server = state.answered_by
         if classified is None or server is None:
             return classified
-        if is_for_client and (code := block_code_of(classified)):
-            _explain_block(state, server, code)
-            return classified
+        code = block_code_of(classified)
         if not isinstance(classified, Refusal):
+            if is_for_client and code:
+                _explain_block(state, server, code)
             return classified
-        if is_for_client and not (yield from _check(state, delegation, server)).refuses:
-            _explain_block(state, server, BLOCKED)
+        # An operator that is ordered to stop serving a country sends Censored for all names.
+        is_filter = code not in (0, CENSORED)
+        if is_for_client and (
+            is_filter or not (yield from _check(state, delegation, server)).refuses
+        ):
+            _explain_block(state, server, code or BLOCKED, classified.reason)
             return classified
-        ask_server.explain_unusable(state, server, ErrorResponse(REFUSED))
+        ask_server.explain_unusable(state, server, ErrorResponse(REFUSED, classified.reason))
         avoided |= {server}
 
 
@@ -125,10 +129,12 @@ def is_bogus_by_filter(
     return True
 
 
-def _explain_block(state: ResolutionState, server: NameServer, code: int) -> None:
+def _explain_block(
+    state: ResolutionState, server: NameServer, code: int, reason: ExtendedError | None = None
+) -> None:
     """Make *code* the first extended error, which is the one that the client gets."""
     text = f"blocked by the upstream {server.server.address}"
-    state.errors = {code: ExtendedError(code, text), **state.errors}
+    state.errors = {code: ExtendedError(code, text, reason), **state.errors}
     state.step("blocked by the upstream {host:found}", server.server.address)
 
 

@@ -15,6 +15,9 @@ without an answer (NXDOMAIN, NODATA, failure or timeout). They are counted per c
 in token buckets, as in `answer.rate_limit`. While the bucket is empty, no new names below that cut
 are resolved for the client. Clients with a verified address have separate buckets, which spoofed
 queries can't drain.
+
+Negative answers are cheap, and a mail server gets hundreds a second from a spam list, whose names
+look like those of a flood. Failures take retries and hold slots, so each drains the bucket more.
 """
 
 import enum
@@ -33,6 +36,11 @@ from dns_node.wire.rrset import WireName
 IPV4_PREFIX: Final = 32
 IPV6_PREFIX: Final = 64
 """IPv6 clients are counted per /64, since a host can use any address of its network."""
+
+FAILURES_PER_S: Final = 100
+FAILURE_COST_MAX: Final = 50
+"""A client may cause `FAILURES_PER_S` failures in a zone, or more if its limit is so high that one
+would count as more than `FAILURE_COST_MAX` negative answers."""
 
 _TABLE_OCTETS: Final = NAMES_AT - CLIENTS_AT
 
@@ -127,12 +135,17 @@ class Admission:
         """Free the slots of a question that has finished."""
         self._count(admitted, -1)
 
-    def note_fruitless(self, address: str, is_known: bool, apex: WireName, now_us: int) -> None:
+    def note_fruitless(
+        self, address: str, is_known: bool, apex: WireName, now_us: int, *, is_failure: bool
+    ) -> None:
         """Count a question from the client at *address* that caused upstream queries but got no
-        answer, against the zone cut *apex*."""
+        answer, against the zone cut *apex*. *is_failure* means that the servers failed."""
         client, block = client_of(address), self._block
         account, kind = self._account(client, is_known, apex)
-        if debit(block.cells, account, now_us, self.limits.negative_answers_per_s):
+        rate_per_s = self.limits.negative_answers_per_s
+        if is_failure:
+            rate_per_s = min(rate_per_s, max(FAILURES_PER_S, rate_per_s // FAILURE_COST_MAX))
+        if debit(block.cells, account, now_us, rate_per_s):
             block.put_notice(Notice(kind, False, client, apex))
 
     def _account(self, client: bytes, is_known: bool, apex: WireName) -> tuple[int, Kind]:

@@ -35,12 +35,14 @@ from dns_node.wire.codes import (
     SERVFAIL,
     TC,
 )
-from dns_node.wire.edns_codes import OTHER_ERROR
+from dns_node.wire.edns_codes import BLOCKING_CODES, OTHER_ERROR
 from dns_node.wire.rrtypes import CNAME, NSEC, NSEC3
 
 _PROOFS: Final = (NSEC, NSEC3)
 _MESSAGE_SIZE_OCTETS_MAX: Final = 65535
 _TTL_S_MAX: Final = 0x7FFF_FFFF
+_VARIABLE_OCTETS: Final = 400
+"""The room that a reply of 512 octets has for the question, the NSID and an error's text."""
 
 
 class ClientReply(msgspec.Struct, frozen=True, gc=False):
@@ -74,12 +76,9 @@ def compose_reply(
     if has_local and outcome.rcode in (NOERROR, NXDOMAIN):
         flags |= AA
     message, required_size_octets = _compose(query, _sections(recurse, outcome, is_do), is_do)
-    error, error_text = None, ""
-    if outcome.errors:
-        error = outcome.errors[0].code
-        if error == OTHER_ERROR and not outcome.ttl_s:
-            # This code says nothing without its text (RFC 8914 section 4.1), which is not cached.
-            error_text = outcome.errors[0].text
+    error, error_text = _extended_error(outcome)
+    if len(query.question) + len(settings.identity) + len(error_text.encode()) > _VARIABLE_OCTETS:
+        error_text = ""
     opt = b""
     if edns is not None:
         idle_s = settings.config.limits.tcp_idle_s
@@ -100,10 +99,25 @@ def compose_reply(
     octets = _fit(message, required_size_octets, query, sent_flags, opt, octets_max)
     reply = Reply(octets, has_cookie=bool(recurse.cookie), has_good_cookie=recurse.has_good_cookie)
     key = MessageKey(query.qname, query.qtype, query.qclass, is_do, is_cd, scope)
-    if has_local or outcome.ttl_s <= 0 or not message or outcome.rcode > 15:
+    # The message cache keeps no text, so such a failure is repeated from the cache of failures.
+    has_reason = bool(error_text) and outcome.rcode == SERVFAIL
+    if has_local or has_reason or outcome.ttl_s <= 0 or not message or outcome.rcode > 15:
         return ClientReply(reply, key)
     kept = b"\0\0" + flags.to_bytes(2, "big") + message[4:]
     return ClientReply(reply, key, kept, outcome.ttl_s, error)
+
+
+def _extended_error(outcome: Outcome) -> tuple[int | None, str]:
+    """Return the code and the text of the extended error that the client gets. An upstream's reason
+    is passed on and attributed to it (RFC 8914 section 3), without the upstream's address."""
+    if not outcome.errors:
+        return None, ""
+    first = outcome.errors[0]
+    if first.reason is not None:
+        code = first.code if first.code in BLOCKING_CODES else first.reason.code
+        return code, f"upstream: {first.reason.text}" if first.reason.text else ""
+    # This code says nothing without its text (RFC 8914 section 4.1), which is not cached.
+    return first.code, first.text if first.code == OTHER_ERROR and not outcome.ttl_s else ""
 
 
 def _sections(recurse: Recurse, outcome: Outcome, is_do: bool) -> Sections:

@@ -48,6 +48,7 @@ from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.resolver.responsibility import Source
 from dns_node.resolver.trace import BLOCKED, COST, DIAGNOSIS, joined, trace_line
 from dns_node.resolver.upstreams.server_sets import SetReport
+from dns_node.resolver.upstreams.stated_reasons import describe_reason
 from dns_node.system.world import Clock, World
 from dns_node.wire.codes import RD, REFUSED
 from dns_node.wire.edns_codes import RRSIGS_MISSING, SIGNATURE_EXPIRED, SIGNATURE_NOT_YET_VALID
@@ -472,6 +473,7 @@ def _verdict_lines(verdict: Decision, config: WorkerSettings) -> Iterator[Messag
     for error in outcome.errors:
         short = "extended error {code:number}"
         detail = f": {error.text}" if error.text else ""
+        detail += f" ({describe_reason(error.reason)})" if error.reason else ""
         yield trace_line(short + "{detail}", error.code, detail, fallback=short)
     for held in (*outcome.answer, *outcome.authority):
         yield from _record_lines(held)

@@ -22,6 +22,7 @@ class PendingQuestion:
     __slots__ = (
         "admitted", "began_s", "budget", "has_local", "local", "octets", "question",
         "matches", "recurse", "policy_check", "send", "handover", "source", "upstream", "has_due",
+        "has_failed",
     )  # fmt: skip
 
     def __init__(self, recurse: Recurse, octets: bytes, local: Local, send: Send, began_s: float):
@@ -35,7 +36,7 @@ class PendingQuestion:
         self.policy_check: PolicyCheck | None = None
         self.budget: Budget | None = None
         self.handover = recurse.handover if isinstance(recurse.handover, Handover) else None
-        self.has_local = self.has_due = False
+        self.has_local = self.has_due = self.has_failed = False
         self.matches: list[Match] = []
         self.source = Source.LOCAL  # until a question is resolved
         self.upstream: NameServer | None = None

@@ -288,6 +288,7 @@ class Pipeline:
                 # Further questions of the policy share the budget of the client's question.
                 pending.budget = shared.resolution.budget
                 pending.has_due |= shared.resolution.has_due
+                pending.has_failed |= shared.resolution.has_failed
                 pending.note_source(outcome, shared.resolution)
             assert pending.policy_check is not None
             try:
@@ -446,7 +447,9 @@ class Pipeline:
         if apex is not None and is_fruitless(outcome, pending.budget):
             address = pending.recurse.client.address
             now_us = self._answering.clock.monotonic_ns() // 1000
-            self.admission.note_fruitless(address, pending.is_known, apex, now_us)
+            self.admission.note_fruitless(
+                address, pending.is_known, apex, now_us, is_failure=pending.has_failed
+            )
         if outcome.is_stale:
             self._counters.add(_STALE)
         if outcome.security is Security.BOGUS:

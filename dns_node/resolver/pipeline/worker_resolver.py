@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.local_names import entries_for
+from dns_node.config.nested_views import outer_sections
 from dns_node.config.recursion import QuestionLimitsSection as LimitsSection
 from dns_node.config.recursion import RecursionSection as Section
 from dns_node.config.views_section import is_resolving
@@ -544,7 +545,8 @@ class Resolving:
         view = self.answering.settings.views.section(pipeline.zones.view_name)
         section = self._section if view is None else section_for(self._section, view)
         sets, seconds = self.answering.settings.domain_sets, self.world.clock.time
-        return make_policy(section, name_servers, seconds, view, self._pool, device, sets)
+        outer = outer_sections(self.answering.settings.views.sections, view)
+        return make_policy(section, name_servers, seconds, view, self._pool, device, sets, outer)
 
     def _equip(self, pipeline: Pipeline, view: Pipeline, device: DeviceRules) -> None:
         """Give the new *pipeline* of a *device* in *view* its policy, and tell the native core."""

@@ -133,7 +133,7 @@ class LocalNames:
         name, has_closer = question.qname, False
         for owner, node in self.matches(name):
             if _ABSENT in node:
-                if self._has_route(name, within=owner):
+                if self._routes.covers(name, parent(owner) if is_wildcard(owner) else owner):
                     return None
                 rcode = NOERROR if has_closer or name in self._existing else NXDOMAIN
                 return replace(_NO_DATA, rcode=rcode, ttl_s=node[_ABSENT].ttl_s)
@@ -157,15 +157,10 @@ class LocalNames:
     def _has_address(self, name: WireName) -> bool:
         return any(A in node or AAAA in node for _, node in self.matches(name))
 
-    def _has_route(self, name: WireName, within: WireName = ROOT) -> bool:
-        """Return whether *name* has a route. With a wildcard *within*, only routes that it matches
-        count; an exact name has no routes within it."""
-        return within != name and self._routes.covers(name, within)
-
     def _is_private(self, name: WireName) -> bool:
         """Return whether *name* is not on the Internet, and has no route either."""
         is_private = parent(name) == ROOT or not _PRIVATE_DOMAINS.isdisjoint(ancestors(name))
-        return is_private and not self._has_route(name)
+        return is_private and not self._routes.covers(name)
 
     def _reconcile(self, question: Question, outcome: Outcome) -> Outcome:
         """Return the resolved *outcome* without anything that contradicts the local names. A cache

@@ -41,11 +41,11 @@ from dns_node.resolver.upstreams.section_rrsets import (
     owned_rrset,
     sorted_unique,
 )
+from dns_node.resolver.upstreams.stated_reasons import stated_reason
 from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, RA, REFUSED, YXDOMAIN
 from dns_node.wire.edns_codes import (
     BLOCKED,
     CENSORED,
-    EDE,
     FILTERED,
     FORGED_ANSWER,
     NETWORK_ERROR,
@@ -119,15 +119,18 @@ def _with_block_code(classified: ClassifiedResponse, response: Message) -> Class
 
     An answer with a blocking extended error gets that code as its `block_code`. Any other response
     with such an error becomes a `Refusal`. So does REFUSED, unless its extended error indicates a
-    real failure.
+    real failure. Refusals and errors keep the extended error as their reason.
     """
-    error = b"" if response.edns is None else response.edns.options.get(EDE, b"")
-    code = int.from_bytes(error[:2], "big")
+    reason = stated_reason(response)
+    code = 0 if reason is None else reason.code
     if code not in _BLOCK_CODES:
-        return Refusal() if response.rcode == REFUSED and code not in _FAILURE_CODES else classified
+        if response.rcode == REFUSED and code not in _FAILURE_CODES:
+            return Refusal(reason=reason)
+        is_error = isinstance(classified, ErrorResponse)
+        return ErrorResponse(response.rcode, reason) if is_error else classified
     if isinstance(classified, PositiveAnswer | AliasResponse | NoDataResponse | NxDomainResponse):
         return msgspec.structs.replace(classified, block_code=code)
-    return Refusal(code)
+    return Refusal(code, reason)
 
 
 class _Classifier:

@@ -3,7 +3,7 @@
 import msgspec
 
 from dns_node.resolver.cache.credibility import Credibility
-from dns_node.resolver.question import OwnedRRset, Security
+from dns_node.resolver.question import ExtendedError, OwnedRRset, Security
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DNAME
 
@@ -101,15 +101,18 @@ class NameTooLong(msgspec.Struct, frozen=True, gc=False):
 
 
 class ErrorResponse(msgspec.Struct, frozen=True, gc=False):
-    """The server replied with the error *rcode*."""
+    """The server replied with the error *rcode*. A forwarder may have stated a *reason*."""
 
     rcode: int
+    reason: ExtendedError | None = None
 
 
 class Refusal(msgspec.Struct, frozen=True, gc=False):
-    """A forwarder refused to answer, possibly because it filters the name (`upstream_filter`)."""
+    """A forwarder refused to answer, possibly because it filters the name (`upstream_filter`).
+    *reason* is the one that it has stated."""
 
     block_code: int = 0
+    reason: ExtendedError | None = None
 
 
 class UnusableResponse(msgspec.Struct, frozen=True, gc=False):

@@ -286,14 +286,16 @@ class _Search:
         edited = {
             overlay.name: overlay.edited for overlay in zone.overlays if overlay.name != POOLS
         }
-        cuts = [each.owner for each in zone.diff if _is_new_obstacle(each)]
+        cuts = [each for each in zone.diff if _is_new_obstacle(each)]
         for name, changes in edited.items():
             if version := self._version(apex, name, changes):
                 self._check_changes(version, changes)
         for overlay in view_overlays(header) if cuts else ():
-            if version := self._version(apex, overlay.name):
-                for cut in cuts:
-                    self._check(version, self._stored(overlay.zone_id, cut), is_old=True)
+            if version := self._version(apex, overlay.name, cuts):
+                moved = {(each.owner, each.rrtype) for each in edited.get(overlay.name, ())}
+                below = (each for cut in cuts for each in self._stored(overlay.zone_id, cut.owner))
+                left = [(owner, each) for owner, each in below if (owner, each.rrtype) not in moved]
+                self._check(version, left, is_old=True)
 
     def _check_new_zone(self, zone: ZoneDiff, is_name_only: bool) -> None:
         """Check whether the new *zone* shadows names that the resolver used to answer."""

@@ -122,14 +122,16 @@ FIRST = Question(b"\1a" + APEX, 1)
 SECOND_US = 1_000_000
 
 
-def ask_fruitlessly(admission, address, *, number=1000, is_known=False, apex=APEX, now_us=0):
+def ask_fruitlessly(
+    admission, address, *, number=1000, is_known=False, apex=APEX, now_us=0, is_failure=True
+):
     """Ask *number* questions to which there is no answer; return how many were admitted."""
     admitted = 0
     for _ in range(number):
         found = admission.admit(address, is_known, FIRST, apex, now_us)
         if isinstance(found, Admitted):
             admission.release(found)
-            admission.note_fruitless(address, is_known, apex, now_us)
+            admission.note_fruitless(address, is_known, apex, now_us, is_failure=is_failure)
             admitted += 1
         else:
             assert found is Excess.FRUITLESS
@@ -142,6 +144,17 @@ def test_a_client_asks_the_servers_of_a_zone_100_times_a_second_without_an_answe
     assert ask_fruitlessly(admission, "192.0.2.1", apex=b"\5other\0") == 100
     assert ask_fruitlessly(admission, "192.0.2.1", now_us=SECOND_US // 2) == 50
     assert ask_fruitlessly(admission, "192.0.2.1", now_us=2 * SECOND_US) == 100
+
+
+def test_a_mail_server_gets_thousands_of_negative_answers_a_second_from_its_spam_list():
+    admission = Admission(SharedBlock.private())
+    assert ask_fruitlessly(admission, "192.0.2.1", number=6000, is_failure=False) == 5000
+
+
+def test_failures_follow_a_limit_that_is_set_very_low_or_very_high():
+    for limit, failures in (10, 10), (1000, 100), (25_000, 500):
+        limits = QuestionLimitsSection(negative_answers_per_s=limit)
+        assert ask_fruitlessly(Admission(SharedBlock.private(), limits), "192.0.2.1") == failures
 
 
 def test_the_bound_is_that_of_a_client_over_all_workers_and_of_its_whole_network():
@@ -163,7 +176,7 @@ def test_who_forges_an_address_does_not_limit_the_client_that_has_it():
 def test_what_was_asked_already_is_paid_for_later():
     admission = Admission(SharedBlock.private())
     for _ in range(1000):
-        admission.note_fruitless("192.0.2.1", False, APEX, 0)
+        admission.note_fruitless("192.0.2.1", False, APEX, 0, is_failure=True)
     assert ask_fruitlessly(admission, "192.0.2.1", now_us=SECOND_US // 2) == 0
     assert ask_fruitlessly(admission, "192.0.2.1", now_us=SECOND_US) == 50
 

@@ -89,6 +89,15 @@ def test_everything_else_is_resolved(asked):
     assert decision.outcome == negative()
 
 
+def test_a_route_wins_over_an_absent_wildcard_for_its_own_domain():
+    asked = "other.lan. A"
+    entries = read_shared("local_names", json.dumps(ENTRIES))
+    policy = Policy(PolicySettings(routes=(parse_name("lan"),)))
+    policy.local_names = LocalNames(entries, (parse_name("lan"),))
+    outcome = positive("other.lan. 9 A 10.0.0.7")
+    assert play(policy, asked, {asked: outcome})[0].outcome == outcome
+
+
 @pytest.mark.parametrize("name", ["shop.com.", "www.apps.com.", "note.com."])
 def test_a_name_without_a_local_address_can_be_blocked(name):
     assert play(policy_with(bedtime_zone()), name)[0].is_rewritten

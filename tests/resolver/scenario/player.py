@@ -298,7 +298,10 @@ class Player:
         resolution = exchange.resolution
         apex = self.ready().zone_asked(resolution.question.qname, self.now_s)
         if apex is not None and is_fruitless(outcome, resolution.budget):
-            self.admission.note_fruitless(exchange.address, True, apex, int(self.now_s * 1e6))
+            now_us, is_failure = int(self.now_s * 1e6), resolution.has_failed
+            self.admission.note_fruitless(
+                exchange.address, True, apex, now_us, is_failure=is_failure
+            )
 
     def _send(self, exchange: Exchange, ask: Ask) -> None:
         assert ask.number not in exchange.outstanding, "two asks have one number"

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 
+from dns_node.config.recursion import QuestionLimitsSection
 from dns_node.resolver.question import Security, Server
 from dns_node.resolver.settings import Mode, Route
 from dns_node.wire.names import parse_name
@@ -24,6 +25,8 @@ def _set(player: Player, statement: Statement) -> None:
     elif key.startswith("cache."):
         word: object = value if value not in ("yes", "no") else value == "yes"
         player.cache[key.removeprefix("cache.")] = word
+    elif key == "negative_answers_per_s":
+        player.admission.limits = QuestionLimitsSection(negative_answers_per_s=int(value))
     elif key == "local_name_servers":
         player.settings[key] = tuple(values)
     elif key == "mode":
