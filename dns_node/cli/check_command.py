@@ -16,9 +16,12 @@ from dns_node.config.node_options import node_arguments
 from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
-from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted, say, say_report
 from dns_node.features.configuration.acceptance import accept_configuration
+from dns_node.features.configuration.outputs import find_unwritable
+from dns_node.features.configuration.overridden_edits import find_overridden_edits
+from dns_node.system.privileges import acting_as, service_user
 from dns_node.system.world import World
 from dns_node.transports.certificate import certificate_warnings
 
@@ -35,8 +38,8 @@ def check_command(words: list[str], world: World) -> int:
     options = parser.parse_args(words)
     if options.config is None:
         parser.error("-c FILE is required")
-    settings, data_dirs = _read_configuration(options)
-    problems = accept_configuration(settings)
+    settings, data_dirs, edits = _read_configuration(options)
+    problems = [*accept_configuration(settings), *edits, *_check_outputs(settings, data_dirs)]
     settings = in_force(settings, {})
     problems += find_ineffective(settings, {})
     if settings.transfers.rules or settings.openid.groups:
@@ -44,16 +47,18 @@ def check_command(words: list[str], world: World) -> int:
 
         problems += find_ineffective_rules(settings)
     warnings = [*settings.advice, *map(str, problems), *certificate_warnings(settings)]
-    warnings += dict.fromkeys(step for each in data_dirs for step in _steps_for(settings, each))
+    warnings += dict.fromkeys(
+        step for each in data_dirs.values() for step in _steps_for(settings, each)
+    )
     verdict = f"no mistakes, {counted(len(warnings), 'warning')}" if warnings else "good"
     for line in (*warnings, f"{verdict}, {counted(len(settings.nodes), 'node')}."):
         say_report(f"{options.config}: {line}")
     return 0
 
 
-def _read_configuration(options: Namespace) -> tuple[Settings, list[str]]:
-    """Return the settings and the data directory of the selected node, or else those of all nodes
-    in the file. Raises InputError."""
+def _read_configuration(options: Namespace) -> tuple[Settings, dict[str, str], list[Problem]]:
+    """Return the settings, the data directories by node, and the edits that a variable overrides.
+    They are those of the selected node, or else of all nodes in the file. Raises InputError."""
     arguments = node_arguments(options)
     if os.environ.get(JOIN.variable) or os.environ.get(f"{JOIN.variable}_FILE"):
         arguments = replace(for_ctl(arguments), join="")
@@ -63,10 +68,25 @@ def _read_configuration(options: Namespace) -> tuple[Settings, list[str]]:
         variables = read_environment(os.environ, os.getcwd())
         settings = load(options.config, above=variables.general)
         if not variables.node or len(settings.nodes) > 1:
-            return settings, [settings.node(name).data_dir for name in settings.nodes]
+            return settings, {name: settings.node(name).data_dir for name in settings.nodes}, []
         arguments = replace(arguments, node_id=next(iter(settings.nodes)))
     launch = _prepare_member(arguments)
-    return launch.settings, [launch.node.data_dir]
+    with acting_as(service_user(launch.node.data_dir, None)):
+        edits = find_overridden_edits(launch)
+    return launch.settings, {launch.node.id: launch.node.data_dir}, edits
+
+
+def _check_outputs(settings: Settings, data_dirs: dict[str, str]) -> list[Problem]:
+    """Raise InputError if a node with data on this machine can't write one of its outputs. Without
+    such a node, the file may be meant for another machine, so return the problems as warnings."""
+    own = {node: path for node, path in data_dirs.items() if os.access(path, os.W_OK)}
+    problems: dict[Problem, None] = {}
+    for node, data_dir in (own or data_dirs).items():
+        with acting_as(service_user(data_dir, settings.user) if own else None):
+            problems |= dict.fromkeys(find_unwritable(settings, node))
+    if own and problems:
+        raise InputError(list(problems))
+    return list(problems)
 
 
 def _prepare_member(arguments: Arguments) -> Launch:

@@ -2,7 +2,7 @@
 
 There are two kinds. A `Shape` reports a single ineffective value with `ParseContext.warn`; such a
 value is refused when it is newly set. A section reports unmet dependencies between its keys with a
-``find_ineffective`` method; these are never refused, because keys are set one at a time. In a
+``find_ineffective`` method; few of these are refused, because keys are set one at a time. In a
 configuration file, or once stored, both kinds are warnings.
 """
 

@@ -1,22 +1,32 @@
 """Builds a node's startup configuration (`Launch`) from the command line and the file."""
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from dns_node.config.address import Address, parse_address
 from dns_node.config.budget import Budget, read_budget
 from dns_node.config.cached_settings import read_cached_settings
-from dns_node.config.environment import FromEnvironment, read_environment
+from dns_node.config.environment import FromEnvironment, read_environment, variables
 from dns_node.config.image import image_name
 from dns_node.config.image_clients import with_private_clients
-from dns_node.config.load import STANDALONE_DATA_DIR, embedded, is_node_id, load, parse_settings
+from dns_node.config.load import (
+    STANDALONE_DATA_DIR,
+    embedded,
+    is_node_id,
+    load,
+    parse_document,
+    parse_settings,
+)
 from dns_node.config.nodes import NodeEntry, NodeSettings, ZoneFile, member_role
+from dns_node.config.own_keys import OverriddenKey, checksum
 from dns_node.config.schema import Settings
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.secondary_section import SecondarySection
 from dns_node.config.shared_settings import in_force, is_in_file
+from dns_node.config.source_text import read_source
+from dns_node.config.typed_values import ParseContext, Shape
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 
@@ -78,6 +88,8 @@ class Launch:
     join: JoinOptions | None
     arguments: Arguments
     budget: Budget = field(default_factory=read_budget)
+    overridden: tuple[OverriddenKey, ...] = ()
+    """The keys whose values in the configuration file yield to variables and options."""
 
     @property
     def roles(self) -> dict[str, str]:
@@ -126,7 +138,9 @@ def prepare(arguments: Arguments) -> Launch:
         raise _refusal(f"data directory {node.data_dir}", f"{why}.", "Use another one.")
     join = JoinOptions(arguments.join) if arguments.join is not None else None
     settings = with_private_clients(settings, node.data_dir, arguments.environment)
-    launch = Launch(settings, node, join, arguments)
+    launch = Launch(
+        settings, node, join, arguments, overridden=tuple(_overridden(arguments, node_id))
+    )
     shared = read_cached_settings(node.data_dir)
     return with_shared(launch, shared) if shared else launch
 
@@ -208,6 +222,34 @@ def _load(arguments: Arguments, config: str, node_id: str) -> Settings:
         return settings
     above = {**given.general, "nodes": {node_id: given.node}}
     return load(config, may_lack_nodes=may_lack_nodes, above=above)
+
+
+def _overridden(arguments: Arguments, node_id: str) -> Iterator[OverriddenKey]:
+    """Yield the keys that the variables and options set for a node with a configuration file."""
+    if arguments.config is None or not (arguments.environment or arguments.workers is not None):
+        return
+    given, file = _read_environment(arguments), arguments.config
+    options = {} if arguments.workers is None else {"workers": arguments.workers}
+    above = {**given.general, **options, "nodes": {node_id: given.node}}
+    below = parse_document(file, read_source(file))
+
+    def checksum_in(document: Any, path: tuple[str, ...], shape: Shape) -> int:
+        """Return the checksum of the value at *path*, or 0 if there is none."""
+        for part in path:
+            if not isinstance(document, dict) or part not in document:
+                return 0
+            document = document[part]
+        reading = ParseContext(os.path.dirname(os.path.abspath(file)))
+        value = shape.read(document, "", reading)
+        return checksum(document if reading.problems else value)
+
+    for variable, (path, shape) in variables().items():
+        if path[0] == "nodes":
+            path = ("nodes", node_id, *path[1:])
+        if value := checksum_in(above, path, shape):
+            key = ".".join(path)
+            place = f"--{key}" if key in options else variable
+            yield OverriddenKey(key, place, checksum_in(below, path, shape), value)
 
 
 def _read_environment(arguments: Arguments) -> FromEnvironment:

@@ -12,9 +12,11 @@ from dns_node.config.cluster_settings import RECURSION
 from dns_node.config.consistency import check_consistency, find_tcp_listener
 from dns_node.config.nodes import NodeEntry
 from dns_node.config.other_programs import DIRECTDNSONLY, name_by_keys, name_by_text
+from dns_node.config.sample_files import is_sample
 from dns_node.config.schema import General, Settings
 from dns_node.config.section import read_section, refuse_unknown_key
 from dns_node.config.setting_secrets import with_hashed_references
+from dns_node.config.shared_settings import with_implied_modes
 from dns_node.config.source_text import parse_json, read_source
 from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invalid_utf8, shown_json
 from dns_node.diagnostics.errors import InputError, Problem
@@ -38,8 +40,8 @@ ALONE: Final = {
 _BUILT_IN_SERVICES: Final = {"kv_loc": "the key-value protocol", "http_loc": "the web page"}
 
 SAMPLE: Final = "zone-files/zf0.txt"
-"""The sample zone file. A node without a configuration file loads it if it exists and no other zone
-file is given."""
+"""The sample zone file. A node without a configuration file loads it if it exists, no other zone
+file is given, and only this machine can reach the node."""
 
 
 def load(
@@ -108,7 +110,11 @@ def embedded(
 
     # Turn off a built-in listener if it conflicts with an address that the user chose.
     built_in = [key for key in _BUILT_IN_SERVICES if key not in (own or {})]
-    chosen = parse_without(built_in).nodes[node_id]
+    unfinished = parse_without(built_in)
+    chosen = unfinished.nodes[node_id]
+    is_public = unfinished.node(node_id).is_reachable or not chosen.raft_loc.is_loopback
+    if is_public and "zone_files" not in (own or {}) and is_sample(os.path.join(base_dir, SAMPLE)):
+        entry["zone_files"] = []
     advice = {}
     for key in built_in:
         texts = ALONE[key]
@@ -152,7 +158,7 @@ def parse_settings(
     if clients is not None and RECURSION not in settings.given:
         access = dataclasses.replace(settings.access, recursion=clients)
         settings = dataclasses.replace(settings, access=access)
-    settings = with_hashed_references(settings)
+    settings = with_hashed_references(with_implied_modes(settings))
     problems, advice = check_consistency(settings)
     if problems:
         raise InputError(_in_file(source, problems))

@@ -1,7 +1,9 @@
 """Gives a view that lies within another the settings of that one."""
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import fields, replace
+from itertools import filterfalse
 from math import inf
 from typing import Any, Final
 
@@ -19,6 +21,19 @@ _INHERITED: Final = [each for each in fields(ViewSection) if each.name not in _O
 def outer_views(views: Sequence[ViewSection], view_name: str) -> tuple[str, ...]:
     """Return the names of the *views* from which *view_name* inherits, outermost first."""
     return nesting_of({each.name: each.within for each in views}).get(view_name, ())
+
+
+def outer_sections(views: Sequence[ViewSection], view: ViewSection | None) -> list[ViewSection]:
+    """Like `outer_views`, but return the sections."""
+    names = outer_views(views, view.name) if view and view.within else ()
+    return [each for name in names for each in views if each.name == name]
+
+
+def with_own_names(view: ViewSection, outer: ViewSection) -> ViewSection:
+    """Return *view* without the allowed and blocked names that it has inherited from *outer*."""
+    allowed = Counter(view.allowed_names) - Counter(outer.allowed_names)
+    blocked = filterfalse(set(outer.blocked_names).__contains__, view.blocked_names)
+    return replace(view, allowed_names=tuple(allowed), blocked_names=tuple(blocked))
 
 
 def with_inherited(views: tuple[ViewSection, ...]) -> tuple[ViewSection, ...]:
@@ -47,6 +62,8 @@ def _inherit(outer: ViewSection, view: ViewSection) -> ViewSection:
         own, inherited = getattr(view, key.name), getattr(outer, key.name)
         if key.metadata["default"] is None:
             values[key.name] = inherited if own is None else own
+        elif key.name == "allowed_names":  # A repeated exception also lifts the view's own rules.
+            values[key.name] = (*inherited, *own)
         else:
             values[key.name] = tuple(dict.fromkeys((*inherited, *own))) if own else inherited
     return replace(view, **values)

@@ -190,6 +190,12 @@ class NodeSettings:
         return self.role == "witness"
 
     @property
+    def is_reachable(self) -> bool:
+        """Whether other machines can query the node."""
+        places = (*self.query_loc, *(place for each in self.encrypted.values() for place in each))
+        return not all(place.is_loopback for place in places)
+
+    @property
     def hosts(self) -> tuple[str, ...]:
         """The addresses at which clients reach the node, to be listed in its certificate."""
         encrypted = [place for places in self.encrypted.values() for place in places]

@@ -245,9 +245,9 @@ class QuestionLimitsSection:
     negative_answers_per_s: int = setting(
         whole(1, 1_000_000),
         "Negative answers and failures that one client may cause per second in one zone. Above "
-        "that, it gets only cached answers for the zone. Raise it for a mail server that queries "
-        "block lists.",
-        100,
+        "that, it gets only cached answers for the zone. Of these, 100 or 2 %, whichever is more, "
+        "may be failures.",
+        5000,
         is_live=True,
     )
     discard_ms: int = setting(
@@ -365,7 +365,7 @@ class RecursionSection:
     upstreams: tuple[Upstream, ...] = setting(
         list_of(upstream()),
         "The resolvers for the modes `forwarding` and `parallel`: IP addresses, or URLs with "
-        "`https`, `tls`, `quic`, `tcp` or `udp`.",
+        "`https`, `tls`, `quic`, `tcp` or `udp`. Setting them turns forwarding on.",
         [],
         is_live=True,
     )

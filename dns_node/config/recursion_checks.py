@@ -13,7 +13,7 @@ from dns_node.wire.transport import TLS, UDP, Transport
 
 
 @dataclass(frozen=True, slots=True)
-class _ServerList:
+class ServerList:
     """The *servers* configured at the JSON *path*. *may_be_own* is true if this node may be one of
     them without causing a forwarding loop, as in a stub route."""
 
@@ -34,7 +34,7 @@ def check_recursion(
     found = [*_check_mode(recursion, views, given), *_check_keys(recursion)]
     found += _check_root_routes(recursion, views)
     for each in _server_lists(recursion, views):
-        found += [*_check_families(recursion, each), *_check_loops(each, nodes)]
+        found += [*_check_families(recursion, each), *check_loops(each, nodes)]
         found += _check_clear_text(each)
     return list(dict.fromkeys(found))
 
@@ -50,13 +50,14 @@ def _check_mode(
             what = f"is {recursion.mode}, but there are no upstreams: {from_root}."
             yield Problem("recursion.mode", what, "Set recursion.upstreams.")
     elif recursion.upstreams:
-        if "recursion.mode" not in given:
+        # A node that has only the mode in its file is a deliberate exception in its cluster.
+        if "recursion.mode" not in given or "recursion.upstreams" in given:
             what = f"are not asked in the mode recursive: {from_root}."
             hint = "Set recursion.mode to forwarding, or remove the upstreams."
             yield Problem("recursion.upstreams", what, hint)
     elif recursion.upstream_tls and not has_view_upstreams:
         what = "has no effect without upstreams."
-        hint = "Set recursion.upstreams and recursion.mode, or set this key to false."
+        hint = "Set recursion.upstreams, or set this key to false."
         yield Problem("recursion.upstream_tls", what, hint)
 
 
@@ -77,7 +78,7 @@ def _check_root_routes(
 def _check_keys(recursion: RecursionSection) -> Iterator[Problem]:
     if recursion.reserve_upstreams and (recursion.mode == "recursive" or not recursion.upstreams):
         what = "are not asked, because the node does not forward to upstreams."
-        hint = "Set recursion.upstreams and recursion.mode, or remove the reserve upstreams."
+        hint = "Set recursion.upstreams, or remove the reserve upstreams."
         yield Problem("recursion.reserve_upstreams", what, hint)
     if not recursion.ipv4 and not recursion.ipv6:
         what = "and recursion.ipv6 are both false, so no name server can be asked."
@@ -100,21 +101,21 @@ def _route_lists(
 
 def _server_lists(
     recursion: RecursionSection, views: Sequence[ViewSection]
-) -> Iterator[_ServerList]:
+) -> Iterator[ServerList]:
     if recursion.mode != "recursive":
         for key in ("upstreams", "reserve_upstreams"):
             servers = getattr(recursion, key)
-            yield _ServerList(f"recursion.{key}", servers, recursion.upstream_transport, False)
-    yield _ServerList("recursion.bootstrap", recursion.bootstrap, UDP, False)
+            yield ServerList(f"recursion.{key}", servers, recursion.upstream_transport, False)
+    yield ServerList("recursion.bootstrap", recursion.bootstrap, UDP, False)
     for view in views:
         path = f"views.{view.name}.upstreams"
-        yield _ServerList(path, view.upstreams or (), recursion.upstream_transport, False)
+        yield ServerList(path, view.upstreams or (), recursion.upstream_transport, False)
     for path, routes in _route_lists(recursion, views):
         for route in routes:
-            yield _ServerList(path, route.servers, route.transport, route.kind == "stub")
+            yield ServerList(path, route.servers, route.transport, route.kind == "stub")
 
 
-def _check_families(recursion: RecursionSection, listed: _ServerList) -> Iterator[Problem]:
+def _check_families(recursion: RecursionSection, listed: ServerList) -> Iterator[Problem]:
     if any(server.is_named for server in listed.servers):
         return
     families = {"ipv6" if ":" in server.host else "ipv4" for server in listed.servers}
@@ -123,14 +124,15 @@ def _check_families(recursion: RecursionSection, listed: _ServerList) -> Iterato
         yield Problem(listed.path, what, "Add a server of the other address family.")
 
 
-def _check_clear_text(listed: _ServerList) -> Iterator[Problem]:
+def _check_clear_text(listed: ServerList) -> Iterator[Problem]:
     for server in listed.servers if listed.transport is TLS else ():
         if server.scheme and not SCHEMES[server.scheme].alpn:
             what = f"{server} is asked in clear text, although TLS is switched on."
             yield Problem(listed.path, what, "Write tls://, or switch TLS off.")
 
 
-def _check_loops(listed: _ServerList, nodes: Mapping[str, NodeEntry]) -> Iterator[Problem]:
+def check_loops(listed: ServerList, nodes: Mapping[str, NodeEntry]) -> Iterator[Problem]:
+    """Yield a problem for each of the *listed* servers that is one of the *nodes*."""
     for server in () if listed.may_be_own else listed.servers:
         place = Address(server.host, server.port_for(listed.transport))
         node = next((name for name, entry in nodes.items() if _answers_at(entry, place)), None)

@@ -1,8 +1,8 @@
-"""`access.recursion_default`: a node's own default for `access.recursion`.
+"""A node's own defaults: the modes that its lists imply, and `access.recursion_default`.
 
-The container image sets it. Images up to 1.2 set `access.recursion` itself, so their stores may
-hold a value that has never been in force. An upgrade must not admit its clients. Therefore only a
-stored value with `CONFIRMED` replaces the node's default.
+The container image sets the latter. Images up to 1.2 set `access.recursion` itself, so their stores
+may hold a value that has never been in force. An upgrade must not admit its clients. Therefore only
+a stored value with `CONFIRMED` replaces the node's default.
 """
 
 import json
@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from dns_node.config.cluster_settings import CONFIRMED, RECURSION, ClusterSetting
+from dns_node.config.implied_modes import implied_by_file
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Hint
@@ -17,7 +18,9 @@ from dns_node.diagnostics.messages import Hint
 
 def uses_own_default(settings: Settings, name: str, stored: str | None) -> bool:
     """Return whether the node's own default stands in for the *stored* value of the key *name*."""
-    if name != RECURSION or name in settings.given:
+    if name != RECURSION:
+        return stored is None and implied_by_file(settings, name) is not None
+    if name in settings.given:
         return False
     has_default = settings.access.recursion_default is not None
     return has_default and not (stored or "").endswith(CONFIRMED)
@@ -26,7 +29,7 @@ def uses_own_default(settings: Settings, name: str, stored: str | None) -> bool:
 def stored_or_own_default(settings: Settings, name: str, stored: str | None) -> str | None:
     """Return the JSON *stored* for the key *name*, or the node's own default if that applies."""
     if uses_own_default(settings, name, stored):
-        return json.dumps(settings.access.recursion_default)
+        return json.dumps(implied_by_file(settings, name) or settings.access.recursion_default)
     return stored
 
 

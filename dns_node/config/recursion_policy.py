@@ -12,6 +12,7 @@ from dns_node.config.block_lists import (
     allowed_name,
     block_list,
     blocked_name,
+    has_list,
     service_id,
     services_source,
     whole_domain,
@@ -229,14 +230,14 @@ class PolicySection:
     )
     allowed_names: tuple[str, ...] = setting(
         list_of(allowed_name()),
-        "Names that are never blocked, with all names below them. An entry that ends in "
-        "`keep-own-rules` leaves the rules of views and devices in force.",
+        "Exceptions to the rules for all clients, with all names below them. An entry that ends in "
+        "`lift-own-rules` also lifts the schedules, services and lists of views and devices.",
         [],
         is_live=True,
     )
     allow_lists: tuple[str, ...] = setting(
         list_of(allow_list()),
-        "The URLs of lists of names that are never blocked, in the formats of block lists.",
+        "The URLs of exceptions to the lists for all clients, in the formats of block lists.",
         [],
         is_live=True,
         since=6,
@@ -251,7 +252,8 @@ class PolicySection:
     )
     disabled_lists: tuple[str, ...] = setting(
         list_of(block_list()),
-        "Block lists and allow lists that are switched off, in all views.",
+        "Block lists and allow lists that are switched off. If a list is for all clients, views "
+        "and devices keep their own subscriptions to it.",
         [],
         is_live=True,
         since=9,
@@ -294,10 +296,10 @@ class PolicySection:
         is_live=True,
         since=6,
     )
-    pause_keeps_own_rules: bool = setting(
-        boolean(),
-        "Keep the rules of views and devices in force while blocking is paused.",
-        False,
+    pause_keeps_own_rules: bool | None = setting(
+        optional(boolean()),
+        "If this is false, a pause also lifts the rules of views and devices.",
+        None,
         is_live=True,
         since=LAYERS_SINCE,
     )
@@ -339,7 +341,8 @@ class PolicySection:
     )
     time_zone: str | None = setting(
         optional(time_zone()),
-        "Schedules follow this time zone, such as `Europe/Oslo`. The default is UTC.",
+        "Schedules follow this time zone, such as `Europe/Oslo`. The first schedule sets it to the "
+        "machine's time zone.",
         None,
         is_live=True,
         since=6,
@@ -351,6 +354,10 @@ class PolicySection:
         True,
         is_live=True,
     )
+
+    def has_common_list(self, entry: str) -> bool:
+        """Return whether *entry* is among the block lists or allow lists for all clients."""
+        return has_list((*self.block_lists, *self.allow_lists), entry)
 
     def find_ineffective(self) -> Iterator[Problem]:
         """Yield the keys that have no effect because of other keys (see `ineffective`)."""

@@ -66,7 +66,7 @@ def reread(launch: Launch) -> tuple[Launch, Plan]:
     node = dataclasses.replace(
         launch.node, zone_files=reloaded.node.zone_files, server_id=reloaded.node.server_id
     )
-    now = dataclasses.replace(launch, settings=settings, node=node)
+    now = dataclasses.replace(launch, settings=settings, node=node, overridden=reloaded.overridden)
     return now, plan(launch.settings, reloaded.settings, launch.node.id)
 
 

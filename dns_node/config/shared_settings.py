@@ -19,6 +19,7 @@ from dns_node.config.cluster_settings import (
     ClusterSetting,
     parse_stored,
 )
+from dns_node.config.implied_modes import IMPLIED_MODES, implied_by_file
 from dns_node.config.recursion_default import stored_or_own_default
 from dns_node.config.reverse_records import REVERSE_RECORDS
 from dns_node.config.schema import General, Settings
@@ -114,6 +115,14 @@ def in_force(settings: Settings, shared: Mapping[str, str]) -> Settings:
         if value is not old and (name in LARGE or value != old):
             settings = _with_value(settings, path, value)
     return with_hashed_references(settings)
+
+
+def with_implied_modes(settings: Settings) -> Settings:
+    """Return the *settings* of a file with the modes that its lists imply."""
+    for each in IMPLIED_MODES:
+        if mode := implied_by_file(settings, each.mode_key):
+            settings = _with_value(settings, each.mode_key.split("."), mode)
+    return settings
 
 
 def read_shared(name: str, text: str | None) -> Any:

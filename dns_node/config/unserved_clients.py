@@ -1,6 +1,7 @@
 """Finds settings that have no effect because their clients are refused or never recognized."""
 
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 from dns_node.config.devices_section import (
     IGNORED_CLIENTS,
@@ -18,15 +19,22 @@ from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.suggestions import did_you_mean
 
+QUERY: Final = "access.query"
+
+
+def find_refused_networks(access: Access) -> list[str]:
+    """Return the networks of `access.recursion` that `access.query` refuses, except defaults."""
+    if "any" in access.query:
+        return []
+    defaults = (*Access().recursion, *(access.recursion_default or ()))
+    return [n for n in access.recursion if n not in defaults and not _overlap((n,), access.query)]
+
 
 def find_unserved_clients(access: Access, views: Sequence[ViewSection]) -> Iterator[Problem]:
     """Yield the networks of `access.recursion` and the keys of *views* that apply to no client."""
-    if "any" not in access.query:
-        defaults = (*Access().recursion, *(access.recursion_default or ()))
-        for network in access.recursion:
-            if not _overlap((network,), access.query) and network not in defaults:
-                what = f"{network} gets no answers, because access.query does not include it."
-                yield Problem("access.recursion", what, "Add it to access.query.")
+    for network in find_refused_networks(access):
+        what = f"{network} gets no answers, because access.query does not include it."
+        yield Problem("access.recursion", what, "Add it to access.query.")
     for view in views:
         if not view.resolver_keys or view.recursion:
             continue

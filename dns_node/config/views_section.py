@@ -216,7 +216,7 @@ class ViewSection:
     pause_keeps_own_rules: bool = setting(
         boolean(),
         "Whether the pause leaves the rules of single devices in force.",
-        False,
+        True,
         is_live=True,
         since=LAYERS_SINCE,
     )

@@ -20,7 +20,8 @@ class OpenGeneration(Command, frozen=True, tag="generation"):
 
 
 class FollowExchange(Command, frozen=True, tag="exchange"):
-    """Tells a worker that the process for transfers and dynamic updates was enabled or disabled."""
+    """Tells a worker that the process for transfers and dynamic updates was enabled or disabled, or
+    that the node has lost or regained its membership."""
 
 
 class WithholdZones(Command, frozen=True, tag="withhold"):

@@ -89,13 +89,15 @@ class TryRoute(_Request, frozen=True, tag="try route"):
 class RouteResult(Struct, frozen=True):
     """Whether a name in the route's domain *is_answered*, whether the route *fails_validation*, and
     the *reason* for a failure, if known. *is_bogus*: an answer has failed already. *is_hidden*: one
-    of our zones answers in place of the route."""
+    of our zones answers in place of the route. *lacks_keys*: the keys for validating could not be
+    fetched, as when the node is offline."""
 
     is_answered: bool = False
     fails_validation: bool = False
     reason: str = ""
     is_bogus: bool = False
     is_hidden: bool = False
+    lacks_keys: bool = False
 
 
 class ListPolicyZones(_Request, frozen=True, tag="policy"):
@@ -120,6 +122,10 @@ class TakeRefused(_Request, frozen=True, tag="refused"):
     """Asks a worker for the clients that it has refused since the previous `TakeRefused`."""
 
 
+class CheckLogs(_Request, frozen=True, tag="logs"):
+    """Asks a worker to try its query logs, and to report why any of them can't be written."""
+
+
 class SampleQueries(QueryFilter, frozen=True, tag_field="verb", tag="sample"):
     """Asks a worker to watch its queries for *seconds*, and to report a sample of those that match
     the inherited filter fields."""
@@ -140,4 +146,4 @@ ResolverRequest = (
     | ListUpstreams
     | ListLostServers
 )
-WorkerRequest = ResolverRequest | TakeTop | TakeRefused | SampleQueries
+WorkerRequest = ResolverRequest | TakeTop | TakeRefused | CheckLogs | SampleQueries

@@ -45,7 +45,7 @@ def node_parser() -> ArgumentParser:
         "dns-node",
         "Run a nameserver and resolver, alone or as one node of a cluster. Without -c and\n"
         "--join, it answers on 127.0.0.1:10053, has its web page on http://127.0.0.1:8080,\n"
-        "and serves the zone file of -z, or else zone-files/zf0.txt.",
+        "and serves the zone file of -z, or else, on loopback, zone-files/zf0.txt.",
     )
     parser.epilog = f"{_EXAMPLES}\n\n{SUBCOMMANDS}"
     add_node_options(parser)

@@ -64,6 +64,8 @@ class Dnstap:
     def write(self, events: Sequence[Event]) -> None:
         """Send two frames per event, one for the query and one for the reply. Raises OSError if the
         collector is unreachable or too slow."""
+        if not events:
+            return
         if self._socket is not None and (self._is_replaced() or self._is_stalled(self._socket)):
             self._disconnect()
             self._next_try_s = 0.0

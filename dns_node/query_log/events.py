@@ -113,7 +113,10 @@ class EventRing(Generic[_Item]):
         self._on_lost = on_lost
         self._events: deque[_Item] = deque()
         self._wakeup = world.new_event()
-        self._is_ending = False
+        self._is_ending = self._must_probe = False
+        self._unwritten: Sequence[_Item] = ()
+        self.error: OSError | None = None
+        """Why the last write failed; None if it succeeded."""
         self._thread = world.start_thread(title, self._run)
 
     def put(self, event: _Item) -> bool:
@@ -125,6 +128,12 @@ class EventRing(Generic[_Item]):
         if not self._wakeup.is_set():
             self._wakeup.set()
         return True
+
+    def probe(self) -> None:
+        """Let the thread update `error`, even if no event arrives. It writes the last lost event
+        again, because a file on a full disk can still be opened."""
+        self._must_probe = True
+        self._wakeup.set()
 
     def close(self, timeout_s: float = 1.0) -> None:
         """Write the queued events and stop the thread, waiting at most *timeout_s*."""
@@ -144,13 +153,24 @@ class EventRing(Generic[_Item]):
                 count = min(len(self._events), BATCH_SIZE_MAX)
                 batch = [self._events.popleft() for _ in range(count)]
                 self._places_freed += sum(map(_places, batch))
-                try:
-                    self._writer.write(batch)
-                except OSError as error:
+                if error := self._write(batch):
                     self._on_lost(sum(map(count_queries, batch)), error)
+            if self._must_probe:
+                self._must_probe = False
+                self._write(self._unwritten)
             if self._is_ending:
                 self._writer.close()
                 return
+
+    def _write(self, batch: Sequence[_Item]) -> OSError | None:
+        """Write *batch*, and return the new `error`."""
+        try:
+            self._writer.write(batch)
+        except OSError as error:
+            self.error, self._unwritten = error.with_traceback(None), batch[-1:]
+        else:
+            self.error, self._unwritten = None, ()
+        return self.error
 
 
 def count_queries(item: Event | Lines) -> int:

@@ -194,8 +194,8 @@ def test_hints_and_anchors_are_read_as_editors_save_them(tmp_path, encoding, end
 @pytest.mark.parametrize(
     ("recursion", "view", "key"),
     [
-        ({"upstreams": ["192.0.2.1"]}, {}, "recursion.upstreams"),
-        ({"upstreams": ["192.0.2.1"], "mode": "recursive"}, {}, None),
+        ({"upstreams": ["192.0.2.1"]}, {}, None),
+        ({"upstreams": ["192.0.2.1"], "mode": "recursive"}, {}, "recursion.upstreams"),
         ({"upstream_tls": True}, {}, "recursion.upstream_tls"),
         ({"upstream_tls": True}, {"upstreams": ["192.0.2.1"]}, None),
         ({**FORWARDING, "upstreams": ["127.0.0.1:10053"]}, {}, "recursion.upstreams"),

@@ -35,7 +35,7 @@ def test_a_setting_holds_on_all_nodes_but_those_whose_file_has_the_key(
 
     assert version(0) == ['"dns-node"']
     cluster.done(1, "SETTINGS", "identity.version", '"ours"')
-    cluster.done(1, "SETTINGS", "cookies.enabled", "false")
+    cluster.done(1, "SETTINGS", "cookies.enabled", "false", "force")
     for n in cluster.ports:
         eventually(lambda n=n: version(n) == ['"ours"'], 10, f"node {n} to have the setting")
     assert "file" in cluster.done(0, "SETTINGS", "cookies.enabled").out

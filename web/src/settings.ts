@@ -15,13 +15,18 @@ export async function changeAll(edits: [name: string, before: unknown, after: un
   // With other changes, a setting that stays as it is serves only as a precondition.
   const needed = edits.filter(([, before, after]) => !more.length || JSON.stringify(before) !== JSON.stringify(after));
   const request = { changes: [...more, ...needed.map(([name, , value, renamed]) => ({ do: "set-setting", name, value, renamed }))], preconditions };
+  await confirmingForce((force) => ask("POST", "/v1/changes", force ? { ...request, force } : request));
+}
+
+/** Make a change. If it has to be forced, the user is asked; a no is an error without problems. */
+export async function confirmingForce<Result>(run: (force: boolean) => Promise<Result>): Promise<Result> {
   try {
-    await ask("POST", "/v1/changes", request);
+    return await run(false);
   } catch (error) {
     if (!(error instanceof ApiError) || !error.problems.some(({ pointer }) => pointer === "/force")) throw error;
     const lines = error.problems.filter(({ pointer }) => pointer !== "/force").map(sentence);
     if (!(await isConfirmed({ title: t.settings.forceSure, lines, yes: t.settings.force }))) throw new ApiError(0, []);
-    await ask("POST", "/v1/changes", { ...request, force: true });
+    return run(true);
   }
 }
 

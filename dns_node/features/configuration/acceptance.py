@@ -13,6 +13,8 @@ from dns_node.config.reload import Plan, reread
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.features.configuration.outputs import find_unwritable
+from dns_node.features.configuration.overridden_edits import find_overridden_edits
 from dns_node.transports.certificate import check_certificate, explain_missing_chain
 from dns_node.transports.client_tls import client_context
 
@@ -64,7 +66,11 @@ def prepare_reload(launch: Launch) -> tuple[Launch, Plan, list[Problem]]:
     """Read the configuration of the running *launch* again. Return the new launch, the changed keys
     and warnings, or raise InputError."""
     new, changes = reread(launch)
-    return new, changes, accept_configuration(new.settings, running=launch.settings)
+    known = find_overridden_edits(launch)  # Edits from before the start don't stop a reload.
+    if edits := [each for each in find_overridden_edits(new) if each not in known]:
+        raise InputError(edits)
+    warnings = accept_configuration(new.settings, running=launch.settings)
+    return new, changes, [*warnings, *find_unwritable(new.settings, new.node.id)]
 
 
 def find_unusable_settings(settings: Settings) -> list[Problem]:

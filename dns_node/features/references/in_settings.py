@@ -94,7 +94,7 @@ def _report_backends(draft: ReferenceDraft, move: ZoneMove) -> None:
         )
         if has_parent and not has_child:
             what = f"the backend {backend.name} does not get the new zone {move.child}."
-            draft.warn(READ_SETTINGS, f"{what} Add the zone to its entry in {_BACKENDS}.")
+            draft.break_reference(READ_SETTINGS, f"{what} Add it to its entry in {_BACKENDS}.")
 
 
 def _follow_in_local_names(draft: ReferenceDraft, renames: Renames) -> None:

@@ -4,18 +4,21 @@ Members exchange checksums of their effective values. A cluster-wide setting is 
 so only a node that sets the key in its own file or environment raises the alarm.
 
 They also announce which of the keys that keep clients out they set by themselves, so that the
-leader can refuse a new node that would admit these clients.
+leader can refuse a new node that would admit these clients. And they announce all keys that they
+override, so that a change of such a key is refused on every node.
 """
 
 import zlib
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.schema import Settings
+from dns_node.config.setting_origin import summarize_own_keys
 from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check
+from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import never, task
 
@@ -76,6 +79,17 @@ class SettingsAgreement:
         self._api, self._member = api, member
         self._source: tuple[Settings, bool] | None = None
         self._configured: dict[str, int] = {}
+
+    @on(NodeEvent.STORE_OPENED)
+    def announce_own_keys(self) -> None:
+        """Tell the peers which settings this node's configuration overrides."""
+        self._member.announce_own_keys(summarize_own_keys(self._api.launch))
+
+    @on(NodeEvent.REREAD_CONFIGURATION)
+    def reload(self) -> Sequence[str]:
+        """Announce the keys of the file that `SettingsManager` has just reread."""
+        self.announce_own_keys()
+        return ()
 
     @task(
         "comparing settings with other nodes", interval_s=1.0, has_work=never, follows_settings=True

@@ -7,8 +7,12 @@ from typing import Final
 from dns_node.cluster.operations.needs import SIGNING
 from dns_node.cluster.operations.note_keys import REFUSALS
 from dns_node.cluster.operations.settings import ANCHOR
-from dns_node.config.cluster_settings import PRIVATE, shown_value
+from dns_node.config.cluster_settings import PRIVATE, RECURSION, shown_value
+from dns_node.config.implied_modes import IMPLIED_MODES
 from dns_node.config.schema import Settings
+from dns_node.config.setting_origin import Overrides
+from dns_node.config.shared_settings import LIVE, read_shared
+from dns_node.config.unserved_clients import find_refused_networks
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -28,13 +32,12 @@ _OWN_KEYS: Final = NOTE_PREFIX, SIGNING, REFUSALS
 @action(right=Need("read"))
 async def export_settings(call: Call[bool]) -> VerbReply:
     """Print the settings as console lines. If the query is false, leave out the defaults."""
-    settings = call.api.settings
+    settings, overrides = call.api.settings, call.api.overrides()
 
     def compose(snapshot: LmdbSnapshot) -> VerbReply:
         states = list_settings(snapshot, settings)
-        lines = [
-            setting_line(each, call) for each in states if call.query or each.stored is not None
-        ]
+        listed = [each for each in states if call.query or each.stored is not None]
+        lines = [_export_line(each, call, overrides) for each in (*listed, *_unused_modes(states))]
         lines = lines or ["# All settings have their defaults; SETTINGS all lists them."]
         private = _privacy_lines(snapshot, settings)
         return VerbReply((*private, *lines, *_set_lines(snapshot), *_remarks(snapshot, states)))
@@ -47,6 +50,33 @@ def setting_line(state: SettingState, call: Call) -> str:
     if state.setting.name in PRIVATE and state.stored and not call.may(Need("settings")):
         return f"# {state.setting.name} is hidden."
     return f"SETTINGS {state.setting.name} {shown_value(state.setting, state.stored)}"
+
+
+def _export_line(state: SettingState, call: Call, overrides: Overrides) -> str:
+    """Return the `setting_line` in a form that this cluster does not refuse as ineffective."""
+    line, name = setting_line(state, call), state.setting.name
+    if name not in LIVE or line.startswith("#"):
+        return line
+    is_refused = any(overrides.find_conflicts(name, [read_shared(name, state.stored)]))
+    if name == RECURSION and find_refused_networks(overrides.launch.settings.access):
+        is_refused = True
+    for items_key, mode_key, modes in IMPLIED_MODES:
+        if name == items_key and state.stored is not None:
+            is_refused |= any(overrides.find_conflicts(mode_key, modes))
+        elif name == mode_key and state.stored is None:
+            is_refused |= any(overrides.find_conflicts(items_key, [()]))
+    if not is_refused:
+        return line
+    return f"# {line}" if state.stored is None else f"{line} --force"
+
+
+def _unused_modes(states: Sequence[SettingState]) -> Iterator[SettingState]:
+    """Yield the modes that ignore a stored list. They must follow it, since it implies another."""
+    by_name = {each.setting.name: each for each in states}
+    for items_key, mode_key, modes in IMPLIED_MODES:
+        mode = by_name[mode_key]
+        if by_name[items_key].stored and read_shared(mode_key, mode.stored) not in modes:
+            yield mode
 
 
 def _privacy_lines(snapshot: LmdbSnapshot, settings: Settings) -> Iterator[str]:

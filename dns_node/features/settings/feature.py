@@ -3,7 +3,9 @@
 from dns_node.features.settings import (
     actions,
     domain_sets,
+    effectiveness,
     export,
+    route_guard,
     route_verbs,
     routes,
     topics,
@@ -20,7 +22,9 @@ FEATURE = Feature(
     (
         actions,
         domain_sets,
+        effectiveness,
         export,
+        route_guard,
         route_verbs,
         routes,
         topics,

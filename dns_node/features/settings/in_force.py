@@ -19,6 +19,10 @@ from dns_node.diagnostics.messages import Hint, warning_line
 from dns_node.diagnostics.printable import printable
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.features.configuration.acceptance import find_unusable_settings, prepare_reload
+from dns_node.features.configuration.overridden_edits import (
+    find_overridden_edits,
+    record_overridden,
+)
 from dns_node.features.resolver.orders import ResolverOrders
 from dns_node.features.serving.worker_keeper import WorkerManager
 from dns_node.features.settings.cache_writer import CacheWriter
@@ -55,6 +59,7 @@ class SettingsManager:
         self._cache = CacheWriter(api.launch.node.data_dir, api.world)
         self._members: set[str] = set()
         self._warnings: list[Problem] = []
+        self._overridden_edits: list[Problem] = []
         self._is_joining = False
 
     @on(NodeEvent.STORE_OPENED)
@@ -77,6 +82,7 @@ class SettingsManager:
         if self._shared and (cached := with_shared(launch, self._shared)) != launch:
             self._apply(cached)  # The node process ended between saving and applying them.
         self._policy.feed()
+        self._follow_overridden(self._api.launch)
         self._note_misuse()
         self._note_ineffective()
 
@@ -96,6 +102,7 @@ class SettingsManager:
             self._api.alarms.note(RELOAD_REFUSED, text)
             raise
         self._api.alarms.note(RELOAD_REFUSED, "")
+        self._follow_overridden(new)
         left = self._apply(with_shared(new, self._shared))
         self._note_unreadable(self._shared)
         lines = [f"changed: {change}" for change in changes.live]
@@ -139,6 +146,11 @@ class SettingsManager:
         if left:
             _log.warning("%s", left)
 
+    def _follow_overridden(self, launch: Launch) -> None:
+        """Find the edits in the file of *launch* that a variable or an option overrides."""
+        record_overridden(launch)
+        self._overridden_edits = find_overridden_edits(launch)
+
     def _note_unreadable(self, shared: Mapping[str, str]) -> None:
         """Raise an alarm for each of the cluster's *shared* settings that can't be used here."""
         found = find_unreadable(self._api.settings, shared)
@@ -172,6 +184,7 @@ class SettingsManager:
             for each in find_warnings(settings, self._shared)
             if each.where.startswith(own) or not each.where.startswith("nodes.")
         ]
+        found += self._overridden_edits
         if self._members:
             found += settings.members.find_unknown_nodes(self._members | settings.nodes.keys())
         text = ""

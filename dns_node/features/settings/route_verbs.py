@@ -23,10 +23,11 @@ from dns_node.features.settings.routes import (
     find_routes,
     show_routes,
 )
+from dns_node.features.settings.verbs import GUARDED
 from dns_node.service.actions.arguments import View
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Completing, Kind, form
-from dns_node.service.actions.options import NAMES, bad_line
+from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 
@@ -112,7 +113,7 @@ def show_route(domain: Domain, *, view: View = "") -> Invocation:
 @form(
     ROUTE, "add DOMAIN [SERVER...]", "send the questions for a domain to these servers",
     example=("ROUTE add corp.internal 192.0.2.53", "ROUTE add 192.168.1.0/24 192.168.1.1"),
-    also=("create|new DOMAIN [SERVER...]",), writes=NAMES,
+    also=("create|new DOMAIN [SERVER...]",), writes=GUARDED,
 )  # fmt: skip
 def add_route(
     domain: NewDomain, server: Sequence[Servers] = (), *,
@@ -130,7 +131,7 @@ def add_route(
 
 @form(
     ROUTE, "remove DOMAIN", "remove a route", example="ROUTE remove corp.internal",
-    also=("delete|del|rm DOMAIN",), writes=NAMES,
+    also=("delete|del|rm DOMAIN",), writes=GUARDED,
 )  # fmt: skip
 def remove_route(domain: Domain, *, view: View = "") -> Invocation:
     return _change(domain, view, RouteEdit("remove"))
@@ -138,7 +139,7 @@ def remove_route(domain: Domain, *, view: View = "") -> Invocation:
 
 @form(
     ROUTE, "set DOMAIN [SERVER...]", "replace the servers of a route, or change its options",
-    example="ROUTE set corp.internal 192.0.2.53 192.0.2.54", writes=NAMES,
+    example="ROUTE set corp.internal 192.0.2.53 192.0.2.54", writes=GUARDED,
 )  # fmt: skip
 def set_route(
     domain: Domain, server: Sequence[Servers] = (), *,
@@ -156,7 +157,7 @@ def set_route(
 
 @form(
     ROUTE, "rename DOMAIN NEW", "move a route to another domain",
-    example="ROUTE rename corp.internal office.internal", writes=NAMES,
+    example="ROUTE rename corp.internal office.internal", writes=GUARDED,
 )  # fmt: skip
 def rename_route(domain: Domain, new: NewDomain, *, view: View = "") -> Invocation:
     if is_set_name(domain.lower()):
@@ -166,7 +167,7 @@ def rename_route(domain: Domain, new: NewDomain, *, view: View = "") -> Invocati
 
 @form(
     ROUTE, "include SET DOMAIN...", "add domains to a set",
-    example="ROUTE include @regional example.com example.net", writes=NAMES,
+    example="ROUTE include @regional example.com example.net", writes=GUARDED,
 )  # fmt: skip
 def include_domains(set: SetName, domain: Sequence[Domains]) -> Invocation:
     edit = SetEdit(add=[each for word in domain for each in word])
@@ -175,7 +176,7 @@ def include_domains(set: SetName, domain: Sequence[Domains]) -> Invocation:
 
 @form(
     ROUTE, "exclude SET DOMAIN...", "remove domains from a set",
-    example="ROUTE exclude @regional example.net", writes=NAMES,
+    example="ROUTE exclude @regional example.net", writes=GUARDED,
 )  # fmt: skip
 def exclude_domains(set: SetName, domain: Sequence[Domains]) -> Invocation:
     edit = SetEdit(remove=[each for word in domain for each in word])

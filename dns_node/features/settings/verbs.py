@@ -9,22 +9,18 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Annotated, Final
 
-from msgspec.structs import replace
-
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import (
     DEFAULT,
     PRIVATE,
-    RECURSION,
     VIEWS,
     parse_setting,
     shown_value,
 )
 from dns_node.config.setting_origin import config_path, find_override
-from dns_node.config.shared_settings import ALL, is_in_file
+from dns_node.config.shared_settings import ALL
 from dns_node.config.typed_values import read_loosely
 from dns_node.diagnostics.errors import InputError
-from dns_node.diagnostics.messages import warning_line
 from dns_node.features.settings import actions
 from dns_node.features.settings.arguments import (
     FILE_KEYS,
@@ -45,7 +41,7 @@ from dns_node.service.actions.arguments import TextRemainder
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, Remainder, form
 from dns_node.service.actions.options import NAMES, bad_line
-from dns_node.service.actions.replies import DONE, VerbReply, reply_to
+from dns_node.service.actions.replies import VerbReply, reply_to
 from dns_node.service.actions.results import Change, options_of
 from dns_node.service.actions.tokens import Word, raw_text
 from dns_node.service.actions.verb import Invocation, Topic, Verb
@@ -54,8 +50,7 @@ from dns_node.service.reports.answer import Answer
 from dns_node.service.requests.request import FORCE
 
 GUARDED: Final = (*NAMES, FORCE)
-"""The options of a change of `_GUARDED_SETTINGS`. In other values, ``force`` is a word."""
-_GUARDED_SETTINGS: Final = (VIEWS, RECURSION)
+"""The options of a change of a setting whose value can't end with the word ``force``."""
 _ASSIGNMENT: Final = re.compile(r"([^\s=]+)=\s*(.+)", re.DOTALL)
 _LIST_EDIT: Final = re.compile(r"(add|remove)(?:\s+(.+))?", re.DOTALL | re.IGNORECASE)
 NO_VIEW: Final = "none"
@@ -80,8 +75,19 @@ def _read_name_before_keyword(text: str) -> str:
     return text
 
 
+def _is_guarded(name: str) -> bool:
+    """Return whether ``force`` after a value of the key *name* is an option, and not a word."""
+    if name not in ALL:
+        return is_within(name, VIEWS)
+    try:
+        read_as(ALL[name].shape, f"use {FORCE}")
+    except InputError:
+        return True
+    return False
+
+
 def _read_name(text: str, *, is_guarded: bool = False) -> str:
-    if (read_key(text) in _GUARDED_SETTINGS) != is_guarded:
+    if _is_guarded(read_key(text)) != is_guarded:
         raise bad_line(f"{text[:80]} belongs to another form of SETTINGS.")
     return text
 
@@ -89,7 +95,7 @@ def _read_name(text: str, *, is_guarded: bool = False) -> str:
 def _read_assignment(words: Sequence[Word], *, is_guarded: bool = False) -> tuple[str, str]:
     match = _ASSIGNMENT.fullmatch(raw_text(words))
     name = match[1].lower() if match else ""
-    if match is None or any(is_within(name, each) for each in _GUARDED_SETTINGS) != is_guarded:
+    if match is None or _is_guarded(name) != is_guarded:
         raise bad_line(f'"{words[0].text[:80]}" is not a setting.', "SETTINGS all lists them.")
     return match[1], match[2]
 
@@ -107,8 +113,9 @@ GuardedAssignment = Annotated[
 SETTINGS: Final = Verb(
     "SETTINGS",
     "list or change the settings of the whole cluster",
-    "A change applies on every node at once; HISTORY shows it, and UNDO reverses it. On a node "
-    "whose configuration file has the key, the file wins.\n\n"
+    "A change applies on every node at once; HISTORY shows it, and UNDO reverses it. If a "
+    "node's own configuration overrides the key, the change is refused; --force stores it anyway."
+    "\n\n"
     "A value is a word, a number or JSON. Separate the items of a list with commas. For views, "
     "routes and devices, VIEW, ROUTE and DEVICE need no JSON.\n\n"
     "The list of changed settings is also an export: give its lines to the console of this or "
@@ -160,9 +167,9 @@ def show_named(name: BeforeKeyword) -> Invocation:
 @form(
     SETTINGS, "NAME VALUE", "change a setting; the value default resets it",
     example=("SETTINGS default_ttl_s 600", "SETTINGS default_ttl_s default"),
-    also=("set NAME VALUE",), writes=NAMES,
+    also=("set NAME VALUE",), writes=GUARDED,
 )  # fmt: skip
-def set_value(name: Unguarded, value: Value) -> Invocation:
+def set_value(name: Guarded, value: Value) -> Invocation:
     target, value = read_target(name), value.strip().removeprefix("=").lstrip()
     if not value:
         raise bad_line("the value is missing.", f"Expected {target.shape.expected}.")
@@ -179,8 +186,8 @@ def set_value(name: Unguarded, value: Value) -> Invocation:
     return Invocation(actions.change_setting, path, bare, change, render=_render_change)
 
 
-@form(SETTINGS, "NAME VALUE", also=("set NAME VALUE",), writes=GUARDED)
-def set_views(name: Guarded, value: Value) -> Invocation:
+@form(SETTINGS, "NAME VALUE", also=("set NAME VALUE",), writes=NAMES)
+def set_text(name: Unguarded, value: Value) -> Invocation:
     return set_value(name, value)
 
 
@@ -190,7 +197,7 @@ def assign_value(assignment: Assignment) -> Invocation:
 
 
 @form(SETTINGS, "ASSIGNMENT", writes=GUARDED)
-def assign_views(assignment: GuardedAssignment) -> Invocation:
+def assign_guarded(assignment: GuardedAssignment) -> Invocation:
     return assign_value(assignment)
 
 
@@ -273,16 +280,7 @@ def _render_key(name: str, found: actions.SettingList, call: Call) -> Iterator[s
 
 
 def _render_change(answer: Answer, call: Call) -> VerbReply:
-    """Return the console reply to a change of a setting, with a warning if this node's
-    configuration file overrides that setting."""
-    name = call.path["name"]
-    reply = reply_to(answer, f"setting {name}", options_of(call))
-    if reply.exit_status != DONE or not is_in_file(call.api.settings, name):
-        return reply
-    what = warning_line(
-        f"the configuration file of this node has {name} too, and takes precedence here"
-    )
-    return replace(reply, lines=(what, *reply.lines))
+    return reply_to(answer, f"setting {call.path['name']}", options_of(call))
 
 
 def _lines(state: SettingState, call: Call) -> Iterator[str]:

@@ -4,6 +4,7 @@ from dns_node.features.statistics import actions, queries_verb
 from dns_node.features.statistics.actions import StatisticsActions
 from dns_node.features.statistics.cluster_log import ClusterLog
 from dns_node.features.statistics.cluster_statistics import MemberReadings
+from dns_node.features.statistics.log_alarms import LogAlarms
 from dns_node.features.statistics.query_log import QueryActions
 from dns_node.features.statistics.readings import OwnStatistics
 from dns_node.features.statistics.traffic import TrafficStatistics
@@ -13,6 +14,6 @@ FEATURE = Feature(
     "statistics",
     (
         actions, TrafficStatistics, StatisticsActions, OwnStatistics, MemberReadings,
-        ClusterLog, QueryActions, queries_verb,
+        ClusterLog, LogAlarms, QueryActions, queries_verb,
     ),
 )  # fmt: skip

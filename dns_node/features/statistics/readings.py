@@ -35,6 +35,8 @@ COUNTED: Final = (
 )  # fmt: skip
 """The most important counters, which are included in `Readings`."""
 
+FILE_ZONES_MAX: Final = 1000
+
 _RATED: Final = tuple(name for name in COUNTED if name != "recursion_in_flight")
 _SAMPLED: Final = (*COUNTED, *LATENCIES, *UNCOUNTED.values())
 
@@ -77,6 +79,10 @@ class Readings(Struct, frozen=True):
     stale_page: StalePage | None = None
     """Replaces `stale_copies` if they exceed one report. Older releases send none."""
 
+    file_secondaries: Annotated[list[_ZoneName], Meta(max_length=FILE_ZONES_MAX)] | None = None
+    """The entries of `transfers.secondaries` in the node's file, without the expired zones. None if
+    the list is too long, or if the node runs an older release."""
+
     alarms: Annotated[dict[_Subject, _Text], Meta(max_length=64)] = {}
     """Alarms about tasks that this node performs for the whole cluster, by subject."""
 
@@ -109,6 +115,7 @@ def parse_readings(octets: bytes) -> Readings:
             add_readings((found,)),
             stale_copies=found.stale_copies,
             stale_page=found.stale_page,
+            file_secondaries=found.file_secondaries,
             alarms=found.alarms,
             summaries=found.summaries,
             alarm_details=found.alarm_details,

@@ -44,6 +44,7 @@ from dns_node.diagnostics.printable import counted, fit_to_terminal, printable, 
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.monitoring.health import Readiness
 from dns_node.features.monitoring.resources import Resources
+from dns_node.features.setup.sample_zones import SampleZones
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.features.zone_files.verbs import reply_to_load
@@ -368,6 +369,7 @@ class NodeProcess:
         self._print("Loading zonefile...")
         if not self._launch.node.zone_files and not is_run_by_cluster_script():
             self._print(next_steps.NO_ZONE_FILE)
+        await self._features.get(SampleZones).withdraw()
         await self._reload()
         self._hooks.run(NodeEvent.SERVE)
         await self._features.get(Readiness).announce()
@@ -473,11 +475,12 @@ class NodeProcess:
         while self._api.alarms.is_on("disk"):  # Each attempt would fail and print an error.
             await deferLater(self._reactor, DISK_WAIT_S)
         if not self._is_stopping:
+            await self._features.get(SampleZones).withdraw()
             await self._follow_files(await self._files.load_listed())
 
     def _reload_settings(self) -> Sequence[str]:
         lines = [line for each in self._hooks.run(NodeEvent.REREAD_CONFIGURATION) for line in each]
-        self._files.files = self._api.launch.node.zone_files
+        self._files.files = self._features.get(SampleZones).files_to_load()
         return lines
 
     # Output

@@ -35,7 +35,13 @@ from dns_node.config.typed_values import for_node
 from dns_node.config.worker_settings import Logging, WorkerSettings
 from dns_node.control import worker_control
 from dns_node.control.control_channel import Channel
-from dns_node.control.worker_requests import SampleQueries, TakeRefused, TakeTop, WorkerRequest
+from dns_node.control.worker_requests import (
+    CheckLogs,
+    SampleQueries,
+    TakeRefused,
+    TakeTop,
+    WorkerRequest,
+)
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, INDEX, Counters
@@ -58,6 +64,7 @@ from dns_node.store.geo_copy import GeoCopy
 from dns_node.store.lmdb_snapshot import DamageReport, LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.system.process import allow_descriptors
+from dns_node.system.running_nodes import REMOVED_FILE
 from dns_node.system.typed_messages import parse_message
 from dns_node.system.unused_memory import MemoryReclaimer
 from dns_node.system.world import World
@@ -90,6 +97,8 @@ FILES_S: Final = 10.0
 CORE_STEP_S: Final = 1.0
 """Delay between successive workers when they switch to a newly built native core."""
 
+LOG_PROBE_S: Final = 0.5
+"""Time that the threads of the logs get for a trial write."""
 LOG_LINGER_S: Final = 0.05
 """How long the lines of a query log gather before they are written. Waking the log's thread for
 every query would cost more than answering it."""
@@ -132,6 +141,7 @@ class Worker:
         )
         self._expired = ExpiredZones(self._data_directory)
         self._withheld: frozenset[bytes] = frozenset()
+        self._is_removed = False
         self._sets = SetIndexer()
         self._geo = GeoCopy(self._data_directory)
         self._awaits_core = False
@@ -250,6 +260,11 @@ class Worker:
     def _follow_exchange(self) -> None:
         has_relay, expired = self._exchange.is_there(), self._expired.read() | self._withheld
         self._answering.follow(has_relay=has_relay, expired=expired)
+        if self._is_removed != self._finds_removal():
+            self._reapply()
+
+    def _finds_removal(self) -> bool:
+        return os.path.exists(self._data_directory / REMOVED_FILE)
 
     def _follow_geo(self) -> None:
         is_wanted = self._answering.settings.config.geo_database is not None
@@ -344,7 +359,9 @@ class Worker:
         """Use *settings* from now on."""
         self._begin_logging(settings.logging)
         self._settings = settings
-        settings = self._lan.prepare(settings)
+        settings, self._is_removed = self._lan.prepare(settings), self._finds_removal()
+        if self._is_removed:
+            settings = replace(settings, access=replace(settings.access, query=()))
         if self._answering.reader is None:
             self.follow_generation()  # The resolver depends on the zones and the domain sets.
         self._read_sets()
@@ -452,6 +469,10 @@ class Worker:
                 answer(self._answering.take_top())
             case TakeRefused():
                 answer({"clients": self._answering.take_refused()})
+            case CheckLogs():
+                for ring in self._logs.values():
+                    ring.probe()
+                self._reactor.callLater(LOG_PROBE_S, lambda: answer(self._log_failures()))
             case SampleQueries(seconds=seconds):
                 QuerySample(
                     self._reactor,
@@ -532,6 +553,16 @@ class Worker:
         self._answering.sinks = [ring for key, ring in rings if key[0] == "dnstap"]
         query_logs = [ring for key, ring in rings if key[0] != "dnstap"]
         self._answering.use_logs(query_logs, self._node, self._number)
+
+    def _log_failures(self) -> dict[str, Any]:
+        """Return the reply to `CheckLogs`: a reason for each failing log, by configuration key."""
+        failures = {}
+        for (kind, path, _), ring in self._logs.items():
+            if error := ring.error:
+                key = "logging.keep_queries" if kind == "queries" else f"logging.{kind}"
+                where = path or self._data_directory / DIRECTORY
+                failures[key] = f"can't write to {where}: {error.strerror or error}"
+        return {"failures": failures}
 
     def _on_lost(self, number: int, error: OSError) -> None:
         # The block allows only one writing thread, so hand the call over to it.

@@ -10,7 +10,9 @@ import msgspec
 from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.cluster_settings import RECURSION, parse_setting, shown_value
+from dns_node.config.launch import Launch
 from dns_node.config.schema import Settings
+from dns_node.config.setting_origin import describe_own_override
 from dns_node.config.shared_settings import find_setting, is_in_file
 from dns_node.config.stored_json import compose_value, parse_value
 from dns_node.diagnostics.messages import Message
@@ -37,10 +39,11 @@ def stored_value(snapshot: StoreSnapshot, settings: Settings, name: str) -> Any:
 
 class SettingsDraft:
     """The settings of *snapshot*, as JSON values by name, while they are being edited. Only those
-    that are assigned are stored. *settings* are the node's own. The reply shows `notes`."""
+    that are assigned are stored. *settings* are the node's own, and `require_stored` needs its
+    *launch*. The reply shows `notes`."""
 
-    def __init__(self, snapshot: LmdbSnapshot, settings: Settings):
-        self.snapshot, self.settings = snapshot, settings
+    def __init__(self, snapshot: LmdbSnapshot, settings: Settings, launch: Launch | None = None):
+        self.snapshot, self.settings, self._launch = snapshot, settings, launch
         self.notes: list[Message] = []
         self.rows: dict[str, str | None] = {}
         """The new rows of the domain sets, by their names."""
@@ -79,9 +82,10 @@ class SettingsDraft:
 
     def require_stored(self, name: str) -> None:
         """Raise ActionError if a change of the setting *name* would have no effect on this node."""
+        assert self._launch is not None
         if self.is_in_file(name):
-            what = f"The configuration file of this node has {name}, and takes precedence."
-            raise ActionError.of(Code.CONFLICT, what, "Change it there, or remove it from there.")
+            problem = describe_own_override(self._launch, name)
+            raise ActionError.of(Code.CONFLICT, problem.what, problem.hint)
 
     def edits(self) -> Edits:
         """Return the change, on condition that all settings that were read are still the same.
@@ -116,7 +120,7 @@ async def edit_settings(
     store = call.api.store
 
     def draft_edits(snapshot: LmdbSnapshot) -> Edits | Done | Refused:
-        draft = SettingsDraft(snapshot, call.api.settings)
+        draft = SettingsDraft(snapshot, call.api.settings, call.api.launch)
         return edit(draft) or draft.edits()
 
     plan = partial(store.plan, call.actor.name, draft_edits)
