@@ -16,7 +16,7 @@ from dns_node.diagnostics.printable import say
 from dns_node.interfaces.console.ctl import DONE, REFUSED, ask_node
 from dns_node.interfaces.console.node_selection import AmbiguousNodeError, select_data_dir
 from dns_node.system.local_addresses import location, reachable_here
-from dns_node.system.running_nodes import listening
+from dns_node.system.running_nodes import REMOVED_FILE, listening
 from dns_node.system.world import World
 from dns_node.transports.dns_client import Stream, ask_udp
 from dns_node.wire.codes import SERVFAIL
@@ -52,6 +52,9 @@ def run(data_dir: str, world: World) -> int:
         places = listening(data_dir)
     except OSError as error:
         say(f"cannot read the data directory {data_dir}: {error.strerror}.", sys.stderr)
+        return EXIT_UNHEALTHY
+    if os.path.exists(os.path.join(data_dir, REMOVED_FILE)):
+        say("the node was removed from its cluster, and refuses all queries.", sys.stderr)
         return EXIT_UNHEALTHY
     if not places:
         text = io.StringIO()

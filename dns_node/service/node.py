@@ -15,6 +15,7 @@ from dns_node.cluster.replication.status import ReplicaStatus
 from dns_node.config.cluster_settings import QUIET
 from dns_node.config.launch import Launch
 from dns_node.config.schema import Settings
+from dns_node.config.setting_origin import Overrides
 from dns_node.control.worker_requests import WorkerRequest
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.refusal_codes import Code
@@ -101,6 +102,7 @@ class NodeApi:
             try_routes=domains.try_routes,
             is_mute=member.is_mute,
             host=host,
+            overrides=self.overrides,
         )
         self.alarms, self.jobs = Alarms(self.clock), Jobs(self.clock, self.rng)
         self.refusals = Refusals(self.clock.monotonic)
@@ -190,6 +192,10 @@ class NodeApi:
     async def remove_member(self, node: str, actor: Actor) -> Answer:
         """Take *node* out of the cluster."""
         return answer_to(await self._members.remove(node, str(actor)))
+
+    def overrides(self) -> Overrides:
+        """Return the settings that this node and its connected peers override."""
+        return Overrides(self.launch, self._member.keys_of_peers())
 
     def find_differing(self, key: str) -> list[str]:
         """Return the connected nodes whose own configuration gives *key* another value."""

@@ -43,10 +43,12 @@ def export_command(launch: Launch, file: str = KEY_FILE) -> str:
     return f"{command} && {docker.copy_from_volume(file)}" if is_in_docker() else command
 
 
-def restore_commands(launch: Launch, backup: Path) -> Restoring:
+def restore_commands(launch: Launch, backup: Path, *, has_key: bool) -> Restoring:
     """Return the commands that replace the data of this node by *backup*.  They keep the old data
-    directory under another name, and do nothing while the node runs."""
+    directory under another name, and do nothing while the node runs.  A backup that *has_key* needs
+    no exported key."""
     program, options = _program(), _node_options(launch)
+    key = "" if has_key else f" --key {KEY_FILE}"
     data = Path(launch.node.data_dir)
     old = data.with_name(f"{data.name}.before-restoring-{backup.stem}")
     moved = old / backup.relative_to(data) if backup.is_relative_to(data) else backup
@@ -59,9 +61,9 @@ def restore_commands(launch: Launch, backup: Path) -> Restoring:
     if is_in_docker():
         set_aside = f"{docker.on_stopped_node('--entrypoint sh')} -c {quote(set_aside)}"
     return Restoring(
-        f"{program} backup verify {quote(str(backup))} --key {KEY_FILE}",
+        f"{program} backup verify {quote(str(backup))}{key}",
         set_aside,
-        f"{_offline_program()} restore {quote(str(moved))} --key {KEY_FILE} {options}",
+        f"{_offline_program()} restore {quote(str(moved))}{key} {options}",
         f"{program} ctl {options} SETTINGS quiet false &&\n"
         + export_command(launch, f"cluster-key-after-{backup.stem}.json"),
     )

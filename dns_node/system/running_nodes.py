@@ -16,6 +16,8 @@ from dns_node.system.unix_socket import NAME
 
 LOCK_NAME: Final = "lock"
 NOTE_NAME: Final = "control.json"
+REMOVED_FILE: Final = "removed"
+"""Marks the data directory of a node that was removed from its cluster, and refuses all queries."""
 SERVICE_USER: Final = "dns-node"
 SOCKET_TABLE: Final = "/proc/net/unix"
 

@@ -8,6 +8,7 @@ in deploy/requirements. All files stay in FOLDER, so deleting it frees all the r
 """
 
 import hashlib
+import os
 import platform
 import re
 import shutil
@@ -161,4 +162,7 @@ def install(folder: Path, tools: Collection[str]) -> int:
 
 if __name__ == "__main__":
     command = {"plan": plan, "install": install}[sys.argv[1]]
-    sys.exit(command(Path(sys.argv[2]), sys.argv[3:]))
+    status = command(Path(sys.argv[2]), sys.argv[3:])
+    # Skip Python's finalization, during which a thread of py-rattler can crash the process.
+    sys.stdout.flush()
+    os._exit(status)

@@ -158,6 +158,14 @@ def test_only_a_reader_of_the_catalog_sees_its_name_at_a_member_zone(node):
     assert reply.status == 200 and b"catalog.test" not in reply.octets
 
 
+@pytest.mark.parametrize(
+    "rules",
+    [("allow read, settings, keys",), ("allow all on a.test",), ("deny members", "allow all")],
+)
+def test_an_account_that_could_not_get_the_cluster_key_downloads_no_backup(node, rules):
+    assert send(Program(node, *rules), "GET /v1/backups/0-20260101T000000Z.backup").status == 403
+
+
 def test_only_an_administrator_sees_the_commands_that_restore_a_backup(node):
     fixture = Path(__file__).parent / "backups/fixtures/store-schema-11.backup.gz"
     folder = Path(node.launch.node.data_dir) / "backups"

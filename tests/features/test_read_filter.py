@@ -86,7 +86,8 @@ def test_a_new_zone_names_the_records_that_it_hides_only_to_their_readers(node, 
     client = Client(node, "allow all on lab.corp.example", f"allow read on {reads}")
     body = {"name": "lab.corp.example", "name_servers": ["ns.example.net"]}
     status, reply = client.ask("POST", "/v1/zones", body)
-    assert status < 300 and ("secret" in json.dumps(reply)) == (reads == "corp.example")
+    assert status == (409 if reads == "corp.example" else 200)
+    assert ("secret" in json.dumps(reply)) == (reads == "corp.example")
 
 
 @pytest.mark.parametrize(("rules", "seen"), [

@@ -77,7 +77,7 @@ class MarkedNode(LineNode):
         status = self.replica.status()
         members = (*status.members, MemberProgress("unseen", "edge", 9, 0.0, True))
         self.replica.status = lambda: dataclasses.replace(status, members=members)
-        self.run(*SETUP)
+        self.run("ZONE add-secondary unseen-catalog.test 192.0.2.53 catalog", *SETUP)
         self.last = self.revision()
         with self.store.snapshot() as snapshot:
             self.settings = in_force(self.settings, dict(snapshot.settings()))

@@ -215,6 +215,8 @@ REFUSED = {
     "GET /v1/queries": Case([READ_ALL, RESOLVER]),
     "GET /v1/queries/csv": Case([READ_ALL, RESOLVER]),
     "POST /v1/copied-zones/{zone}/retransfer": Case([APEX, UPDATE]),
+    "POST /v1/copied-zones/{zone}/promote": Case([SETTINGS, APEX, UPDATE]),
+    "POST /v1/held-removals/{id}/approve": Case([SETTINGS], path={"id": "catalog:a.example:4"}),
     "GET /v1/secondaries": Case([READ_ALL]),
     "GET /v1/certificate": Case([READ_ALL]),
     "PUT /v1/certificate": Case([SETTINGS], {"names": [], "directory": "none"}),
@@ -288,6 +290,8 @@ LINES = {
     "export": (f"EXPORT {ZONE}", READ),
     "load": ("LOAD some.zone", ADMINISTRATOR),
     "reload": ("RELOAD", ADMINISTRATOR),
+    "list_conflicts": ("ZONE conflicts", READ_ALL),
+    "resolve_conflicts": (f"ZONE resolve {ZONE} file", ADMINISTRATOR),
     "edit_setting": ("SETTINGS access.recursion remove 192.0.2.0/24", SETTINGS),
 }
 """The actions without a route, by their names: a line that calls each, and rules that lack its

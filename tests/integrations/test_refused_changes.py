@@ -2,7 +2,6 @@
 
 import asyncio
 import re
-from dataclasses import replace
 from functools import partial
 from urllib.parse import quote, urlencode
 
@@ -55,6 +54,13 @@ def revision(node):
     return node.store.shared_snapshot().revision()
 
 
+def remedies(node, problems):
+    """Raise the alarms *problems* on the node, and return the approvals that they advise."""
+    for subject, text in problems.items():
+        node.alarms.note(subject, text)
+    return re.findall(r"APPROVE \S+", " ".join(problems.values()))
+
+
 class Kubernetes(Program):
     def __init__(self, node):
         run(node, "ZONE add a.example", "ZONE add b.example")
@@ -91,13 +97,22 @@ def test_a_mass_removal_holds_up_nothing_else_and_its_remedy_works(node):
     published = cluster.round(wanted | {"x.no.a.example": NEW, "bad.a.example": "nonsense"})
     assert published == wanted | hosts(160) | changed
     assert all(name in told(node) for name in ("h50.a.example", "x.no.a.", "bad.a.example"))
-    lift, restore = re.findall(r"SETTINGS \S+ \d+", told(node))
-    limits = node.settings.limits
-    assert restore == f"SETTINGS limits.mass_delete_percent {limits.mass_delete_percent}"
-    limits = replace(limits, mass_delete_percent=int(lift.split()[-1]))
-    node.settings = replace(node.settings, limits=limits)
+    run(node, *remedies(node, alarms(node)))
     assert cluster.round(wanted) == wanted
     assert not alarms(node)
+
+
+def test_an_approval_covers_one_removal_in_one_zone_up_to_its_size(node):
+    cluster, both = Kubernetes(node), hosts(160) | hosts(160, "b.example")
+    cluster.round(both)
+    assert cluster.round(hosts(50)) == both
+    (for_a,) = (each for each in remedies(node, alarms(node)) if "a.example" in each)
+    assert ask(session_at(node), for_a + "0").exit_status == 1
+    run(node, for_a)
+    assert cluster.round(hosts(49)) == both
+    assert cluster.round(hosts(50)) == hosts(50) | hosts(160, "b.example")
+    cluster.round(both)
+    assert cluster.round(hosts(50)) == both
 
 
 def test_a_refused_removal_does_not_let_a_mass_removal_through_in_parts(node):

@@ -5,19 +5,19 @@ import asyncio
 import dns.update
 import pytest
 
-from dns_node.diagnostics.messages import WARNING_PREFIX
 from dns_node.features.transfers.dynamic_update import update
 from dns_node.service.requests.request import Actor
 from dns_node.wire.codes import NOERROR, REFUSED
 from dns_node.wire.messages import parse
 from tests.integrations.test_dyndns import HomeRouter
 from tests.interfaces.fake_node import FakeNode, ask, session_at
+from tests.interfaces.programs import Program, rrset
 
 NAME = "pc.sub.example.com"
 NEW = "192.0.2.50"
 ALIAS = f"ADD: {NAME} ALIAS www.example.com"
 POOL = f"POOL add {NAME} 192.0.2.9"
-DELEGATION = "ADD: sub.example.com NS ns.example.net"
+DELEGATION = "ADD: sub.example.com NS ns.example.net force"
 VIEW = "VIEW add office 10.0.0.0/8"
 OVERRIDE = f"ADD: {NAME} A 10.0.0.1 view=office"
 
@@ -99,7 +99,13 @@ def test_a_view_may_override_the_addresses(router, line):
 
 
 @pytest.mark.parametrize("line", [ALIAS, POOL, DELEGATION])
-def test_the_console_warns(router, line):
+def test_the_console_refuses_too(router, line):
     router.prepare(line)
-    reply = ask(session_at(router.node), f"ADD: {NAME} A {NEW}")
-    assert any(each.startswith(WARNING_PREFIX) for each in reply.lines), reply
+    assert ask(session_at(router.node), f"ADD: {NAME} A {NEW}").exit_status == 1
+
+
+@pytest.mark.parametrize(("line", "status"), [(ALIAS, 422), (POOL, 422), (DELEGATION, 204)])
+def test_the_powerdns_api_is_refused_only_what_would_be_reverted(router, line, status):
+    router.prepare(line)
+    other = Program(router.node, "allow all", name="other")
+    assert other.patch("example.com.", rrset(f"{NAME}.", "A", NEW))[0] == status

@@ -48,6 +48,7 @@ from dns_node.interfaces.console.session import Session
 from dns_node.interfaces.console.verb_table import verb_table
 from dns_node.interfaces.http.router import Router, endpoints_of
 from dns_node.processes.node.features import FEATURES
+from dns_node.resolver.pipeline.server_trial import Verdict
 from dns_node.service.changes.validation import Validation
 from dns_node.service.features import Features
 from dns_node.service.jobs import ProgressCallback, ignore_progress
@@ -202,7 +203,8 @@ class FakeMember:
         self._node, self.replica, self.changes = node, node.replica, FakeMembers(node)
         self.keys, self.leading = SimpleNamespace(keys={}), SimpleNamespace(move=self._move)
         self.serve_statistics = lambda *_: SimpleNamespace(ask=self._ask)
-        self.kept_out = dict
+        self.kept_out = self.keys_of_peers = dict
+        self.announce_own_keys = lambda keys: None
         self.links = SimpleNamespace(clones=Clones(lambda: 0.0))
         self.progress = ""
 
@@ -357,6 +359,9 @@ class FakeNode(NodeApi):
         self.files, self.pool_monitor = FakeFiles(), FakePoolMonitor()
         self.networks: list[Any] = []
         """The networks that the machine is connected to."""
+        self.failing_upstreams: dict[str, str] = {}
+        """The reason why a trial fails, by the server's address. No query is sent."""
+        self.tried: list[str] = []
         self.features = Features(
             FEATURES,
             world=self.world,
@@ -369,6 +374,7 @@ class FakeNode(NodeApi):
             alarms=self.alarms,
             workers=self.workers,
             read_networks=lambda: self.networks,
+            try_servers=self._try_servers,
             files=CurrentFiles(self),
             pool_monitor=self.pool_monitor,
             protection=SimpleNamespace(roll_cookies=self.roll_cookies),
@@ -389,6 +395,14 @@ class FakeNode(NodeApi):
     @settings.setter
     def settings(self, settings: Settings) -> None:
         self.launch = replace(self.launch, settings=settings)
+
+    async def _try_servers(self, world: World, reactor: Any, asked: Any, *_: Any) -> list[Verdict]:
+        addresses = [each.server.address for each in asked]
+        self.tried += addresses
+        failing = self.failing_upstreams
+        return [
+            Verdict(each not in failing, failing.get(each, "It answers.")) for each in addresses
+        ]
 
     def awaits_keys(self) -> bool:
         """Return False: the node has the keys that a test gives it, and no others will come."""

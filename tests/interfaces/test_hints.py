@@ -119,8 +119,8 @@ def test_an_unclear_line_is_refused_without_a_guess(console: Session, line: str)
 @pytest.mark.parametrize(
     ("line", "meant", "clear_line"),
     [
-        ("BLOCK add hosts.txt", "LIST add", "BLOCK add txt.example"),
-        ("ALLOW add good.list", " allow", "ALLOW add list.example"),
+        ("BLOCK add hosts.txt force", "LIST add", "BLOCK add txt.example"),
+        ("ALLOW add good.list force", " allow", "ALLOW add list.example"),
         ("VIEW add a 192.0.2.0", "prefix", "VIEW add b 198.51.100.0/24 192.0.2.10"),
     ],
 )

@@ -11,7 +11,7 @@ from tests.interfaces.fake_node import ask
     [
         ("DEVICE add Tablet 192.0.2.2", "DEVICE show Tablt", "Tablet"),
         ("ADD: w.a.example A 10.0.0.1 view=kids", "REMOVE: w.a.example A 10.0.0.1", "view=kids"),
-        ("BLOCK add ads.a.example", "REMOVE: ads.a.example A", "BLOCK remove ads.a.example"),
+        ("BLOCK add ad.a.example force", "REMOVE: ad.a.example A", "BLOCK remove ad.a.example"),
         ("LOCAL add nas.lan 10.0.0.9", "REMOVE: nas.lan A", "LOCAL"),
         ("LOCAL add nas.lan 10.0.0.9", "SHOW nas.lan", "LOCAL"),
         ("LOCAL add nas.lan 10.0.0.9", "LOCAL add nas.lan 10.0.0.8", "LOCAL show"),

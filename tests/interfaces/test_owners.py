@@ -42,7 +42,7 @@ from dns_node.service.reports.answer import Done
 from dns_node.service.requests.request import Actor, Edits, Undo
 from dns_node.wire.codes import NOERROR
 from dns_node.wire.messages import BULK_LIMITS, parse
-from dns_node.wire.names import parse_name
+from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import make_rrset, parse_rdata
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import NS, SOA, A
@@ -223,6 +223,9 @@ class OwnersTest(FileCase):
         rows = rows_with("192.0.2.1")
         node = "0" if origin.startswith("/") else ""
         mode = "copy" if origin.startswith("secondary") else "new"
+        if isinstance(owner := parse_owner(origin), Secondary):
+            entry = {"zone": name_text(owner.catalog or APEX), "primaries": ["192.0.2.53"]}
+            await self.node.apply(PutSetting("transfers.secondaries", json.dumps([entry])))
         await self.node.apply(Import(SourceKey(node, origin, APEX), mode, rows, (), b""))
 
     async def clear(self) -> None:
@@ -232,6 +235,7 @@ class OwnersTest(FileCase):
         if zone is not None and zone.origin.startswith("secondary"):
             await self.node.apply(Import(SourceKey("", "x", APEX), "hand-over", (), (), b""))
         await self.node.apply(DropZone(APEX), PutSetting("recursion.policy.block_lists", None))
+        await self.node.apply(PutSetting("transfers.secondaries", None))
 
     def zone(self) -> tuple[str, bytes] | None:
         """Return whose the zone is now, and its digest."""

@@ -349,6 +349,7 @@ def test_make_a_backup(person, finish):
     finish("make a backup", 1, "home")
     made.click()
     backup = person.page.locator(".backing-up ~ table tbody tr").first
+    assert "cluster key" in backup.inner_text()
     with person.page.expect_download() as download:
         person.choose("Download", backup)
     assert download.value.path().read_bytes()[-88:].startswith(b"dns-node backup\n")

@@ -9,6 +9,7 @@ import dns.rdata
 import dns.rdataset
 
 from dns_node.cluster.operations.overlays import PutInOverlay
+from dns_node.cluster.operations.settings import PutSetting
 from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.pool_choices import POOL, POOLS, parse_choices
 from dns_node.dns.zone.zone_text import zone_file_lines
@@ -50,7 +51,9 @@ class OverlayNode(SignedNode):
 
     def make(self, *operations):
         """Make *operations* as one change; return the answer."""
-        answer = self.ask(Edits(operations), is_forced=False)
+        # The node's file has the views too, so storing them must be forced.
+        is_forced = any(isinstance(each, PutSetting) for each in operations)
+        answer = self.ask(Edits(operations), is_forced=is_forced)
         assert isinstance(answer, Done), answer
         return answer
 

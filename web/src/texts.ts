@@ -111,7 +111,7 @@ export const t = {
     on: "Sign this zone", resign: "Sign afresh", roll: "Replace the key", step: "Take the next step", off: "Remove the signatures",
     resigned: "All signatures of this zone have been replaced.",
     offSure: (zone: string) => `Remove the signatures of ${zone}?`,
-    offMeans: "If the parent zone has a DS record for it, the zone asks for its removal, and stays signed until no cache has it. Otherwise, the signatures are removed at once. If you have just removed the DS record, first wait for its TTL, usually a day.",
+    offMeans: "If the parent zone has a DS record for it, the zone asks for its removal, and stays signed until no cache has it. If the record is gone already, the signatures stay for two days, because caches may still have it.",
   },
   past: {
     at: "Compare with an earlier time", show: "Compare", compare: "Compare with now", back: "All changes", download: "Download this version", bringBack: "Restore these records",
@@ -136,11 +136,12 @@ export const t = {
   backups: {
     title: "Backups", help: "A backup has everything: zones, history, settings and accounts. These are on this node.", none: "There are no backups on this node yet.",
     make: "Make a backup", done: "The backup is on this node.", show: "Download it under “Cluster”", made: "Made", revision: "Revision", size: "Size", damaged: (name: string) => `${name} is damaged`,
+    hasKey: "Contains the cluster key, so keep it secret",
     deleteSure: (name: string) => `Delete the backup ${name}?`, forGood: "A deleted backup can’t be restored.",
-    export: "Export the cluster key.", exportWhy: "If all nodes are lost, you need it to restore accounts, DNSSEC keys and other secrets.",
+    export: "Export the cluster key.", exportWhy: "Until the first export, each backup contains the key. Later backups need the latest export to restore accounts and DNSSEC keys.",
     exportHow: "Run this on the machine of this node, and keep the file and its passphrase elsewhere:", exportElsewhere: "An administrator can do this on a voter.",
     exported: "The cluster key has been exported.", restore: "How to restore", restoring: (name: string) => `Restore ${name}`,
-    restoreMeans: "This replaces the whole cluster; later changes are lost. For a mistake in one zone, use its history instead. Run the commands on the machine of this node, in the directory that has the exported cluster-key.json.",
+    restoreMeans: "This replaces the whole cluster; later changes are lost. For a mistake in one zone, use its history instead. Run the commands on the machine of this node, in the directory with the exported cluster-key.json if they name it.",
     steps: [
       "Check that the backup is intact, and that the key fits:",
       "Stop all nodes. This page then stops working, so leave it open. Set this node’s data aside:",

@@ -11,6 +11,7 @@ AUTO = 1
 """Zone flag: the zone was created because a name was added, and disappears with its last record."""
 SUSPENDED = 2
 """Zone flag: the zone is kept, but not served. The store derives it from a note (`suspension`)."""
+FORMER_OCTETS = 8
 
 
 class Tally(msgspec.Struct, frozen=True, array_like=True):
@@ -97,7 +98,10 @@ class SourceHeader(msgspec.Struct, frozen=True):
 
     *is_listed* means that the file is in its node's configuration; once it is not, the zone may be
     removed.  If UNDO reverted changes from the file, the rows omit these changes and *undone* is
-    the digest of the file's contents at that time; otherwise *undone* is empty.
+    the digest of the file's contents at that time; otherwise *undone* is empty. *former* has the
+    first `FORMER_OCTETS` of the digests of earlier imports, newest first.
+
+    If several nodes read one path, the import with the highest *revision* is the *base* for all.
     """
 
     zone_id: int
@@ -105,6 +109,7 @@ class SourceHeader(msgspec.Struct, frozen=True):
     revision: int
     is_listed: bool = False
     undone: bytes = b""
+    former: tuple[bytes, ...] = ()
 
 
 class NodeReader(Protocol):

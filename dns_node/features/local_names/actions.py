@@ -20,6 +20,7 @@ from dns_node.config.typed_values import ParseContext, first_problems
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.features.local_names.alias_check import check_alias
 from dns_node.features.local_names.unused import Obstacles
 from dns_node.service.access.rules import Need
@@ -28,9 +29,11 @@ from dns_node.service.actions.arguments import read_name
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
+from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
 from dns_node.service.known_views import check_view, find_sections
-from dns_node.service.reports.answer import Answer
+from dns_node.service.reports.answer import Answer, OverrideHint, Refused
+from dns_node.service.requests.request import FORCE
 from dns_node.service.slices import Slices
 from dns_node.wire.names import ParseError, name_text
 
@@ -141,7 +144,7 @@ async def add_local_names(call: Call[object, NewLocalNames]) -> Answer:
         await slices.rest()
     if reading.problems:
         raise InputError(first_problems(reading.problems))
-    return await edit_settings(call, [LOCAL_NAMES], lambda draft: _change(draft, added))
+    return await edit_settings(call, [LOCAL_NAMES], lambda draft: _change(call, draft, added))
 
 
 @action(right=Need("settings"))
@@ -149,8 +152,8 @@ async def set_local_name(call: Call[object, NewLocalName]) -> Answer:
     """Make a record the only one of its type at a local name, in its view."""
     (new,) = _parse([structs.asdict(call.body)])
 
-    def replace(draft: SettingsDraft) -> None:
-        _change(draft, [new], _find(draft, new.identity[:3]), is_in_place=False)
+    def replace(draft: SettingsDraft) -> Refused | None:
+        return _change(call, draft, [new], _find(draft, new.identity[:3]), is_in_place=False)
 
     return await edit_settings(call, [LOCAL_NAMES], replace)
 
@@ -186,11 +189,11 @@ async def _replace_selected(
     except ParseError as error:
         raise InputError([Problem("", f"{error}.".replace("?.", "?"))]) from None
 
-    def replace(draft: SettingsDraft) -> None:
+    def replace(draft: SettingsDraft) -> Refused | None:
         if not (removed := _find(draft, wanted)):
             hint = Hint("LOCAL list shows the entries. For an entry of a view, name the view.")
             raise ActionError.of(Code.NOT_FOUND, f"{name[:-1]} has no such local entry.", hint)
-        _change(draft, added, removed)
+        return _change(call, draft, added, removed)
 
     return await edit_settings(call, [LOCAL_NAMES], replace)
 
@@ -202,20 +205,36 @@ def _find(draft: SettingsDraft, wanted: _Identity) -> list[int]:
 
 
 def _change(
+    call: Call[object, object],
     draft: SettingsDraft,
     added: Sequence[LocalNameSection],
     removed: Sequence[int] = (),
     *,
     is_in_place: bool = True,
-) -> None:
+) -> Refused | None:
     """Store the entries *added*, and delete the others at the indexes *removed*. New entries go to
-    the end, or with *is_in_place* to those indexes."""
+    the end, or with *is_in_place* to those indexes. Unless *call* is forced, a new entry is refused
+    if a zone or a route would answer in its place."""
     for view in {each.view for each in added if each.view}:
         check_view(find_sections(draft.snapshot, draft.settings), view)
     related = _stored_at(draft, {name for each in added for name in (each.name, each.value)})
     new = {each.identity: each for each in added}
     removed = [index for index in removed if related.get(index) not in new]
     kept = {identity: index for index, identity in related.items() if index not in removed}
+    if not options_of(
+        call, call.query if isinstance(call.query, ChangeOptions) else None
+    ).is_forced:
+        settings = in_force(draft.settings, dict(draft.snapshot.settings()))
+        obstacles = Obstacles(draft.snapshot, settings)
+        for entry in (each for identity, each in new.items() if identity not in kept):
+            if reason := obstacles.explain_precedence(entry, [entry.view or PUBLIC]):
+                text = "clients would not get {name:public}"
+                what = Message.quoting(
+                    text + ", because {why}", text + ".", name=entry.name, why=reason
+                )
+                return Refused(
+                    Code.NEEDS_FORCE, (Problem("", what),), (OverrideHint(FORCE, "add it anyway"),)
+                )
     draft.notes += islice(_doubts(new.values(), kept), NOTES_MAX)
     items, free = draft.unparsed(LOCAL_NAMES), list(removed)
     for identity, entry in new.items():
@@ -228,6 +247,7 @@ def _change(
     for index in reversed(free):
         del items[index]
     draft[LOCAL_NAMES] = items
+    return None
 
 
 def _doubts(added: Collection[LocalNameSection], old: Collection[_Identity]) -> Iterator[Message]:

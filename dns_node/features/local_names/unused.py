@@ -1,11 +1,11 @@
 """Finds the local names that clients don't get, and warns of changes that cause this."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.list_changes import changed_parts
-from dns_node.config.local_names import LOCAL_NAMES, PASS, LocalNameSection
+from dns_node.config.local_names import ABSENT, LOCAL_NAMES, PASS, LocalNameSection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.messages import Message
@@ -17,7 +17,7 @@ from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
 from dns_node.service.known_views import visibility_in
 from dns_node.store.rows import StoreSnapshot
-from dns_node.wire.names import ancestors, name_text, parse_name, reverse_name
+from dns_node.wire.names import ROOT, ancestors, name_text, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import A
 
@@ -46,12 +46,28 @@ class Obstacles:
             )
         if not self._settings.is_resolving:
             return "no client may use the resolver. List your network in access.recursion."
-        if entry.type != PASS and (zone := self._hiding_zone(parse_name(entry.name), entry.view)):
-            return f"the zone {zone} takes precedence. Add the record to that zone."
+        views = [entry.view] if entry.view else [PUBLIC, *self._views]
+        if reason := self.explain_precedence(entry, views):
+            return reason
         reverse = reverse_name(entry.value or "") if entry.has_reverse_name else None
-        if reverse and (zone := self._hiding_zone(parse_name(reverse), entry.view)):
+        if reverse and (zone := self._hiding_zone(parse_name(reverse), views)):
             return f"the zone {zone} answers the reverse lookup. Add the PTR record to that zone."
         return ""
+
+    def explain_precedence(self, entry: LocalNameSection, views: Sequence[str]) -> str:
+        """Return which zone or route answers in place of *entry* in any of *views*, or ''."""
+        if entry.type != PASS and (zone := self._hiding_zone(parse_name(entry.name), views)):
+            return f"the zone {zone} takes precedence. Add the record to that zone."
+        domain = entry.name.removeprefix("*.") or "."
+        if entry.type == ABSENT and any(parse_name(domain) in self._routed(one) for one in views):
+            return f"the route for {domain} takes precedence. Remove that route."
+        return ""
+
+    def _routed(self, view_name: str) -> set[WireName]:
+        routes, view = self._settings.recursion.routes, self._views.get(view_name)
+        if view and view.routes is not None:
+            routes = view.routes
+        return {parse_name(one.suffix) for one in routes} - {ROOT}
 
     def has_same_inputs(self, other: "Obstacles") -> bool:
         """Return whether *other*, which has the same zones, explains every entry alike."""
@@ -68,16 +84,13 @@ class Obstacles:
     def _has_clients(self) -> bool:
         return bool(self._settings.access.recursion)
 
-    def _hiding_zone(self, name: WireName, only_view: str | None) -> str:
-        """Return the name of an own zone that answers for *name* in *only_view* or in any view."""
+    def _hiding_zone(self, name: WireName, views: Sequence[str]) -> str:
+        """Return the name of an own zone that answers for *name* in any of *views*."""
         if self._snapshot.enclosing_zone(name) is None:
             return ""
-        for view_name in [only_view] if only_view else [PUBLIC, *self._views]:
-            routes, view = self._settings.recursion.routes, self._views.get(view_name)
-            if view and view.routes is not None:
-                routes = view.routes
+        for view_name in views:
             zones = self._visibility.zones_for(self._snapshot, view_name)
-            question, routed = Question(name, A), {parse_name(one.suffix) for one in routes}
+            question, routed = Question(name, A), self._routed(view_name)
             responsible = find_responsible(question, find_own_data(zones, question), routed)
             if responsible.source is Source.OWN_ZONE:
                 return name_text(responsible.boundary)

@@ -19,6 +19,7 @@ from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.tokens import Word, raw_text
 from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.requests.request import FORCE
 from dns_node.wire.names import ParseError
 
 _COMMON_TYPES: Final = ("A", "AAAA", "CNAME", "MX", "PTR", "SRV", "TXT", PASS, ABSENT)
@@ -85,7 +86,7 @@ def show_name(name: Owner, *, view: View | None = None) -> Invocation:
 @form(
     LOCAL, "add NAME RECORD", "add an address, an alias or another record",
     example=("LOCAL add nas.lan 192.168.1.9", "LOCAL add *.apps.lan CNAME nas.lan"),
-    also=("create|new NAME RECORD",), writes=NAMES,
+    also=("create|new NAME RECORD",), writes=(*NAMES, FORCE),
 )  # fmt: skip
 def add_name(
     name: Owner, record: Record, *,
@@ -97,7 +98,7 @@ def add_name(
 
 @form(
     LOCAL, "set NAME RECORD", "make this the name's only value of its type",
-    example="LOCAL set nas.lan 192.168.1.10", writes=NAMES,
+    example="LOCAL set nas.lan 192.168.1.10", writes=(*NAMES, FORCE),
 )  # fmt: skip
 def set_name(
     name: Owner, record: Record, *,

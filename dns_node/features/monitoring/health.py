@@ -17,6 +17,7 @@ from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.content_negotiation import prefers_openmetrics
 from dns_node.service.actions.endpoint import Call, Text, WithHeaders
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.alarms import REMOVAL
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.missing_addresses import is_unreachable
 from dns_node.service.node import NodeApi
@@ -150,6 +151,8 @@ class Readiness:
     async def ready(self, call: Call) -> Text:
         """Readiness check: succeeds if this node has the data of a cluster and answers DNS queries,
         regardless of other nodes. A starting node also waits up to 60 s for its block lists."""
+        if call.api.alarms.is_on(REMOVAL):
+            raise ActionError.of(Code.UNAVAILABLE, "This node was removed from its cluster.")
         if not call.api.is_answering():
             raise ActionError.of(Code.UNAVAILABLE, "No worker answers DNS.")
         if self._lacks_data:

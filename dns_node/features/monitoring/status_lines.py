@@ -28,7 +28,7 @@ _PLAIN_WORDS = {"punts": "passed to Python", "janitor": "cache cleanup"}
 """The terms that a person gets in place of those that scripts read."""
 
 KEY_REMINDER = (
-    "the cluster key is not exported; without it no backup restores secrets: "
+    "the cluster key is not exported; keep a copy of it apart from the backups: "
     "dns-node key export FILE"
 )
 _SINGULAR = {

@@ -363,15 +363,17 @@ async def read_pasted_lines(call: Call[object, PastedLines]) -> ReadLines:
         )
     except TooLongError:
         raise ActionError.of(Code.TOO_LARGE, *_TOO_MUCH) from None
-    for line, reason in pasted.problems:
-        _add_note(notes.problems, _sentence(reason), line=line)
-    for line, text in pasted.warnings:
-        _add_note(notes.warnings, text, line=line)
     rrsets, slices = [], Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
         places = EntryLookup(call, snapshot, apex, body.view or "")
         for (owner, rrtype), each in pasted.rrsets.items():
-            existing, default_ttl_s = places.find(owner, rrtype, notes.warner(line=each.line))
+            await slices.rest()
+            warn = notes.warner(line=each.line)
+            reason = pasted.foreign.find_reason(owner, places.is_hosted, warn)
+            if reason := reason or places.find_inner_zone(owner, rrtype):
+                pasted.problems += ((line, reason) for line in each.lines)
+                continue
+            existing, default_ttl_s = places.find(owner, rrtype, warn)
             values = []
             for rdata in each.rdatas.values():
                 await slices.rest()
@@ -382,6 +384,13 @@ async def read_pasted_lines(call: Call[object, PastedLines]) -> ReadLines:
                     default_ttl_s, values, each.comment, each.line, existing,
                 )
             )  # fmt: skip
+    refused = {line for line, _ in pasted.problems}
+    for line, reason in sorted(pasted.problems):
+        _add_note(notes.problems, _sentence(reason), line=line)
+    for line, text in pasted.warnings:
+        if line not in refused:
+            _add_note(notes.warnings, text, line=line)
+    notes.warnings.sort(key=lambda note: note.line or 0)
     return ReadLines(rrsets, notes.problems, notes.warnings)
 
 

@@ -62,6 +62,22 @@ class EntryLookup:
                 return found if may_read else None, found.ttl
         return None, ttl_s
 
+    def is_hosted(self, apex: WireName) -> bool:
+        """Return whether the cluster has a zone at *apex* that the account may read."""
+        return self._snapshot.zone(apex) is not None and self._call.may(Need("read", plain(apex)))
+
+    def find_inner_zone(self, owner: WireName, rrtype: int) -> str:
+        """Return why a zone below this one has the records of *rrtype* at *owner*, or ''."""
+        for name in (each for each in ancestors(owner) if len(each) > len(self._apex)):
+            if not (name == owner and rrtype in (NS, DS)) and self.is_hosted(name):
+                header = self._snapshot.zone(name)
+                assert header is not None
+                top = ZoneRecords(self._snapshot, name, header, "").at(name)
+                hosts = [host for m in top if m.rrset.rrtype == NS for host in m.rrset.rdatas]
+                if not (rrtype in (A, AAAA) and owner in hosts):  # Glue belongs here too.
+                    return f"this row belongs to the zone {display_name(name)[:-1]}; paste it there"
+        return ""
+
     def _warn_of_cut(self, zone: ZoneRecords, owner: WireName, rrtype: int, warn: Warn) -> None:
         for name in ancestors(owner):
             if name == self._apex:

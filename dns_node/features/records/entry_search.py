@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct, structs
 
-from dns_node.config.block_lists import KEEP_OWN_RULES, parse_allowed_name
+from dns_node.config.block_lists import parse_allowed_name, without_reach
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.schedules import Period, describe_days
@@ -110,7 +110,7 @@ def _rules(layer: PolicySection | ViewSection | DeviceRules, now_s: float) -> It
 def _names(kind: EntryKind, items: tuple[str, ...], now_s: float) -> Iterator[FoundEntry]:
     """Yield the *items* that have not ended."""
     for item in items:
-        name, _, detail = item.removesuffix(f" {KEEP_OWN_RULES}").partition(" ")
+        name, _, detail = without_reach(item).partition(" ")
         if not detail or parse_allowed_name(item)[1] > now_s:
             yield FoundEntry(kind, name.removesuffix("."), detail)
 

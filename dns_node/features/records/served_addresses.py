@@ -1,6 +1,7 @@
-"""Refuses addresses from DNS UPDATE and dyndns2 that no client would get.
+"""Refuses edits of addresses that no client would get.
 
-Other interfaces warn instead, but the clients of these two read only the reply code.
+The clients of DNS UPDATE and dyndns2 read only the reply code, so all obstacles count for them.
+Other interfaces can't edit what an ALIAS record or a pool would put back.
 """
 
 from collections import defaultdict
@@ -13,7 +14,7 @@ from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.dns.zone.find import names_below
-from dns_node.dns.zone.pool import parse_pool
+from dns_node.dns.zone.pool import Pool, parse_pool
 from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.pools.addresses import is_overridden
@@ -23,18 +24,22 @@ from dns_node.service.known_views import find_visibility
 from dns_node.service.reports.answer import Refused
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.rrtypes import AAAA, ALIAS, ANY, NS, A
+from dns_node.wire.rrtypes import AAAA, ALIAS, ANY, CNAME, NS, A
 
 _GLUE_SEARCH_NAMES_MAX: Final = 1000
 """Maximum number of names that are searched for another delegation that needs an address."""
+_HAS_ALIAS: Final = "the name has an ALIAS record. Remove that record, or update its target."
+_HAS_POOL: Final = "the name has a pool. Change, pause or remove the pool."
 
 _Edit = Add | Remove | Replace
 
 
 @guard(Stage.EVERY_CHANGE)
 def refuse_unserved_addresses(change: PendingChange) -> Refused | None:
-    """Refuse a DNS UPDATE or a dyndns2 request that adds an address which would not be served."""
-    if change.actor.interface != "dns" and not change.options.must_be_served:
+    """Refuse a change that edits addresses without effect."""
+    is_strict = change.actor.interface == "dns" or change.options.must_be_served
+    is_own = change.is_direct and all(each.is_small for each in change.edits.operations)
+    if not (is_strict or is_own or change.options.is_foreign):
         return None
     zones: dict[tuple[WireName, str], dict[WireName, list[_Edit]]] = defaultdict(dict)
     for each in change.edits.operations:
@@ -47,9 +52,13 @@ def refuse_unserved_addresses(change: PendingChange) -> Refused | None:
         assert header is not None
         zone = _EditedZone(change, apex, header, view_name, edits)
         for owner in edits:
-            if obstacle := zone.find_obstacle(owner):
+            if is_strict and (obstacle := zone.find_obstacle(owner)):
                 why = f"the address of {name_text(owner)} would not be served: {obstacle}"
                 return Refused.because(Code.CONFLICT, why)
+            if not is_strict and (source := zone.find_source(owner, may_remove=not is_own)):
+                why = f"the addresses of {name_text(owner)} can't be edited: {source}"
+                code = Code.NEEDS_FORCE if source == _HAS_POOL and is_own else Code.CONFLICT
+                return Refused.because(code, why)
     return None
 
 
@@ -84,6 +93,33 @@ class _EditedZone:
                 return why
         return ""
 
+    def find_source(self, owner: WireName, *, may_remove: bool) -> str:
+        """Describe the ALIAS record or the pool that would revert the edits at *owner*, or return
+        ''. With *may_remove*, only new data counts."""
+        if self._view_name != PUBLIC:
+            return ""
+        before = self._before(owner)
+        has_pool = not self._change.options.is_forced and self._find_pool(owner) is not None
+        if ALIAS not in before and not has_pool:
+            return ""
+        after = _apply(before, self._edits[owner])
+        if not has_pool and ALIAS not in after:
+            return ""
+        rrtypes = (A, AAAA, CNAME, ALIAS) if has_pool else (A, AAAA)
+        old, new = (
+            {(rrtype, rdata) for rrtype in node.keys() & rrtypes for rdata in node[rrtype].rdatas}
+            for node in (before, after)
+        )
+        is_reverted = new - old or (not may_remove and {t for t, _ in old - new} & {A, AAAA})
+        return (_HAS_POOL if has_pool else _HAS_ALIAS) if is_reverted else ""
+
+    def _find_pool(self, owner: WireName) -> Pool | None:
+        """Return the pool at *owner*, unless it is paused."""
+        overlay = self._header.overlay(POOLS)
+        stored = self._snapshot.node(overlay.zone_id, owner) if overlay else None
+        pool = parse_pool(stored.get(POOL)) if stored else None
+        return None if pool is None or pool.paused else pool
+
     def _may_have_obstacle(self, owner: WireName) -> bool:
         """Return False in the common case: no view, pool, ALIAS record or zone is in the way."""
         if self._header.overlays or self._change.options.must_be_served:
@@ -106,15 +142,12 @@ class _EditedZone:
             return ""
         after = self._after(owner)
         if ALIAS in after:
-            return "the name has an ALIAS record. Remove that record, or update its target."
-        overlay = self._header.overlay(POOLS)
-        stored = self._snapshot.node(overlay.zone_id, owner) if overlay else None
-        pool = parse_pool(stored.get(POOL)) if stored else None
-        if pool is None or pool.paused:
+            return _HAS_ALIAS
+        if (pool := self._find_pool(owner)) is None:
             return ""
         if self._view_name and is_overridden(after, added.rrtype, self._view_name, (pool,)):
             return ""
-        return "the name has a pool. Change, pause or remove the pool."
+        return _HAS_POOL
 
     def _find_hiding(self, owner: WireName, added: RRset) -> str:
         """Describe the delegation, zone or views that would hide *added*, or return ''."""

@@ -34,6 +34,7 @@ from dns_node.service.known_views import find_private, view_overlays
 from dns_node.service.requests.name_servers import default_name_servers
 from dns_node.service.slices import find_smallest, in_slices
 from dns_node.store.reader import LmdbReader
+from dns_node.store.suspension import parse_unlisted_file, suspension_key
 from dns_node.wire.display import display_name
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
@@ -171,6 +172,9 @@ class ZoneListing:
             zone.display_name = shown
         if call.read_filter().may_read_all:
             zone.file = file
+            if header.is_suspended:
+                note = snapshot.value(suspension_key(apex))
+                zone.unlisted_file = parse_unlisted_file(note) or UNSET
             if isinstance(owner, Panel):
                 zone.sender = Sender(owner.account, owner.hostname, owner.username)
         return zone

@@ -114,7 +114,8 @@ def find_moves_into_existing(snapshot: StoreSnapshot, edits: Edits) -> Iterator[
 
 def _without_files(snapshot: StoreSnapshot, operations: Sequence[Operation]) -> Iterator[WireName]:
     """Yield the zones that are deleted because *operations* forget their last zone file."""
-    forgotten = {o.source for o in operations if isinstance(o, ForgetSource) and not o.is_kept}
+    forgets = (o for o in operations if isinstance(o, ForgetSource))
+    forgotten = {o.source for o in forgets if not (o.is_kept or o.suspends)}
     for apex, sources in sources_of_members(snapshot).items() if forgotten else ():
         header = snapshot.zone(apex) if forgotten.issuperset(sources) else None
         if header and not is_secondary(header):

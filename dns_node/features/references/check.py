@@ -11,6 +11,7 @@ from typing import Final
 from dns_node.cluster.operations.settings import PutSetting, find_item_edits
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.references.access_rules import find_widened_rules, follow_in_rules
 from dns_node.features.references.changed_names import (
     ChangedNames,
@@ -22,7 +23,10 @@ from dns_node.features.references.draft import ReferenceDraft
 from dns_node.features.references.in_settings import find_exposed_records, follow_in_settings
 from dns_node.features.references.list_rules import follow_in_lists
 from dns_node.service.changes.validation import PendingChange, Stage, guard, only_for, rewrite
+from dns_node.service.reports.answer import Refused
+from dns_node.service.requests.mass_removal import HINT
 from dns_node.service.requests.request import Edits
+from dns_node.store.history import UNDO_REASON
 from dns_node.store.item_edits import WITH_IDS
 
 PROBLEMS_MAX: Final = 20
@@ -62,6 +66,20 @@ def follow_references(change: PendingChange) -> Edits:
     for follow in (follow_in_rules, follow_in_device_rules, follow_in_settings, follow_in_lists):
         follow(draft, changed)
     return draft.edits()
+
+
+@guard(Stage.NOT_SMALL)
+def refuse_broken_references(change: PendingChange) -> Refused | None:
+    """Refuse an unforced split that a backend would miss, or a rename that a list's rules would."""
+    if change.options.is_forced or not change.can_force:
+        return None
+    if change.edits.reason.startswith(UNDO_REASON) or not (changed := _find_unchecked(change)):
+        return None
+    draft = ReferenceDraft(change)
+    follow_in_settings(draft, changed)
+    follow_in_lists(draft, changed)
+    problems = tuple(Problem("", each, HINT) for each in draft.breaks[:PROBLEMS_MAX])
+    return Refused(Code.NEEDS_FORCE, problems) if problems else None
 
 
 @guard(Stage.NOT_SMALL)

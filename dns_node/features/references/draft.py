@@ -29,6 +29,8 @@ class ReferenceDraft:
         self._operations: list[Operation] = []
         self._conditions: list[Precondition] = []
         self._remarks: dict[str, Severity] = {}
+        self.breaks: list[str] = []
+        """Descriptions of the references that can't follow the change, and so stop working."""
         self._settings = changed_settings(change.edits.operations)
 
     def may(self, need: Need) -> bool:
@@ -55,6 +57,13 @@ class ReferenceDraft:
         """Add a warning to the reply. Without the right *need*, the actor gets no details."""
         line = warning_line(text) if self.may(need) else StoredWarning.UNREADABLE_RULES.line()
         self._remarks[line] = Severity.WARNING
+
+    def break_reference(self, need: Need, text: str) -> None:
+        """Like `warn`, for a reference whose loss the author has to force."""
+        self.warn(need, text)
+        self.breaks.append(
+            text if self.may(need) else StoredWarning.UNREADABLE_RULES.message().text
+        )
 
     def stored(self, name: str) -> str | None:
         """Return the stored text of the setting *name* after the change."""

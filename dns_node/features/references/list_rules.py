@@ -84,7 +84,8 @@ def _follow_rule(
         if new and has_followed:
             draft.tell(need, f"{subject} now name {new}; change your own copy of the list too")
         else:
-            draft.warn(need, f"{subject} name {old}, and no longer match it. Change them.")
+            report = draft.break_reference if new else draft.warn
+            report(need, f"{subject} name {old}, and no longer match it. Change them.")
 
 
 def _is_editable(draft: ReferenceDraft, apex: WireName, header: ZoneHeader) -> bool:

@@ -177,7 +177,7 @@ class KeyRotation:
         key = change.after.voters
         yield Message.note(
             "new_cluster_key",
-            "the cluster key is now {key:word}; export it, because new backups need it:",
+            "the cluster key is now {key:word}; export it:",
             key=key,
         )
         command = export_command(self._api.launch, f"cluster-key-{key}.json")

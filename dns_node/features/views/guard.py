@@ -16,6 +16,7 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.devices_section import Devices
+from dns_node.config.network_ranges import first_owners
 from dns_node.config.private_zones import PRIVATE_PREFIX
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force, is_in_file, read_shared
@@ -30,15 +31,18 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.views import Views
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility, effective_visibility
 from dns_node.features.views.nesting import pair_views
+from dns_node.service.access.read_filter import edited_rrsets
 from dns_node.service.access.rules import known_rules
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import (
     AcceptedChange,
     Occasion,
     PendingChange,
+    RecordChange,
     Stage,
     guard,
     only_for,
+    review,
     warning,
 )
 from dns_node.service.known_views import (
@@ -48,7 +52,7 @@ from dns_node.service.known_views import (
     unknown_view,
 )
 from dns_node.service.reports.answer import Refused
-from dns_node.service.reports.consequences import Consequence
+from dns_node.service.reports.consequences import Consequence, NewMistake
 from dns_node.service.requests.view_zones import search_view_zones
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
@@ -58,7 +62,6 @@ from dns_node.wire.rrset import WireName
 ZONES_NAMED = 10
 _UPDATE_KEY_MOVED = "update_key_moved"
 _VIEW_HAS_RECORDS = "view_has_records"
-_EVERYBODY = frozenset(("any", "0.0.0.0/0", "::/0"))
 _UPDATING = frozenset(("update", "apex", "all"))
 
 
@@ -85,8 +88,8 @@ def check_views_exist(change: PendingChange) -> None:
 
 @guard(Stage.NOT_SMALL, order=30)
 def check_exposure(change: PendingChange) -> Refused | Precondition | None:
-    """Refuse an unforced change that makes private zones public, or that moves a TSIG key with
-    update rights to another view.
+    """Refuse an unforced change that makes private zones public or gives them to the clients of a
+    removed view, or that moves a TSIG key with update rights to another view.
 
     For any other unforced change of `views`, return the precondition that the setting still has the
     value that was checked. Otherwise return None.
@@ -95,22 +98,47 @@ def check_exposure(change: PendingChange) -> Refused | Precondition | None:
     is_concerned = any(name == VIEWS or name.startswith(PRIVATE_PREFIX) for name in changed)
     if not is_concerned or change.options.is_forced:
         return None
-    stored, operations = change.snapshot.setting(VIEWS), change.edits.operations
-    if problems := tuple(_find_exposure(change.snapshot, changed.get(VIEWS, stored), operations)):
+    stored = change.snapshot.setting(VIEWS)
+    if problems := tuple(_find_exposure(change, changed.get(VIEWS, stored))):
         return Refused(Code.NEEDS_FORCE, problems)
     return SettingIs(VIEWS, stored)
 
 
-def _find_exposure(
-    snapshot: StoreSnapshot, after: str | None, operations: Sequence[Operation]
-) -> Iterator[Problem]:
+def _find_exposure(change: PendingChange, after: str | None) -> Iterator[Problem]:
+    snapshot, operations = change.snapshot, change.edits.operations
     if problem := _find_opened(snapshot, operations):
         yield problem
     renamed = find_renamed(snapshot, operations)
+    if not change.edits.reason:
+        yield from islice(_find_admitted(change, after, renamed), ZONES_NAMED)
     for moved in _find_moved_keys(snapshot, snapshot.setting(VIEWS), after, renamed):
         if moved.code == _UPDATE_KEY_MOVED:
             hint = "Keep it there, revoke its right to update first, or force the change."
             yield Problem(VIEWS, moved.replace(severity=Severity.ERROR, hint="."), hint)
+
+
+def _find_admitted(
+    change: PendingChange, after: str | None, renamed: Mapping[str, str]
+) -> Iterator[Problem]:
+    """Yield a problem for each removed view whose clients would get more private zones."""
+    snapshot, before = change.snapshot, change.snapshot.setting(VIEWS)
+    gone = set(view_names(before)).difference(view_names(after), renamed)
+    if not gone or not listed_zones(after):
+        return
+    devices = Devices(change.settings.devices)
+    old, new = (Views(read_shared(VIEWS, each), devices=devices) for each in (before, after))
+    for source, target in sorted(set(pair_views(old, new))):
+        gained = new.private_zones_of(target) & old.hidden_from(source) if source in gone else ()
+        if zones := sorted(name_text(apex) for apex in gained if snapshot.zone(apex)):
+            what = Message.error(
+                "private_zones_gained",
+                "the clients of the view {source} would move to {view}, and get the private zones "
+                "{zones:zone}",
+                source=source,
+                view=target,
+                zones=tuple(zones),
+            ).replace(fallback="the clients of the view would get private zones.")
+            yield Problem(VIEWS, what, "If that is meant, force the change.")
 
 
 def _find_moved_keys(
@@ -144,8 +172,13 @@ def _closed_zones(snapshot: StoreSnapshot, changed: Mapping[str, str | None]) ->
     view for all addresses."""
     visibility = effective_visibility(snapshot, None, changed)
     views = read_shared(VIEWS, changed.get(VIEWS, snapshot.setting(VIEWS)))
-    for_all = (each.name for each in views if not _EVERYBODY.isdisjoint(each.networks))
+    for_all = (each.name for each in views if _is_for_everybody(each.networks))
     return set(visibility.private).difference(*map(visibility.private_zones_of, for_all))
+
+
+def _is_for_everybody(networks: Sequence[str]) -> bool:
+    """Return whether *networks* together contain all addresses of one family."""
+    return any(owners == [0] for _, owners in first_owners([networks]).values())
 
 
 def _find_opened(snapshot: StoreSnapshot, operations: Sequence[Operation]) -> Problem | None:
@@ -313,3 +346,15 @@ def _find_public_records(
             private=name_text(apex),
             owner=name_text(first),
         )
+
+
+@review
+def warn_of_unlisted_zones(change: RecordChange) -> Iterator[NewMistake]:
+    """Warn that the edited records of a private zone that no view lists are not served."""
+    visibility = find_visibility(change.snapshot, change.settings)
+    for zone in change.history.zones if visibility.private else ():
+        is_unlisted = zone.apex in visibility.private and not visibility.views_listing(zone.apex)
+        if is_unlisted and zone.zone_id_before == zone.zone_id_after and edited_rrsets(zone):
+            name = name_text(zone.apex)
+            hint = Hint(f"List it in a view, or run ZONE publish {name}", page="List it in a view.")
+            yield NewMistake(zone.apex, f"The zone {name} is private, and no view lists it.", hint)

@@ -24,8 +24,10 @@ from dns_node.features.alarms.refused_changes import RefusedChanges, refusal_key
 from dns_node.integrations.directadmin.domain_list import ListError
 from dns_node.integrations.directadmin.reconciliation import Finding, Memory, Version, compare
 from dns_node.service.alarms import AlarmKind, Audience, Place, refusal_text
+from dns_node.service.held_removals import HeldRemoval
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done
+from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.requests.sealed_settings import find_password
 from dns_node.service.scheduler import task
@@ -45,10 +47,12 @@ _log = logging.getLogger("dns_node.directadmin")
 
 @dataclass(slots=True)
 class _Watched:
-    """The state for one server: the results of earlier checks, and the time of the last request."""
+    """The state for one server: the results of earlier checks, the time of the last request, and
+    the removal that the last check has *held* back."""
 
     memory: Memory = field(default_factory=Memory)
     asked_s: float = float("-inf")
+    held: HeldRemoval | None = None
 
 
 class PanelComparison:
@@ -83,6 +87,7 @@ class PanelComparison:
             ensureDeferred(self._check(server, watched))
             for server, watched in self._watched.items()
             if now_s - watched.asked_s >= settings.look_every_s
+            or (watched.held and watched.held.is_approved(self._api))
         ]
         await gatherResults(checks, consumeErrors=True)
 
@@ -93,7 +98,7 @@ class PanelComparison:
         self._watched = {server: self._watched.get(server) or _Watched() for server in servers}
 
     async def _check(self, server: DirectAdminServer, watched: _Watched) -> None:
-        watched.asked_s = self._reactor.seconds()
+        watched.asked_s, watched.held = self._reactor.seconds(), None
         try:
             text = await self._compare(server, watched)
         except Exception as error:
@@ -102,6 +107,8 @@ class PanelComparison:
                 _log.exception("internal error")
         about = f"the zones of {server.hostname} can't be compared with its domains"
         text = text and AlarmText.of(f"{about}: ", text, ". Nothing is removed.")
+        if text and watched.held:
+            text = AlarmText.of(text, " ", watched.held.remedy)
         self._api.alarms.note(
             NOT_COMPARED.about(server.hostname), text, f"{server.hostname} lists its domains again"
         )
@@ -119,6 +126,11 @@ class PanelComparison:
         listed = await self._ask(server, password)
         percent = self._api.settings.limits.mass_delete_percent
         found = compare(watched.memory, owned, listed, percent)
+        held = HeldRemoval.of("directadmin", panel.account, panel.hostname, size=found.held)
+        if found.held and held.is_approved(self._api):
+            found = compare(watched.memory, owned, listed, 100)
+        elif found.held:
+            watched.held = held
         if found.missing:
             what = f"{counted(len(found.missing), 'zone')} missing from its domain list"
             if not watched.memory.is_reviewed:
@@ -127,7 +139,10 @@ class PanelComparison:
                 what += ", to be removed by the next check"
             _log.warning("%s: %s: %s", server.hostname, what, _names(found.missing))
         watched.memory = found.memory
-        return found.problem or await self._remove(panel, found)
+        problem = found.problem or await self._remove(panel, found)
+        if found.remove and not problem:
+            await held.end(self._api)
+        return problem
 
     async def _ask_by_client(self, server: DirectAdminServer, password: str) -> frozenset[WireName]:
         # Imported late: the import is slow, and most clusters don't use DirectAdmin.
@@ -147,7 +162,7 @@ class PanelComparison:
             for condition in (ZoneIs(apex, *version), ZoneIsFrom.of(apex, panel))
         ]
         reason = f"no longer on {panel.hostname}"
-        edits = Edits(tuple(map(DropZone, found.remove)), tuple(conditions), reason)
+        edits = Edits(tuple(map(DropZone, found.remove)), tuple(conditions), reason, NO_LOSS)
         answer = await self._api.store.change(Actor.of_node(DIRECTADMIN, self._api.node_id), edits)
         if isinstance(answer, Done):
             for apex in found.remove:

@@ -27,12 +27,14 @@ class Memory:
 @dataclass(frozen=True, slots=True)
 class Finding:
     """The result of one check: the zones to *remove*, and the zones that are *missing* for the
-    first time. *problem* explains why missing zones are not removed, by this check or the next."""
+    first time. *problem* explains why missing zones are not removed, by this check or the next.
+    *held* is the number of zones that the guard against mass deletion keeps."""
 
     memory: Memory
     remove: Owned = field(default_factory=dict)
     missing: tuple[WireName, ...] = ()
     problem: str = ""
+    held: int = 0
 
 
 def compare(memory: Memory, owned: Owned, listed: frozenset[WireName], percent: int) -> Finding:
@@ -53,5 +55,5 @@ def compare(memory: Memory, owned: Owned, listed: frozenset[WireName], percent: 
     now = Memory(is_reviewed=True, missing=missing)
     # Guard even a single zone: the list may have come from the wrong server.
     if guarded := check_mass_removal(Loss(len(missing), len(owned)), percent, zones_min=1):
-        return Finding(now, missing=new, problem=str(guarded.what).rstrip("."))
+        return Finding(now, missing=new, problem=str(guarded.what).rstrip("."), held=len(missing))
     return Finding(now, agreed, new)

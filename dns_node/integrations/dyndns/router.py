@@ -234,7 +234,9 @@ async def _carry_out(
 ) -> Done:
     """Make the *change* of *owner*, and return when all nodes serve it. Raises DynDnsError."""
     host = plain(owner)
-    options = Options(wait="all", reason=reason, must_be_served=True, is_refresh=True)
+    options = Options(
+        wait="all", reason=reason, must_be_served=True, is_foreign=True, is_refresh=True
+    )
     answer = await change_with_retries(change, options, call.api.reactor)
     if isinstance(answer, Unknown):
         raise DynDnsError(TRY_LATER, f"It is not known whether {host} was changed: {answer.why}")

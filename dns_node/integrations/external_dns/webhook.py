@@ -5,6 +5,7 @@ raises an alarm. It retries after a status of 500 or above; any other error stat
 """
 
 import logging
+from collections import Counter
 from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final
@@ -37,7 +38,9 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import ProblemItem
 from dns_node.service.actions.retries import change_with_retries
 from dns_node.service.changes.preparation import EDITS_MAX
+from dns_node.service.held_removals import HeldRemoval
 from dns_node.service.reports.answer import Refused, Unknown
+from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Edits, Options
 from dns_node.service.signing.zone_signing import is_ours
 from dns_node.service.slices import Slices, in_slices, is_long, run_step
@@ -137,16 +140,25 @@ async def change_records(refused: RefusedChanges, call: Call[object, ChangesJson
             await slices.rest()
             if zone := call.watch(snapshot).enclosing_zone(each.owner):
                 zones[each.owner] = zone[0]
-    plan = _Plan(call, zones, faults)
+    sizes = Counter(zones[each.owner] for each in wanted if each.is_removal and each.owner in zones)
+    removals = {
+        apex: HeldRemoval.of("external-dns", call.actor.name, plain(apex), size=size)
+        for apex, size in sizes.items()
+    }
+    approved = {apex for apex, removal in removals.items() if removal.is_approved(call.api)}
+    plan = _Plan(call, zones, faults, approved)
     for batch in _batches(each for each in wanted if each.owner in zones):
         await plan.make(batch)
     await call.api.store.verify_reads(call.actor)  # In case there was nothing to submit.
+    for apex in approved:
+        await removals[apex].end(call.api)
     # For example the TXT ownership record for a zone apex, if its prefix has no dot.
     outside = [f"There is no zone for {plain(e.owner)}." for e in wanted if e.owner not in zones]
     if outside:
         _log.warning("skipping names: %s", printable(" ".join(outside)[:LOGGED_MAX]))
     faults = [*plan.held.values(), *sorted(plan.faults)]
-    await _update_alarm(refused, call, faults + sorted(outside), is_removal_held=bool(plan.held))
+    held = [removals[apex] for apex in plan.held]
+    await _update_alarm(refused, call, faults + sorted(outside), held)
     if faults:
         raise ActionError(Code.INTERNAL, *map(ProblemItem, faults), title="Some names were refused")
     return HttpReply(204, b"", "")
@@ -156,21 +168,17 @@ async def _update_alarm(
     refused: RefusedChanges,
     call: Call[object, ChangesJson],
     faults: Sequence[str],
-    *,
-    is_removal_held: bool,
+    held: Sequence[HeldRemoval],
 ) -> None:
-    account, percent = call.actor.name, call.api.settings.limits.mass_delete_percent
+    account = call.actor.name
     key = refusal_key(REASON, account, find_owner_id(call.body))
     if faults:
         shown = " ".join(f"{fault[:300].removesuffix('.')}." for fault in faults[:SHOWN_MAX])
         more = f" And {len(faults) - SHOWN_MAX} more." * (len(faults) > SHOWN_MAX)
         text = f"Changes of ExternalDNS (account {account}) are refused. {shown}{more}"
-        console = (
-            "To allow the removal, run SETTINGS limits.mass_delete_percent 100, wait for the next "
-            f"round of ExternalDNS, and run SETTINGS limits.mass_delete_percent {percent}."
-        )
+        console = " ".join(each.remedy.console for each in held[:SHOWN_MAX])
         advice = "Correct that here or in Kubernetes; ExternalDNS tries again by itself."
-        refused.note(key, account, f"{text} {advice}", console if is_removal_held else "")
+        refused.note(key, account, f"{text} {advice}", console)
     else:
         refused.end(key)
     await refused.try_to_save()
@@ -192,17 +200,25 @@ def _batches(names: Iterable[NameChange]) -> Iterator[list[NameChange]]:
 
 class _Plan:
     """Applies the changes of one request. *zones* has the apex for each owner name, and *faults*
-    collects the reasons why names were skipped."""
+    collects the reasons why names were skipped. The zones *approved* may lose most names."""
 
-    def __init__(self, call: Call, zones: Mapping[WireName, WireName], faults: list[str]):
+    def __init__(
+        self,
+        call: Call,
+        zones: Mapping[WireName, WireName],
+        faults: list[str],
+        approved: set[WireName],
+    ):
         self._call, self._zones, self.faults = call, zones, faults
+        self._approved = approved
         self.held: dict[WireName, str] = {}
         """The zones whose removals are refused as a mass deletion, with the reasons."""
 
     async def make(self, names: Sequence[NameChange]) -> None:
         """Apply *names* in one change or, if that is refused, all parts that are acceptable."""
         names = [e for e in names if not (e.is_removal and self._zones[e.owner] in self.held)]
-        refusal = await self._change(names, Options(wait="all", reason=REASON)) if names else None
+        options = Options(wait="all", reason=REASON, is_foreign=True)
+        refusal = await self._change(names, options) if names else None
         if refusal is None:
             return
         good = await self._find_acceptable(names)
@@ -233,7 +249,7 @@ class _Plan:
     async def _find_acceptable(self, names: Sequence[NameChange]) -> list[NameChange]:
         """Return *names* without those that are refused on their own. Bisects with dry runs, to
         find a few bad names among thousands quickly."""
-        refusal = await self._change(names, Options(is_dry_run=True))
+        refusal = await self._change(names, Options(is_dry_run=True, is_foreign=True))
         if refusal is None or refusal.code is Code.NEEDS_FORCE:
             return list(names)
         if len(names) == 1:
@@ -250,6 +266,8 @@ class _Plan:
         """Submit *names*, and return the refusal, if any. Raises ActionError for a failure that
         may pass by itself."""
         api, edits = self._call.api, Edits(tuple(e for name in names for e in name.operations))
+        if all(name.is_removal and self._zones[name.owner] in self._approved for name in names):
+            edits = Edits(edits.operations, loss=NO_LOSS)
         change = partial(api.store.change, self._call.actor, edits)
         answer = await change_with_retries(change, options, api.reactor)
         if isinstance(answer, Unknown):

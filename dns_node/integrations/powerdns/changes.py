@@ -215,7 +215,8 @@ async def make_planned(
 def options_of(call: Call) -> Options:
     """Return the options for the changes of the request *call*: wait for all nodes, and force the
     change if the query parameter `force` is set."""
-    return Options(wait="all", is_forced=getattr(call.query, "force", False), reason=REASON)
+    is_forced = getattr(call.query, "force", False)
+    return Options(wait="all", is_forced=is_forced, reason=REASON, is_foreign=True)
 
 
 def answered(answer: Answer) -> Done:

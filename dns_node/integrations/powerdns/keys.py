@@ -27,7 +27,7 @@ from dns_node.interfaces.http.router import HttpReply
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call, Endpoint
 from dns_node.service.actions.errors import ActionError
-from dns_node.service.keys.zone_keys import ACTIVE, STANDBY, ZoneSigningKey
+from dns_node.service.keys.zone_keys import ACTIVE, ENDING, STANDBY, ZoneSigningKey
 from dns_node.service.reports.answer import Answer, Refused
 from dns_node.service.signing.zone_signing import find_keys, is_ours
 from dns_node.wire.dnssec_codes import ED448, ED25519, P256, P384, RSASHA1, RSASHA1_NSEC3
@@ -225,11 +225,14 @@ async def change_key(call: Call[KeyQuery]) -> HttpReply:
 
 
 async def delete_key(call: Call[KeyQuery]) -> HttpReply:
-    """Delete one key. A zone that has no active key left is no longer signed. The only key of a
-    zone stays until the parent has no DS record, as after `DNSSEC off`."""
+    """Delete one key. A zone that has no active key left is no longer signed. If a DS record may
+    still need the last key, signing ends as after `DNSSEC off`, and all keys stay until then."""
     apex, tag = _authorize(call), _find_key(call, call.path["key"])["id"]
-    answer = await _edit(call, apex, KeyEdit(tag, is_deleted=True))
-    if isinstance(answer, Refused) and answer.code == Code.CONFLICT and len(_find_keys(call)) == 1:
+    answer, store = await _edit(call, apex, KeyEdit(tag, is_deleted=True)), call.api.store
+    keys = find_keys(store.shared_snapshot(), apex, store.keys())
+    is_last = len(_find_keys(call)) == 1 or (keys is not None and keys.delegation == ENDING)
+    code = answer.code if isinstance(answer, Refused) else None
+    if code == Code.NEEDS_FORCE or (code == Code.CONFLICT and is_last):
         await apply_signing_orders(call, apex, [("off", ANY_KEYS)])
     else:
         answered(answer)

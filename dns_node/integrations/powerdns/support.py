@@ -89,7 +89,7 @@ _ZONE: Final = (
     Row("name", APPLIED),
     Row("nameservers", APPLIED, "A new zone without SOA or NS gets them from `auto_zones`."),
     Row("dnssec", APPLIED,
-        "After `false`, the zone stays signed until its parent has no DS record. "
+        "After `false`, the zone stays signed until no cache can have a DS record. "
         "`true` uses the former keys again."),
     Row("nsec3param", APPLIED, "It can be empty, `1 0 0 -` or `1 1 0 -` (RFC 9276)."),
     Row("master_tsig_key_ids", APPLIED),

@@ -402,7 +402,7 @@ async def _load_lines(
     files: ManagedFiles, call: Call[ZoneQuery], apex: WireName, lines: Iterable[str]
 ) -> None:
     text = "\n".join(lines)
-    options = Options(is_forced=call.query.force, reason=REASON)
+    options = Options(is_forced=call.query.force, reason=REASON, is_foreign=True)
     beside = Edits((), (ZoneIs(apex, None),))  # It may be created concurrently.
     report = await files.load_text(apex, f"{text}\n", options, call.actor, beside=beside)
     if report.problems:

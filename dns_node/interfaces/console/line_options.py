@@ -125,6 +125,8 @@ class Separated:
             raise bad_line(f"this form of {self.form.verb.name} has no dry run; nothing was done.")
         elif option.name not in (DRY_RUN, FORCE) or not option.dashes:
             raise unknown_option(self.form, word)
+        elif option.name == FORCE and option.value is None and self.accepts("if-revision"):
+            self.change[FORCE] = True  # A node's own configuration may override what it changes.
 
 
 def _put_once(values: dict[str, Any], key: str, value: object, name: str) -> None:

@@ -91,8 +91,9 @@ class Zone(Struct):
     base zone, *private_to* the views to which the zone is restricted, and *pools* counts its pools.
     *signed* is true if the zone has signatures, and *display_name* is its name in Unicode.
     *grants* is given only for a single zone, to accounts that may read everything.
-    *suspended* is true if the zone is not served. A single zone whose TTLs are lowered has
-    *old_ttls_expire_at_ms*, the Unix time by which the old TTLs have run out of caches.
+    *suspended* is true if the zone is not served. If that is because its file is no longer listed,
+    accounts that may read everything get the path as *unlisted_file*. A single zone whose TTLs are
+    lowered has *old_ttls_expire_at_ms*, the Unix time by which the old TTLs have run out of caches.
     """
 
     name: str
@@ -110,6 +111,7 @@ class Zone(Struct):
     grants: ZoneGrants | UnsetType = UNSET
     suspended: bool | UnsetType = UNSET
     old_ttls_expire_at_ms: int | UnsetType = UNSET
+    unlisted_file: str | UnsetType = UNSET
 
 
 class Zones(Struct):

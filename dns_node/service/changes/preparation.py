@@ -23,6 +23,7 @@ from dns_node.cluster.operations.operation import ITEM_OCTETS
 from dns_node.cluster.operations.records import ZONE_SINCE, Add, Remove, Replace
 from dns_node.cluster.operations.undo import rollback_command_parts, undo_command_parts
 from dns_node.config.schema import Settings
+from dns_node.config.setting_origin import Overrides
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
@@ -69,6 +70,7 @@ from dns_node.service.requests.sealed_settings import seal_settings
 from dns_node.service.requests.zone_grants import grant_for_update
 from dns_node.service.signing.former_keys import with_exchanged_keys
 from dns_node.service.signing.large_zones import compute_restore_loss, find_large
+from dns_node.service.signing.new_zones import sign_new_zones
 from dns_node.service.signing.signed_overlays import sign_overlays
 from dns_node.service.signing.zone_signing import evaluate_unsigned, sign_command
 from dns_node.store.history import UNDO_REASON
@@ -105,6 +107,7 @@ class ChangeContext(msgspec.Struct, frozen=True):
     """Whether other work waits while the change is prepared."""
     is_in_order: bool = False
     """Whether the leader prepares the change, so that no other change can get in between."""
+    overrides: Overrides | None = None
 
 
 def is_small(edits: Edits, options: Options) -> bool:
@@ -151,7 +154,7 @@ def prepare(
     edits = _for_schema(snapshot, asked, meta.schema)
     change = PendingChange(
         snapshot, actor, edits, options, given.settings, given.now, given.host, given.rng,
-        given.keys, given.must_be_quick,
+        given.keys, given.must_be_quick, request=request, overrides=given.overrides,
     )  # fmt: skip
     change = validation.rewrite(change)
     edits = change.edits
@@ -193,7 +196,8 @@ def prepare(
     if not isinstance(command, Command):
         return command
     for guard in validation.command_guards:
-        guard(change, command)
+        if refusal := guard(change, command):
+            return refusal
     if answer := _simulate(change, command, given) or _answer_repetition(change, command):
         return answer
     if snapshot.damage.first:
@@ -266,6 +270,8 @@ def _sign(
     if isinstance(signed, Edits):
         signed = replace(signed, loss=edits.loss or signed.loss)
         return _refuse_mass_removal(change, signed.loss or NO_LOSS) or signed
+    if isinstance(signed, Command):
+        signed = sign_new_zones(snapshot, signed, change.keys, change.now)
     if not isinstance(signed, Command):
         return answer_to(signed)
     return sign_overlays(snapshot, signed, change.keys, change.now, is_afresh=edits.is_afresh)

@@ -15,12 +15,14 @@ from twisted.internet.task import deferLater
 
 from dns_node.cluster.operations import command as log
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS, Command, new_operation_id
+from dns_node.cluster.operations.settings import changed_settings
 from dns_node.cluster.operations.undo import is_undone
 from dns_node.cluster.replication.replica import Replica
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.schema import Settings
+from dns_node.config.setting_origin import Overrides
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
-from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.dnssec.validity import SigningTime
@@ -47,7 +49,12 @@ from dns_node.service.changes.visibility_waits import ServingWait, VisibilityWai
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.reports.answer import Answer, Done, Refused, Unknown, Visibility
 from dns_node.service.reports.consequences import Consequence, NamesHidden, RecordsHidden
-from dns_node.service.reports.failing_routes import TryRoutes
+from dns_node.service.reports.failing_routes import (
+    ROUTE_SETTINGS,
+    TryRoutes,
+    evaluate_trials,
+    find_trials,
+)
 from dns_node.service.reports.pending_upgrade import name_members, needed_schema_of
 from dns_node.service.reports.readable_answer import filter_answer
 from dns_node.service.requests.host import Host
@@ -107,12 +114,13 @@ class ReplicatedStore:
         try_routes: TryRoutes | None = None,
         is_mute: Callable[[str], bool] = lambda node: False,
         host: Host = Host(),  # noqa: B008 - It is immutable.
+        overrides: Callable[[], Overrides | None] = lambda: None,
     ):
-        self.keys, self.host = keys, host
+        self.keys, self.host, self._overrides = keys, host, overrides
         self._world, self._reactor = world, reactor
         self._awaits_keys, self._find_known = awaits_keys, find_known
         self._replica, self._machine, self._settings = replica, machine, settings
-        self._validation = validation
+        self._validation, self._try_routes = validation, try_routes
         self._reports = Reports(
             self.open_machine,
             settings,
@@ -121,7 +129,6 @@ class ReplicatedStore:
             lambda: self.host,
             world,
             reactor,
-            try_routes,
         )
         self._visibility = VisibilityWaits(
             replica, is_mute, lambda: settings().cluster.command_timeout_s, reactor.seconds
@@ -383,12 +390,14 @@ class ReplicatedStore:
     ) -> Refused | tuple[Consequence, ...]:
         """Return warnings if the new zones in *request* hide records of their parent zones, or hide
         existing domains from clients of the resolver. Return a refusal instead if an automatically
-        created zone would hide an existing domain."""
+        created zone would hide an existing domain, or if the names of a new route would fail."""
         is_done = isinstance(prepared, Done) and prepared.has_changed  # A dry run.
-        if not is_done and not (isinstance(prepared, Command) and may_make_zones(prepared)):
-            return ()
-        if not isinstance(request, Edits):
+        if not isinstance(request, Edits) or not (is_done or isinstance(prepared, Command)):
             return ()  # UNDO only restores an earlier state.
+        if not options.is_forced and (failing := await self._test_routes(actor, request)):
+            return failing
+        if isinstance(prepared, Command) and not may_make_zones(prepared):
+            return ()
         operations, found = request.operations, list[Consequence]()
         with self.snapshot() as snapshot:
             may_hide = may_hide_records(snapshot, operations)
@@ -445,6 +454,7 @@ class ReplicatedStore:
             self._validation,
             self._world.clock,
             self._world.rng,
+            overrides=self._overrides(),
         )
 
     def find_consequences(
@@ -452,3 +462,11 @@ class ReplicatedStore:
     ) -> tuple[Consequence, ...]:
         """Return the side effects of *command* to report to the user; *done* is its outcome."""
         return self._reports.find_consequences(command, done, options)
+
+    async def _test_routes(self, actor: Actor, edits: Edits) -> Refused | tuple[Message, ...]:
+        """Test the new routes in *edits*, unless other settings change, which may be the remedy."""
+        written = changed_settings(edits.operations)
+        if self._try_routes is None or not written or not written.keys() <= ROUTE_SETTINGS:
+            return ()
+        trials = await self.plan(actor.name, lambda snapshot: find_trials(snapshot, written))
+        return evaluate_trials(await self._try_routes(trials)) if trials else ()

@@ -20,7 +20,6 @@ from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
-from dns_node.control.worker_requests import TryRoute
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.service.changes.domain_guard import may_make_zones
@@ -40,12 +39,11 @@ from dns_node.service.reports.consequences import (
     find_unseen,
 )
 from dns_node.service.reports.extent import Extent, compute_extent
-from dns_node.service.reports.failing_routes import TryRoutes, find_trials, warn_of_failing_routes
 from dns_node.service.reports.hiding_warnings import describe_hiding
 from dns_node.service.reports.replaced import as_in_force, find_replaced
 from dns_node.service.reports.unanswered import find_hiding, is_harmless, is_quick
 from dns_node.service.requests.host import Host
-from dns_node.service.requests.request import Actor, Options
+from dns_node.service.requests.request import OWN_INTERFACES, Actor, Options
 from dns_node.service.requests.routed_names import ROUTES, read_routes
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
@@ -58,8 +56,6 @@ _UNEXAMINED_INTERFACES: Final = frozenset({SIGNER.interface, POOL_INTERFACE, "al
 """Interfaces whose changes are not checked for hidden records, because they only maintain existing
 records or don't touch records at all."""
 _CONSOLES: Final = frozenset({"console", "ctl"})
-_DETAILED_INTERFACES: Final = _CONSOLES | {"http"}
-"""Interfaces whose replies say what a change removed or replaced."""
 _BASE_EDITS: Final = frozenset({Add, Remove, Replace})
 
 _log = logging.getLogger("dns_node.changes")
@@ -92,9 +88,8 @@ class Reports:
         host: Callable[[], Host],
         world: World,
         reactor: Any,
-        try_routes: TryRoutes | None,
     ):
-        self._world, self._reactor, self._try_routes = world, reactor, try_routes
+        self._world, self._reactor = world, reactor
         self._machine, self._settings, self._now_ms = machine, settings, now_ms
         self._validation, self._host = validation, host
         self.recent = RecentHistory()
@@ -114,12 +109,8 @@ class Reports:
         if not answer.has_changed:
             return answer
         if actor.interface not in _UNEXAMINED_INTERFACES:
-            trials: list[TryRoute] = []
             with suppress(StoreError):  # The change is already applied.
-                answer = await self._examine(actor, answer, options, trials)
-            if trials and self._try_routes is not None:
-                warnings = await warn_of_failing_routes(self._try_routes, trials)
-                answer = structs.replace(answer, consequences=(*answer.consequences, *warnings))
+                answer = await self._examine(actor, answer, options)
             # The console's reply goes to the same screen as the log.
             if answer.consequences and actor.interface != "console":
                 _log_warnings(actor, answer)
@@ -128,13 +119,10 @@ class Reports:
                 answer = await self._measure(actor, answer)
         return answer
 
-    async def _examine(
-        self, actor: Actor, answer: Done, options: Options, trials: list[TryRoute]
-    ) -> Done:
-        """Add to *answer* what follows from its history row, in another thread if that is slow. Add
-        the tests of new routes to *trials*."""
+    async def _examine(self, actor: Actor, answer: Done, options: Options) -> Done:
+        """Add to *answer* what follows from its history row, in another thread if that is slow."""
         settings, is_thorough = self._settings(), actor.interface in _CONSOLES
-        is_detailed = actor.interface in _DETAILED_INTERFACES
+        is_detailed = actor.interface in OWN_INTERFACES
         # Only rules depend on the time.
         now_ms = self._now_ms() if is_detailed and (actor.reader or actor).rules is not None else 0
 
@@ -149,7 +137,6 @@ class Reports:
                 )
             found += self._validation.mistakes(change)
             if is_detailed:
-                trials.extend(find_trials(row) if row.settings else ())
                 shown = actor.read_filter(now_ms)
                 replaced = find_replaced(snapshot, row, shown, options, settings)
             has_effect = None

@@ -21,6 +21,7 @@ from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.config.schema import Settings
+from dns_node.config.setting_origin import Overrides
 from dns_node.diagnostics.messages import Hint
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.service.changes.derivation import DERIVED_LOCK, DerivedEdits, Inputs
@@ -28,7 +29,7 @@ from dns_node.service.features import Feature, Function, declarations, declare
 from dns_node.service.reports.answer import Refused
 from dns_node.service.reports.consequences import Consequence, NewMistake
 from dns_node.service.requests.host import Host
-from dns_node.service.requests.request import Actor, Edits, Options, Request
+from dns_node.service.requests.request import OWN_INTERFACES, Actor, Edits, Options, Request
 from dns_node.service.requests.resources import Resource
 from dns_node.store.history import HistoryRow
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -59,11 +60,26 @@ class PendingChange(msgspec.Struct, frozen=True):
     """The cluster keys by id."""
     must_be_quick: bool = False
     """Whether other work waits meanwhile; see `NotQuickError`."""
+    request: Request | None = None
+    """The request as it arrived, before any rewrite."""
+    overrides: Overrides | None = None
+    """The settings that the members' own configurations override."""
 
     @property
     def now_ms(self) -> int:
         """The cluster time (Unix, milliseconds)."""
         return self.now.ms
+
+    @property
+    def can_force(self) -> bool:
+        """Whether the author could repeat the change with `force`."""
+        return self.actor.interface in OWN_INTERFACES and not self.options.is_foreign
+
+    @property
+    def is_direct(self) -> bool:
+        """Whether the author states the edits, and `can_force` them. UNDO and other edits that the
+        node has planned give a reason."""
+        return self.can_force and not self.edits.reason
 
 
 class AcceptedChange(msgspec.Struct, frozen=True):
@@ -118,7 +134,7 @@ class Occasion(Enum):
 
 Rewrite = Callable[[PendingChange], Edits]
 Guard = Callable[[PendingChange], Refused | Precondition | None]
-CommandGuard = Callable[[PendingChange, Command], None]
+CommandGuard = Callable[[PendingChange, Command], Refused | None]
 Derivation = Callable[[PendingChange, Effects], DerivedEdits | None]
 FindInputs = Callable[[LmdbSnapshot], Inputs]
 Review = Callable[[RecordChange], Iterable[NewMistake]]
@@ -163,8 +179,8 @@ def guard(stage: Stage, *, order: int = LAST) -> Callable[[Guard], Guard]:
 
 
 def command_guard(function: CommandGuard) -> CommandGuard:
-    """Declare a function that sees the complete, signed command, and raises InputError to refuse
-    it."""
+    """Declare a function that sees the complete, signed command, and refuses it as a `guard`
+    does."""
     return declare(_Step("command"))(function)
 
 

@@ -7,6 +7,7 @@ that prefers the zone's NS records to those of its parent would query itself.
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from ipaddress import ip_address
 from itertools import islice
 from typing import Final
 
@@ -25,7 +26,7 @@ from dns_node.service.requests.host import Host
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import NS
+from dns_node.wire.rrtypes import AAAA, NS, A
 
 SETTING: Final = "auto_zones.name_servers"
 LOCALHOST: Final = parse_name("localhost.")
@@ -58,7 +59,7 @@ def has_configured_servers(settings: Settings) -> bool:
 def answers_beyond_loopback(snapshot: StoreSnapshot, settings: Settings) -> bool:
     """Return whether any node can be queried from another machine. Members that are not in the
     configuration count as reachable if the cluster spans several machines."""
-    if any(_is_reachable(settings, node) for node in settings.nodes):
+    if any(settings.node(node).is_reachable for node in settings.nodes):
         return True
     members = list(snapshot.members())
     has_others = any(each.node not in settings.nodes for each in members)
@@ -85,12 +86,6 @@ def must_choose(snapshot: StoreSnapshot, settings: Settings) -> bool:
     """Return whether name servers must be chosen automatically, because none are configured and the
     default, ``localhost.``, is unusable for other machines."""
     return not has_configured_servers(settings) and answers_beyond_loopback(snapshot, settings)
-
-
-def _is_reachable(settings: Settings, node: str) -> bool:
-    entry = settings.node(node)
-    places = (*entry.query_loc, *(place for each in entry.encrypted.values() for place in each))
-    return not all(place.is_loopback for place in places)
 
 
 def policy_zone_names(settings: Settings) -> set[str]:
@@ -157,7 +152,20 @@ def _find_in_use(
     visibility = find_visibility(snapshot, settings)
     seen = snapshot if apex in visibility.private else visibility.zones_for(snapshot, PUBLIC)
     zones = islice(seen.zones(), ZONES_READ_MAX)
-    return [set(read_name_servers(snapshot, *zone, settings)) for zone in zones]
+    in_use = [set(read_name_servers(snapshot, *zone, settings)) for zone in zones]
+    if not answers_beyond_loopback(snapshot, settings):
+        return in_use
+    on_loopback = {each for each in set().union(*in_use) if _is_on_loopback(snapshot, each)}
+    return [{LOCALHOST if each in on_loopback else each for each in servers} for servers in in_use]
+
+
+def _is_on_loopback(snapshot: StoreSnapshot, server: WireName) -> bool:
+    """Return whether our zones give *server* only loopback addresses, as the sample zones do. To
+    other machines, it is then the same as ``localhost.``."""
+    found = snapshot.enclosing_zone(server)
+    node = (found and snapshot.node(found[1].zone_id, server)) or {}
+    addresses = [rdata for rrtype in (A, AAAA) if rrtype in node for rdata in node[rrtype].rdatas]
+    return bool(addresses) and all(ip_address(each).is_loopback for each in addresses)
 
 
 def _find_shared(in_use: Sequence[set[WireName]]) -> list[WireName]:
@@ -192,7 +200,7 @@ def _with_servers(settings: Settings, servers: Sequence[WireName]) -> AutoZones:
 
 def _find_own_names(settings: Settings, host: Host) -> Iterator[WireName]:
     """Yield the public host names of the nodes: from the configuration, or else this machine's."""
-    answering = [node for node in settings.nodes if _is_reachable(settings, node)]
+    answering = [node for node in settings.nodes if settings.node(node).is_reachable]
     stated = [settings.nodes[node].raft_loc.host for node in answering]
     for names in (stated, [settings.encrypted_dns.name or ""], [host.name] if answering else []):
         public = {name.lower().removesuffix(".") for name in names}

@@ -20,6 +20,8 @@ from dns_node.wire.rrset import Node, WireName
 
 FORCE = "force"
 NAME_ONLY = "name-only"
+OWN_INTERFACES = frozenset({"console", "ctl", "http"})
+"""The interfaces that have options such as `FORCE`, and whose replies people read."""
 """The console keywords for `Options.is_forced` and `Options.is_name_only`."""
 
 WAITS = ("node", "quorum", "all")
@@ -115,6 +117,11 @@ class Actor:
     def read_filter(self, now_ms: int) -> ReadFilter:
         """Return the filter for everything in a reply to this actor."""
         return ReadFilter(self.reader or self, now_ms)
+
+    @property
+    def is_node(self) -> bool:
+        """Whether this actor was made by `of_node`."""
+        return self.rules is None and self.name.startswith("node ")
 
     @classmethod
     def of_node(cls, interface: str, node: str) -> "Actor":
@@ -238,6 +245,7 @@ class Options(msgspec.Struct, frozen=True):
     - *must_be_served*: refuse addresses that no client would get, instead of warning of them.
     - *is_refresh*: the client repeats this request regularly, so keep it out of the log unless it
       changes something. Only for clients that can't retry by operation id, as with dyndns2.
+    - *is_foreign*: the client speaks another server's API, so it does not know how to force.
     """
 
     wait: str = "node"
@@ -250,6 +258,7 @@ class Options(msgspec.Struct, frozen=True):
     is_measured: bool = False
     must_be_served: bool = False
     is_refresh: bool = False
+    is_foreign: bool = False
 
 
 NO_OPTIONS = Options()

@@ -78,9 +78,9 @@ def test_undo_of_a_new_record_restores_the_addresses_that_were_entered(leader, o
     assert leader.served() == own and not leader.marks()
 
 
-def test_an_edit_of_the_addresses_has_no_effect_and_says_so(shop):
+def test_an_edit_of_the_addresses_is_refused(shop):
     for line in (f"ADD: {WWW} A 192.0.2.1", f"REMOVE: {WWW} A"):
-        assert "ALIAS" in " ".join(shop.do(line))
+        assert shop.refuses(line) and shop.refuses(f"{line} force")
         assert shop.served() == [(300, 7)] and shop.marks() == ["lb.test."]
 
 

@@ -100,7 +100,7 @@ def test_entries_follow_their_view_and_never_become_common(node):
 @pytest.mark.parametrize(
     "lines",
     [
-        ("ADD: www.nas.lan A 10.0.0.1", ADD),
+        ("ADD: www.nas.lan A 10.0.0.1", f"{ADD} force"),
         (ADD, "ADD: www.nas.lan A 10.0.0.1"),
         (ADD, "ZONE add lan force"),
         (ADD, "ADD: 1.0.0.10.in-addr.arpa PTR router.example.com."),
@@ -114,6 +114,30 @@ def test_a_name_without_effect_is_reported(node, client, lines):
     assert "local names" not in do(node, *lines[:-1])
     assert "local names" in do(node, lines[-1])
     assert client.ask("GET", "/v1/local-names")[1]["names"][0]["problem"]
+
+
+@pytest.mark.parametrize(
+    ("winner", "hidden"),
+    [
+        ("ADD: www.nas.lan A 10.0.0.1", ADD),
+        ("ROUTE add lan 10.0.0.1", "LOCAL add *.lan NXDOMAIN"),
+        ("LOCAL add *.lan 10.0.0.9", "ROUTE add lan 10.0.0.1"),
+        ("LOCAL add *.lan 10.0.0.9 view=kids", "ROUTE add ad.lan 10.0.0.1 view=kids"),
+        ("BLOCK add *.lan", "ROUTE add lan 10.0.0.1"),
+        ("BLOCK add *.lan", 'SETTINGS recursion.routes [{"suffix":"lan","servers":["10.0.0.1"]}]'),
+        ("ADD: www.nas.lan A 10.0.0.1", "ROUTE add nas.lan 10.0.0.1"),
+    ],
+)
+def test_a_name_or_route_that_would_answer_nothing_has_to_be_forced(node, winner, hidden):
+    do(node, KIDS, winner)
+    assert ask(session_at(node), hidden).exit_status == 1
+    do(node, f"{hidden} force", "LOCAL add tv.example 10.0.0.7", "ROUTE add corp 10.0.0.1")
+
+
+def test_a_route_is_accepted_once_its_names_are_exempt(node):
+    do(node, "LOCAL add *.lan 10.0.0.9", "LOCAL add *.ad.lan PASS", "ROUTE add ad.lan 10.0.0.1")
+    do(node, "BLOCK add corp.", "ALLOW add ad.corp", "ROUTE add ad.corp 10.0.0.1")
+    do(node, "LOCAL add *.home NXDOMAIN", "ROUTE add home 10.0.0.1")
 
 
 @pytest.mark.long

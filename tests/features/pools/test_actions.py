@@ -118,5 +118,5 @@ def test_undo_brings_checks_back_only_with_that_right(client, node, path):
 
 def test_whoever_edits_the_addresses_of_a_pool_is_told(client):
     assert len(client.ask("PUT", PATH, PLAIN)[1]["notes"]) == 1
-    assert edit(client, "add", "www.example.com", "A", OLD, dry_run=True)["notes"]
+    assert edit(client, "add", "www.example.com", "A", OLD, dry_run=True, force=True)["notes"]
     assert not edit(client, "add", "www.example.com", "TXT", "other")["notes"]

@@ -137,8 +137,9 @@ def test_the_index_has_what_the_store_has_after_every_change(node):
     assert Program(node, "allow all").ask("POST", f"{ZONES}?force=true", child)[0] == 201
     for step in (
         "DROP sub.a.example", "POOL www.b.example 192.0.2.3", f"POOL {name} ttl=5",
-        f"REMOVE {name} A 192.0.2.1", "ADD sub.a.example NS ns.example.net", "UNDO {}",
-        f"REMOVE {name} A", f"ADD {name} CNAME example.net", "DROP a.example force", "UNDO {}",
+        f"REMOVE {name} A 192.0.2.1 force", "ADD sub.a.example NS ns.example.net force", "UNDO {}",
+        f"REMOVE {name} A force", f"ADD {name} CNAME example.net force", "DROP a.example force",
+        "UNDO {}",
         "POOL www.b.example 192.0.2.4", "POOL www.b.example remove",
     ):  # fmt: skip
         do(node, step.format(follow()))

@@ -63,7 +63,7 @@ def test_giving_one_member_another_weight_keeps_the_others(pool):
 
 def test_the_last_member_that_is_up_is_paused_only_by_force(pool, console, node):
     stored, name = pool(f"add {ONE}"), f"{WWW}."
-    ask(console, f"REMOVE {WWW} A {ONE}")
+    ask(console, f"REMOVE {WWW} A {ONE} force")
     for address, is_up in ((ONE, False), (TWO, True)):
         node.pools.verdicts[key_of(name, stored.pool, address)] = Verdict(is_up, "", 0)
     assert ask(console, f"POOL {WWW} pause {TWO}").exit_status == 1
@@ -86,7 +86,7 @@ def evaluate(node, stored, health):
 def test_the_last_member_that_is_up_is_not_exchanged_for_one_without_a_verdict(
     pool, console, node, first, last, has_verdicts
 ):
-    ask(console, f"REMOVE {WWW} A {ONE}")
+    ask(console, f"REMOVE {WWW} A {ONE} force")
     evaluate(node, pool(""), {ONE: False, TWO: True} if has_verdicts else {})
     pool(first)
     assert ask(console, f"POOL {WWW} {last}").exit_status == 1
@@ -130,8 +130,19 @@ def test_a_bad_line_changes_nothing(pool, console, words):
     assert pool("") == before
 
 
+@pytest.mark.parametrize(
+    "line", [f"ADD {WWW} AAAA {SIX}", f"REMOVE {WWW} A {ONE}", f"REPLACE {WWW} A 192.0.2.9"]
+)
+def test_an_edit_that_the_pool_would_revert_is_refused_unless_it_is_paused(pool, console, line):
+    assert ask(console, line).exit_status == 1
+    assert pool("").answered == (ONE, TWO)
+    assert ask(console, f"ADD {WWW} TXT other").exit_status == 0
+    assert pool("pause").answered == (ONE, TWO)
+    assert ask(console, line).exit_status == 0
+
+
 def test_pausing_a_pool_leaves_its_records_alone(pool, console):
-    ask(console, f"ADD {WWW} AAAA {SIX}")
+    ask(console, f"ADD {WWW} AAAA {SIX} force")
     assert pool("pause").answered == (ONE, TWO, SIX)
     assert pool("resume").answered == (ONE, TWO)
 
@@ -174,7 +185,7 @@ def test_the_index_follows_pools_that_are_hidden_dropped_and_brought_back(pool, 
         return [bool(each.obstacle) for each in index.pools]
 
     assert obstacles_after("ZONES") == [False]
-    assert obstacles_after(f"ADD {WWW} NS ns.example.net") == [True]
+    assert obstacles_after(f"ADD {WWW} NS ns.example.net force") == [True]
     assert obstacles_after("DROP example.com force") == []
     with node.store.snapshot() as snapshot:
         revision = snapshot.revision()

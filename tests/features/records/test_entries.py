@@ -72,6 +72,34 @@ def test_pasted_lines_come_with_their_problems_and_what_is_stored(client):
     assert [[note["line"] for note in reply[key]] for key in ("problems", "warnings")] == [[2], [3]]
 
 
+@pytest.mark.parametrize(
+    ("text", "refused"),
+    [
+        ("www,A,192.0.2.1\nwww.b.test,A,192.0.2.2\nwww.b.test,A,192.0.2.3", [2, 3]),
+        ("x.other.de,A,192.0.2.1\nwww.a.test,A,192.0.2.2", [1]),
+        ("other.com A 192.0.2.1\napi.dev A 192.0.2.2\nx.other.co.uk A 192.0.2.3", [1, 3]),
+        ("x.lab.a.test,A,192.0.2.1\nlab,NS,ns.other.com", [1]),
+        ("Zone,Name,Type,Value\nA.test.,x,A,192.0.2.1\nc.de,x,A,192.0.2.2\n,y,A,192.0.2.3", [3, 4]),
+        ("Domain,Type,Value\na.test,A,192.0.2.1\nc.de,A,192.0.2.2", [3]),
+        ("other.com._report._dmarc TXT v=DMARC1\nother.com.a.test A 192.0.2.1", []),
+    ],
+)
+def test_pasted_rows_of_other_zones_are_refused_by_line(client, text, refused):
+    for zone in ("b.test", "lab.a.test"):
+        assert client.ask("POST", "/v1/zones", {"name": zone})[0] == 200
+    reply = client.ask("POST", "/v1/zones/a.test/read/lines", {"text": text})[1]
+    assert [note["line"] for note in reply["problems"]] == refused
+    rows = len(text.splitlines()) - ("Type" in text)
+    assert sum(len(each["values"]) for each in reply["rrsets"]) == rows - len(refused)
+
+
+def test_pasted_rows_do_not_reveal_zones_that_the_account_may_not_read(node, client):
+    assert client.ask("POST", "/v1/zones", {"name": "b.test"})[0] == 200
+    limited = Client(node, "allow read update on a.test", name="limited")
+    body = {"text": "b.test A 192.0.2.1\nc.test A 192.0.2.1"}
+    assert not limited.ask("POST", "/v1/zones/a.test/read/lines", body)[1]["problems"]
+
+
 def test_stored_records_are_told_only_to_those_who_may_read_them(node, client):
     put(client, "www.a.test", "A", "192.0.2.1")
     assert read(Client(node, "allow update on a.test", name="w"), "www", "A")["existing"] is None

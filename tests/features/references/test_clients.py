@@ -69,8 +69,9 @@ def test_a_deletion_names_the_list(node, line):
     assert "home.rpz" in str(node.do(line))
 
 
-def test_an_account_without_rights_in_the_list_gets_only_a_warning(node):
-    before = filters(node)
-    status, reply = Client(node, "allow settings").ask("PUT", "/v1/devices/Tablet", {"name": "Pad"})
-    assert status == 200 and "warning" in str(reply) and "home.rpz" not in str(reply)
+def test_an_account_without_rights_in_the_list_has_to_force_the_rename(node):
+    before, client = filters(node), Client(node, "allow settings")
+    for query, expected in (("", 409), ("?force=true", 200)):
+        status, reply = client.ask("PUT", f"/v1/devices/Tablet{query}", {"name": "Pad"})
+        assert status == expected and "home.rpz" not in str(reply)
     assert filters(node) == before

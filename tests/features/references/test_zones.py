@@ -43,9 +43,9 @@ def test_a_denial_follows_however_the_child_is_created(node, tmp_path, way):
     (tmp_path / "zone").write_text(f"$ORIGIN {CHILD}.\n@ 60 SOA ns. h. 1 1 1 1 1\n@ 60 NS ns.\n")
     before = node.revision()
     if way == "http":
-        reply = boss.ask("POST", "/v1/zones", {"name": CHILD})
+        reply = boss.ask("POST", "/v1/zones?force=true", {"name": CHILD})
     else:
-        reply = node.do({"load": f"LOAD {tmp_path}/zone", "undo": undo}.get(way, DELEGATE))
+        reply = node.do({"load": f"LOAD {tmp_path}/zone force", "undo": undo}.get(way, DELEGATE))
     assert node.revision() == before + 1 and may_write(boss) and not may_write(client)
     assert "tester" in str(reply)
 
@@ -80,7 +80,7 @@ def test_permissions_and_transfers_follow_a_delegation_and_its_undo(node):
 def test_the_zone_of_another_tenant_inherits_no_permissions(node):
     owner = Client(node, f"allow update on {PARENT}", name="landlord")
     tenant = Client(node, f"deny all on {PARENT}", f"allow all on *.{PARENT}")
-    status, reply = tenant.ask("POST", "/v1/zones", {"name": CHILD})
+    status, reply = tenant.ask("POST", "/v1/zones?force=true", {"name": CHILD})
     assert status == 200 and "landlord" not in str(reply)
     assert may_write(tenant) and not may_write(owner)
 
@@ -126,7 +126,7 @@ def test_records_do_not_move_to_where_an_account_may_do_more(node, rules):
 @pytest.mark.parametrize("rules", [f"allow read on {CHILD}", "; ".join(DENIED)])
 def test_records_do_not_move_into_an_existing_zone_with_other_users(node, rules):
     body = {"name": CHILD, "name_servers": ["ns.example.net"]}
-    assert Client(node, "allow all").ask("POST", "/v1/zones", body)[0] == 200
+    assert Client(node, "allow all").ask("POST", "/v1/zones?force=true", body)[0] == 200
     node.do(f"ACCOUNT other {rules}")
     assert node.refuses(f"{DELEGATE} force")
     before = stored(node)
@@ -179,3 +179,17 @@ def test_deleting_an_account_names_the_settings_that_use_its_key(node):
     assert "transfers.notify" in str(boss.ask("DELETE", "/v1/accounts/ns2"))
     node.do("ACCOUNT ns2 tsig allow transfer")
     assert "transfers.notify" in str(node.do("ACCOUNT remove ns2"))
+
+
+def test_a_split_that_a_backend_would_miss_needs_force(node):
+    backend = {
+        "name": "b",
+        "type": "bind",
+        "node": "0",
+        "host": "::1",
+        "port": 53,
+        "zones": [PARENT],
+    }
+    node.do(f"SETTINGS backends.servers {json.dumps([backend])}")
+    assert node.refuses(DELEGATE)
+    node.do(f"{DELEGATE} force")

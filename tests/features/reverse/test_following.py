@@ -144,7 +144,7 @@ def test_some_addresses_get_no_record_and_the_reply_says_so(node):
         MAIL: ("198.51.100.1", "no_reverse_zone"),
     }
     for name, (address, _) in expected.items():
-        lines = node.do(f"ADD: {name} A {address}")
+        lines = node.do(f"ADD: {name} A {address} force")
         assert any(line.startswith("no PTR") and address in line for line in lines)
     node.do(f"POOL {WWW} 192.0.2.1 192.0.2.4")
     assert node.reasons() == {WWW: "pool"} | {name: each[1] for name, each in expected.items()}

@@ -14,6 +14,7 @@ from dns_node.cluster.operations.keyring import open_keyring, voters_keys
 from dns_node.cluster.operations.members import PutMember
 from dns_node.cluster.operations.sealing import seal, unseal
 from dns_node.cluster.operations.secrets import PutKeyring, PutSecret
+from dns_node.features.backups.key_alarm import KeyAlarm
 from dns_node.features.members.key_renewal import RESEALED_AT_ONCE
 from dns_node.service.actions.replies import DONE, REFUSED, UNKNOWN
 from dns_node.store.rows import Member
@@ -97,6 +98,18 @@ def signs_new_records(node):
 
 def is_rotation(command):
     return isinstance(command.operations[0], PutKeyring)
+
+
+def test_a_key_that_has_changed_since_its_export_is_an_alarm_until_the_next_export(node):
+    alarm = KeyAlarm(node)
+    node.do("ROTATE-KEY")
+    assert not alarm.problems(), "backups contain a key that was never exported"
+    node.do(f"KEY-EXPORTED {node.keyring().voters}")
+    for _ in range(2):
+        node.do("ROTATE-KEY")
+        assert alarm.problems()
+    node.do(f"KEY-EXPORTED {node.keyring().voters}")
+    assert not alarm.problems()
 
 
 def test_every_secret_keeps_its_value_and_the_old_keys_open_none(node):

@@ -151,12 +151,12 @@ def test_a_change_of_the_base_zone_names_the_views_that_do_not_get_it(client):
     assert not notes(edit("remove", "www", "TXT"))
 
 
-def test_records_for_a_view_that_can_not_see_the_zone_get_a_warning(client, node):
+def test_records_for_a_view_that_can_not_see_the_zone_are_refused(client, node):
     views = [{**VIEWS[0], "zones": ["example.com"]}, VIEWS[1]]
     assert client.ask("PUT", "/v1/settings/views", {"value": views})[0] == 200
     node.settings = in_force(node.settings, {"views": json.dumps(views)})
-    for name, notes in (("office", 0), ("lab", 1)):
-        assert len(change(client, edit("add", "x", "TXT", "x", view=name))[1]["notes"]) == notes
+    for name, status in (("office", 200), ("lab", 409)):
+        assert change(client, edit("add", "x", "TXT", "x", view=name))[0] == status
 
 
 @pytest.mark.parametrize(

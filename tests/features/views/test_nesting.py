@@ -107,6 +107,20 @@ def test_a_view_moves_outwards_when_the_view_around_it_goes(node, is_whole_list)
     assert node.view("room").within == "office" and records(node, "room", WWW) == ["10.0.0.7"]
 
 
+def test_removing_a_view_does_not_give_its_clients_private_zones_unless_forced(node):
+    node.do("ADD: db.corp.internal A 10.0.0.9", "VIEW add site 10.2.0.0/16", "VIEW remove site")
+    node.do("VIEW add guests 10.9.0.0/16 within=none")
+    assert node.refuses("VIEW remove guests")
+    node.do("VIEW remove guests force")
+
+
+@pytest.mark.parametrize("networks", ["any", "0.0.0.0/1 128.0.0.0/1"])
+def test_a_view_for_all_addresses_gets_a_private_zone_only_by_force(node, networks):
+    node.do("ADD: db.corp.internal A 10.0.0.9")
+    assert node.refuses(f"VIEW add all {networks} zone=corp.internal within=none")
+    node.do(f"VIEW add all {networks} zone=corp.internal within=none force")
+
+
 def test_undo_brings_a_removed_view_back_as_it_was(node):
     node.do("VIEW add guests 10.9.0.0/16 within=none", "VIEW remove guests")
     node.undo()
@@ -179,7 +193,13 @@ def test_a_backup_without_its_key_brings_inherited_records_back(node, tmp_path, 
     wanted = node.seen("site")[parse_name(WWW)]
     node.close()
     write_keys(tmp_path, KEYS)
-    restore(backup_of(tmp_path, tmp_path / "backup"), place(tmp_path / "new"), None, keys=None)
+    restore(
+        backup_of(tmp_path, tmp_path / "backup"),
+        place(tmp_path / "new"),
+        None,
+        None,
+        is_forced=True,
+    )
     with reading(tmp_path / "new") as snapshot:
         overlay = snapshot.zone(APEX).overlay("site")
         assert snapshot.node(overlay.published_id, parse_name(WWW)) == wanted

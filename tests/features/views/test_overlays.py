@@ -224,7 +224,13 @@ def test_a_backup_without_its_key_brings_views_and_pools_back(node, tmp_path, or
         overlays = snapshot.zone(APEX).overlays
     node.close()
     write_keys(tmp_path, KEYS)
-    restore(backup_of(tmp_path, tmp_path / "backup"), place(tmp_path / "new"), None, keys=None)
+    restore(
+        backup_of(tmp_path, tmp_path / "backup"),
+        place(tmp_path / "new"),
+        None,
+        None,
+        is_forced=True,
+    )
     with reading(tmp_path / "new") as snapshot:
         assert audit(snapshot) == []
         header, seen = snapshot.zone(APEX), OverlayReader(snapshot, "office")

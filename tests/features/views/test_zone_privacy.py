@@ -184,6 +184,14 @@ def test_a_restored_backup_keeps_the_zones_private(filed, tmp_path, keys):
             assert audience_in(snapshot, filed.settings, zone) == ["office"]
 
 
+def test_an_edit_of_a_zone_that_no_client_gets_has_a_warning(node):
+    create(node, "shop.example")
+    for order, warnings in ("unpublish", 1), ("publish", 0):
+        node.do(f"ZONE {order} shop.example")
+        reply = str(node.say(f"ADD: {order}.shop.example A 192.0.2.1").lines)
+        assert reply.count("warning") == warnings
+
+
 def test_an_unpublished_zone_is_private_until_an_undo_is_forced(node):
     create(node, DEV)
     create(node, "shop.example")

@@ -25,7 +25,7 @@ LINES = [
     "RETRANSFER a.example", "BLOCKING", "BLOCK ads.example", "ALLOW shop.example",
     "DEVICE set TV 192.0.2.20", "DEVICE", "QUERIES", "ZONE", "LIST", "VIEW", "ROUTE",
     "CERTIFICATE", "REVERSE", "KERBEROS", "DELEGATE sub.b.example", "CHECK b.example",
-    "WEBHOOK test",
+    "WEBHOOK test", "APPROVE catalog:a.example:4",
 ]  # fmt: skip
 
 

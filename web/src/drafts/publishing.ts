@@ -154,9 +154,11 @@ async function publishOnce(isForced: boolean, mayRebase = true): Promise<boolean
   try {
     if (!state.value.attempt && !isForced) {
       const reviewed = entered.value;
-      if (!(await isApproved(sent))) return false;
+      const approval = await askApproval(sent);
+      if (!approval) return false;
       // Edits that were made during the dry run have not been checked yet.
       if (entered.value !== reviewed) return publishOnce(isForced, mayRebase);
+      if (approval === "forced") return publishOnce(true, mayRebase);
     }
     const key = [...crypto.getRandomValues(new Uint8Array(16))].join("-");
     dispatch({ is: "sent", key, isForced });
@@ -177,7 +179,8 @@ async function publishOnce(isForced: boolean, mayRebase = true): Promise<boolean
     return true;
   } catch (error) {
     const { status, problems } = asApiError(error);
-    if (status === 409 && (await compareWithNode(sent, problems))) {
+    const needsForce = problems.some(({ pointer }) => pointer === "/force");
+    if (status === 409 && !needsForce && (await compareWithNode(sent, problems))) {
       if (drafts.value.some(({ theirs }) => theirs)) return false;
       if (!drafts.value.length) return showAlreadyPublished();
       if (mayRebase) return publishOnce(isForced, false);
@@ -222,8 +225,9 @@ export function describeWarnings(pending: Draft[]): string[] {
   );
 }
 
-/** Make a dry run, and return whether to go on. Warnings and large losses need a confirmation. */
-async function isApproved(pending: Draft[]): Promise<boolean> {
+/** Make a dry run, and return whether to go on. Warnings and large losses need a confirmation.
+ * If the node would refuse what the warnings describe, confirming them forces the change. */
+async function askApproval(pending: Draft[]): Promise<boolean | "forced"> {
   const lossOf = ({ before, after }: Draft) => served(before).length - served(after).length;
   const mayLoseMuch = pending.reduce((sum, draft) => sum + lossOf(draft), 0) >= LOSS_TO_MEASURE;
   const request = { ...composeRequest(pending), dry_run: true };
@@ -240,7 +244,9 @@ async function isApproved(pending: Draft[]): Promise<boolean> {
   const loss = found && mayLoseMuch && removesMuch(found) ? describe(found.change) : [];
   const lines = [...[...warnings].map(texts.warning), ...loss];
   const title = loss.length ? texts.confirm : texts.confirmWarnings;
-  return !lines.length || isConfirmed({ title, lines, yes: texts.publish });
+  if (!lines.length) return true;
+  if (!(await isConfirmed({ title, lines, yes: texts.publish }))) return false;
+  return found?.isGuarded && !mayLoseMuch ? "forced" : true;
 }
 
 /** Read the record sets whose preconditions have failed. Return false if that is not possible. */

@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { ask, get, type Problem } from "../api";
 import type { components } from "../openapi";
+import { confirmingForce } from "../settings";
 import { t } from "../texts";
 import { texts } from "../texts/local_names";
 import { knownViews } from "../views";
@@ -74,8 +75,11 @@ function Editor({ edited, onSaved, onClose }: Props) {
   const save = (fields: FormData) => {
     const typed = [...fields].map(([key, text]) => [key, String(text).trim() || null]);
     const entry = { ttl_s: edited?.ttl_s, reverse: edited?.reverse, ...Object.fromEntries(typed) };
-    const sent = edited ? ask("PUT", pathOf(edited), entry) : ask("POST", PATH, { names: [entry] });
-    return sent.then(onSaved);
+    const send = (force: boolean) =>
+      edited
+        ? ask("PUT", `${pathOf(edited)}${force ? "&force=true" : ""}`, entry)
+        : ask("POST", `${PATH}${force ? "?force=true" : ""}`, { names: [entry] });
+    return confirmingForce(send).then(onSaved);
   };
   return (
     <FormDialog

@@ -4,6 +4,7 @@ import { announce, ApiError, get, may, read, readsAll, send, warned, type Change
 import { open } from "../route";
 import { readZone } from "../reading";
 import { withoutAddressWarnings } from "../table/next_step";
+import { confirmingForce } from "../settings";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { useDelegationOffer } from "./delegation";
@@ -45,7 +46,7 @@ export function NewZone({ onClose, initialName = "" }: { onClose: () => void; in
       const { zone, warnings } = await readName();
       const path = "/v1/zones?wait=all";
       const body = { name: zone, ...(offer.isAccepted && { delegate: true }), ...(file ? { file } : { template, name_servers: isAsked ? servers.split(/[\s,]+/).filter(Boolean) : [] }) };
-      const reply = await read<Changed>(await send("POST", path, body));
+      const reply = await confirmingForce(async (force) => read<Changed>(await send("POST", force ? `${path}&force=true` : path, body)));
       // A zone file should have had the addresses, so its warnings stay.
       announce(file || !may("update", zone) ? reply : await withoutAddressWarnings(zone, reply), path, body);
       warned.value = { warnings };
