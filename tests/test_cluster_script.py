@@ -308,7 +308,7 @@ def test_tab_and_confirmations_reach_the_node_that_the_line_is_for(tmp_path):
         window.wait_for("www.completed.example. 3600 IN A 192.0.2.1")
         window.type("BLOCK add own.example device=192.0.2.7\n")
         for answer, outcome in (("n", "REFUSED"), ("y", "OK revision")):
-            window.type("one BLOCKING pause\nSHOW www.completed.example\n")
+            window.type("one BLOCKING pause lift-own-rules\nSHOW www.completed.example\n")
             window.wait_for("[y/N]")
             window.type(f"{answer}\n")
             window.wait_for(outcome)

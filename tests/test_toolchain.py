@@ -3,6 +3,7 @@
 import asyncio
 import hashlib
 import io
+import subprocess
 import sys
 import tarfile
 
@@ -32,6 +33,14 @@ def test_only_the_packages_of_missing_tools_are_downloaded():
     rust, cc = (locked_packages("x86_64", [tool]) for tool in ("rust", "cc"))
     assert rust and cc and not set(rust) & set(cc)
     assert all("/rust-" in each.file for each in rust)
+
+
+def test_a_crash_while_python_exits_does_not_spoil_the_result(tmp_path):
+    crash = "import atexit, os, runpy; atexit.register(os.abort)"
+    program = f"{crash}; runpy.run_path({toolchain.__file__!r}, run_name='__main__')"
+    words = sys.executable, "-c", program, "plan", tmp_path / "tools", "rust"
+    done = subprocess.run(words, capture_output=True, cwd=toolchain.ROOT, timeout=60)
+    assert done.returncode >= 0 and done.stdout
 
 
 @pytest.mark.long

@@ -271,7 +271,9 @@ def _run(cluster, *words):
 
 
 def _restore(cluster, files, as_of, serial_gap):
-    options = ["--key", files.key, "--passphrase-file", "-"] if files.key else ["--unverified"]
+    options = (
+        ["--key", files.key, "--passphrase-file", "-"] if files.key else ["--unverified", "--force"]
+    )
     options += ["--as-of", as_of] if as_of else []
     options += ["--serial-gap", serial_gap] if serial_gap else []
     return _run(cluster, "restore", files.file, *options)

@@ -234,7 +234,7 @@ def _is_delegation(key, zone):
 @step(2, ZONES, ("console", ADMIN))
 def create(model, zone, sender):
     require(Key("zone", zone) not in model.entered)
-    _either(model, sender, f"ZONE add {zone}", "POST /v1/zones", {"name": zone})
+    _either(model, sender, f"ZONE add {zone} force", "POST /v1/zones?force=true", {"name": zone})
     _note_zone(model, zone)
 
 
@@ -323,6 +323,9 @@ def delegate(model, zone):
         has_addresses = zone in model.say("REVERSE list")  # They may not have been derived yet.
     if is_first and has_addresses and Key("reverse", name=above) in entered:
         entered[Key("reverse", name=zone)] = True
+    is_new = Key("zone", zone) not in entered and not any(_is_delegation(k, zone) for k in moved)
+    if is_new and entered.get(Key("signing", above)):
+        entered[Key("signing", zone)] = True
     _note_zone(model, zone)
     entered[Key("records", above, zone, "NS")] = NAME_SERVERS
     entered[Key("managed", above, zone)] = True

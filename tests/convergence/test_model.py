@@ -44,9 +44,10 @@ TOUR = """
 BLOCKING_TOUR = """
     view kids; device tablet 10.7.0.3; move tablet kids; toggle_list everybody adverts;
     switch_list tablet adverts; service add everybody video; service remove kids video;
-    name block everybody news.example - -; name_again 0 allow 10 keep-own-rules;
+    name block everybody news.example - -; name_again 0 allow 10 -;
     name_for_listed 0 block chat.example; edit_name 2 ads.example 120; remove_name 1 one;
-    period tablet 21:00-07:00 sat,sun all; more_time tablet 10; pause kids 10 -; resume 0;
+    period tablet 21:00-07:00 sat,sun all; more_time tablet 10; pause kids 10 lift-own-rules;
+    resume 0;
     edit_period 0 09:00-23:00 mon-fri; wait 10; remove_period 0; switch safe-search kids on;
     toggle_aaaa_name tablet video.example; local add kids ads.example A=10.0.0.1;
     local set kids ads.example A=10.0.0.2; edit_local 0 *.video.example NXDOMAIN; remove_local 0;

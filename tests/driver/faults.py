@@ -5,7 +5,6 @@ import os
 import shutil
 import signal
 
-from tests.driver.rules import list_zones
 from tests.driver.site import PROCESSES
 from tests.driver.step import NODE, step
 from tests.simulator.namespace import FOLDER, mount_disk
@@ -120,17 +119,7 @@ def back_up(run, n):
         (FOLDER / name).unlink(missing_ok=True)
     run.site.command(n, "key", "export", FOLDER / "key", "--passphrase-file", "-")
     run.site.command(n, "backup", FOLDER / "backup")
-    run.backed_up, run.has_recovered = dict(run.promises.addresses), False
-    run.backup_serials = {name: zone["serial"] for name, zone in list_zones(run.site).items()}
-
-
-def _gap_option(run):
-    """Return the option that the manual prescribes after repeated restores: a backup can't know by
-    how much `recover` has raised the serials that the secondary has."""
-    known = run.site.secondary.serials if run.has_recovered else {}
-    leads = [(known[z] - serial) % 2**32 for z, serial in run.backup_serials.items() if z in known]
-    lead = max((each for each in leads if each < 2**31), default=0)
-    return ("--serial-gap", str(lead + 1_000_000)) if lead else ()
+    run.backed_up = dict(run.promises.addresses)
 
 
 @step(1)
@@ -142,7 +131,7 @@ def restore(run):
     for n in run.site.nodes:
         run.site.erase(n)
     key = "--key", FOLDER / "key", "--passphrase-file", "-"
-    run.site.command(0, "restore", FOLDER / "backup", *key, *_gap_option(run))
+    run.site.command(0, "restore", FOLDER / "backup", *key)
     run.promises.addresses = dict(run.backed_up)
     run.begin_again()
 
@@ -157,5 +146,4 @@ def recover(run):
     for path in run.site.cluster.data_dir(0).rglob("*"):
         os.utime(path, (world().clock.time(),) * 2)  # They tell when the node stopped.
     run.site.command(0, "recover", "--force-new-cluster", "--yes")
-    run.has_recovered = True
     run.begin_again()

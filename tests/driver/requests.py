@@ -76,7 +76,7 @@ class Requests(Random):
         form = self._choose(self._forms, forms())
         line = self.choice(form.examples).replace(ZONES[0], self.choice((ZONES[0], *ZONES)))
         if self.random() < 0.5:
-            line = re.sub(r" (view=kids|device=Tablet alone)", "", line)
+            line = re.sub(r" (view=kids|device=Tablet)", "", line)
         if "force" in form.change_options and self.random() < 0.1:
             line += " force"
         return line

@@ -95,9 +95,6 @@ class Run:
         """The number of zones that `load_zones` has loaded."""
         self.backed_up: dict[str, str] | None = None
         """The promises at the time of the last backup."""
-        self.backup_serials: dict[str, int] = {}
-        self.has_recovered = False
-        """Whether `recover` has raised the serials since the last backup."""
 
     def begin(self) -> None:
         """Start the cluster, and give it its first zones."""
@@ -216,6 +213,11 @@ class Run:
             site.say(site.nodes[0], f"DNSSEC {zone} automatic")
         if "zone files" in rules.find_alarms(site):  # So does a file whose change was undone.
             site.say(0, f"LOAD {FOLDER / 'followed.zone'}")
+        for zone in self.file_zones:  # So does a conflict between a file and other changes.
+            if "file conflicts" in rules.find_alarms(site):
+                site.say(0, f"ZONE resolve {zone} served")
+        if "key export" in str(site.document(0, "STATUS")["alarms"]):  # And a renewed key.
+            site.command(0, "key", "export", "-", "--passphrase-file", "-")
         for remedy in REMEDIES:
             if found := re.search(remedy, rules.find_alarms(site)):
                 site.say(0, found[0])

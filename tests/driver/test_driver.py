@@ -72,6 +72,9 @@ FIXED = {
         ],
         file_zones=(*FILE_ZONES, "parked.example"),
     ),
+    "a backup from before two recoveries is restored": Plan(
+        [["serve_secondary", 0], ["back_up", 0], ["recover"], ["recover"], ["restore"]]
+    ),
     "disks go back in time": Plan([["roll_back_disk", 1], ["roll_back_disk", 2]], nodes=3),
     "a cluster with every kind of data is exported": Plan(
         [

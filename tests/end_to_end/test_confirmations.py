@@ -13,7 +13,7 @@ from tests.pty_terminal import PtyTerminal
 pytestmark = [pytest.mark.slow, pytest.mark.needs("bash")]
 
 QUESTION, DONE = "[y/N]", "OK revision"
-PAUSE = "disable blocking 5m"
+PAUSE = "disable blocking 5m lift-own-rules"
 DEVICE = "192.0.2.7"
 CTRL_C, CTRL_D = "\x03", "\x04"
 

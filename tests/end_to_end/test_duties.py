@@ -53,7 +53,7 @@ def names_of_backups(served: Http, n: int) -> list[str]:
     return [each["name"] for each in served.ask(n, "GET", "/v1/backups")[1]["backups"]]
 
 
-def test_a_backup_is_made_as_a_job_downloaded_and_replaced_by_the_next(
+def test_a_backup_is_made_as_a_job_downloaded_and_kept_until_it_is_deleted(
     served: Http, tmp_path: Path
 ) -> None:
     status, job = served.ask(1, "POST", "/v1/backups", **ASYNC)
@@ -73,7 +73,8 @@ def test_a_backup_is_made_as_a_job_downloaded_and_replaced_by_the_next(
     served.cluster.done(0, "SETTINGS", "backups.keep", "1")
     served.cluster.wait_equal()
     status, second = served.ask(1, "POST", "/v1/backups")
-    assert status == 200 and names_of_backups(served, 1) == [second["name"]]
+    assert status == 200 and names_of_backups(served, 1) == [second["name"], made["name"]]
+    assert served.ask(1, "DELETE", where)[0] == 200
     assert served.ask(1, "GET", where)[0] == 404
     assert served.ask(1, "DELETE", f"/v1/backups/{second['name']}")[0] == 200
     assert names_of_backups(served, 1) == []

@@ -133,7 +133,7 @@ def test_catalogs_and_policy_zones_answer_only_clients_that_may_transfer_them(pa
     node.done(0, "SETTINGS recursion.policy.block_lists []")
     node.done(0, "SETTINGS transfers.secondaries []")
     zones = ["catalog.example", "uploaded.rpz", "followed.invalid"]
-    eventually(lambda: "followed.invalid" not in node.say(0, "ZONE list").out, 10, "the removal")
+    eventually(lambda: node.say(0, "ZONE show followed.invalid").status == 1, 10, "the removal")
     assert rcodes() == {"REFUSED"}
 
 

@@ -1,7 +1,9 @@
 """Zones that a DirectAdmin server has no more are removed, and no others."""
 
 import json
+import re
 from collections.abc import Iterator
+from functools import partial
 
 import pytest
 
@@ -88,6 +90,22 @@ def test_only_what_the_server_surely_has_no_more_is_removed(
     eventually(lambda: "can't be reached" in alarms(hosting), 60, "an alarm")
     assert zones(hosting) == DOMAINS[2:]
     hosting.cluster.wait_answer(0, "www.other.test", "A", ["192.0.2.1"])
+
+
+def test_the_remedy_in_the_alarm_approves_a_held_removal(
+    hosting: Hosting, lists: PanelLists
+) -> None:
+    panel = hosting.panel("da4", "da4.hoster.test")
+    for domain in "kept.test", "gone1.test", "gone2.test", "gone3.test":
+        assert panel.push(hosting.ports[0], domain) == "error=0"
+    lists.domains = ["kept.test"]
+    watch(hosting, panel, lists, "da4")
+    status = partial(hosting.cluster.say, 0, "STATUS")
+    remedy = eventually(lambda: re.search(r"APPROVE \S*da4\S*", status().out), 60, "an alarm")
+    hosting.cluster.done(0, "SETTINGS directadmin.look_every_s 3600")
+    hosting.cluster.done(0, remedy[0])
+    eventually(lambda: "gone" not in hosting.cluster.done(0, "ZONES").out, 20, "the removal")
+    assert "kept.test" in hosting.cluster.done(0, "ZONES").out
 
 
 def test_the_password_of_a_server_is_shown_nowhere(hosting: Hosting, lists: PanelLists) -> None:

@@ -60,7 +60,7 @@ def test_members_go_and_come_back_whoever_leads(
     always(lambda: cluster.values(0, NAME) == [TWO], 2.5)
     assert cluster.wait_equal() == revision
 
-    cluster.done(1, "REPLACE:", NAME, "A", "127.0.0.99")
+    cluster.done(1, "REPLACE:", NAME, "A", "127.0.0.99", "force")
     wait_for(cluster, TWO)
     servers[1].stop()
     wait_for(cluster, ONE, TWO)

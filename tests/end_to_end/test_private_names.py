@@ -229,7 +229,9 @@ def test_routes_work_or_say_why_not():
     remedy = "ROUTE set www.beta validation=off"
     assert "validation" not in node.done(0, f"ROUTE add corp.internal {OFFICE}").out
     assert "validation" not in node.done(0, f"ROUTE add beta {BETA} kind=stub").out
-    assert remedy in node.done(0, f"ROUTE add www.beta {OFFICE}").out
+    said = node.say(0, f"ROUTE add www.beta {OFFICE}")
+    assert said.status == 1, said
+    node.done(0, f"ROUTE add www.beta {OFFICE} force")
     node.expect("wiki.corp.internal", PRIVATE)
     node.expect("nas.www.beta", "SERVFAIL")
     assert remedy in node.say(0, "WHY printer.www.beta").out
