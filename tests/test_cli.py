@@ -155,9 +155,7 @@ case "$*" in
     for last; do :; done
     mkdir -p "$last/bin" "$last/lib/python3/site-packages"
     cp "$0" "$last/bin/python" ;;
-*"-m ensurepip"*)
-    [ -z "${NO_ENSUREPIP:-}" ] && mkdir "${0%/*}/../lib/python3/site-packages/pip" ;;
-*"-m uv "*) exit 1 ;;
+*"-m ensurepip"*) [ -z "${NO_PIP:-}" ] ;;
 *"toolchain.py plan "*) echo "${TOO_SMALL:-tools}"; [ -z "${TOO_SMALL:-}" ] ;;
 *"toolchain.py install "*)
     echo download >>"$LOG-tools"
@@ -233,7 +231,7 @@ class Checkout:
 
     @property
     def installs(self) -> int:
-        return self.log.read_text().count("run_uv.py") if self.log.exists() else 0
+        return self.log.read_text().count("/run.txt") if self.log.exists() else 0
 
     @property
     def builds(self) -> int:
@@ -274,22 +272,9 @@ def test_the_launcher_prepares_again_when_the_requirements_changed(checkout):
     assert checkout.installs == 2
 
 
-def test_an_environment_has_pip_only_where_the_machine_has_none(checkout):
-    pip = checkout.folder / ".venv" / "lib" / "python3" / "site-packages" / "pip"
-    assert checkout.run()[0] == 0 and not pip.exists()
-    (checkout.folder / ".venv").rename(checkout.folder / "old")  # builds may still write there
-    assert checkout.run(NO_PIP="1")[0] == 0 and pip.exists()
-
-
-def test_a_python_without_pip_and_ensurepip_needs_uv_on_the_path(checkout):
-    programs = checkout.folder / "bin"
-    for name in "cat", "cksum", "cp", "mkdir", "readlink", "rm":
-        (programs / name).symlink_to(shutil.which(name))
-    bare = {"NO_PIP": "1", "NO_ENSUREPIP": "1", "PATH": str(programs)}
-    status, _, err = checkout.run("--version", **bare)
+def test_a_python_without_pip_and_ensurepip_is_refused_with_the_package_to_install(checkout):
+    status, _, err = checkout.run("--version", NO_PIP="1")
     assert (status, "python3-venv" in err, checkout.installs) == (69, True, 0)
-    (programs / "uv").touch(0o755)
-    assert (checkout.run("--version", **bare)[0], checkout.installs) == (0, 1)
 
 
 def test_two_launchers_at_once_prepare_once(checkout):
@@ -444,7 +429,7 @@ def test_a_failed_download_is_repeated_but_not_a_failed_build(checkout, variable
 def test_a_launcher_without_network_says_so_and_tries_again_next_time(checkout):
     status, _, err = checkout.run(NO_NETWORK="1")
     assert status == 69
-    assert "Run this again with a network" in err
+    assert "Connection refused" in err
     assert checkout.run()[0] == 0
 
 

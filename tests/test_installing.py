@@ -1,4 +1,4 @@
-"""scripts/lock, the launcher and the real uv, with a package index on this machine."""
+"""scripts/lock, the launcher and the real pip, with a package index on this machine."""
 
 import hashlib
 import os
@@ -13,10 +13,8 @@ from contextlib import contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from urllib.parse import urlsplit
 
 import pytest
-from uv import find_uv_bin
 
 from scripts.lib.lock_files import ROOT, versions
 from tests.needs import PYTHONS
@@ -34,21 +32,14 @@ kerberos = kiwi
 """
 PROJECT = """
 build-system.requires = ["kiwi"]
-dependency-groups = {installer = ["uv"]}
+dependency-groups = {}
 """
-
-
-class Handler(SimpleHTTPRequestHandler):
-    """Serves a folder.  As a proxy, it serves the same folder at the path /proxied."""
-
-    def translate_path(self, path):
-        url = urlsplit(path)
-        return super().translate_path(url.path.removeprefix("/proxied") if url.scheme else path)
 
 
 @contextmanager
 def serving(folder, tls=None):
-    with ThreadingHTTPServer(("127.0.0.1", 0), partial(Handler, directory=folder)) as server:
+    handler = partial(SimpleHTTPRequestHandler, directory=folder)
+    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         if tls:
             server.socket = tls.wrap_socket(server.socket, server_side=True)
         threading.Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
@@ -63,19 +54,17 @@ class Machine:
 
     def __init__(self, home, url):
         self.home, self.url = home, url
-        self.advice = ""  # The last line of the launcher's messages.
         self.checkout = home / "my checkout"
         self.locks = self.checkout / "deploy/requirements"
         for folder in self.locks, self.checkout / "scripts/lib", self.checkout / "dns_node":
             folder.mkdir(parents=True)
-        for name in "dns-node", "scripts/lib/run_uv.py", "scripts/lib/lock_files.py":
+        for name in "dns-node", "scripts/lib/lock_files.py":
             shutil.copy(ROOT / name, self.checkout / name)
         (self.checkout / "setup.cfg").write_text(SETUP)
         (self.checkout / "pyproject.toml").write_text(PROJECT)
         (self.checkout / "dns_node/__main__.py").write_text("import apple; print(apple.VERSION)")
         for name in "apple", "cherry", "kiwi":
             self.publish(name, 1)
-        self.publish("uv", 1, code=f"def find_uv_bin(): return {find_uv_bin()!r}")
 
     def publish(self, name, version, code="", tag="py3-none-any", index="index"):
         folder = self.home / index / name
@@ -103,6 +92,8 @@ class Machine:
             "PIP_INDEX_URL": self.url,
             "PIP_NO_CACHE_DIR": "1",
             "PIP_RETRIES": "0",
+            "UV_DEFAULT_INDEX": self.url,
+            "UV_NO_CACHE": "1",
             # This proxy refuses CONNECT, so a mistake can't lead to the public index.
             "HTTPS_PROXY": self.url,
         }
@@ -111,11 +102,6 @@ class Machine:
         )
         sys.stderr.write(done.stderr)
         return done
-
-    def can_install(self, **variables):
-        uv = sys.executable, self.checkout / "scripts/lib/run_uv.py"
-        words = "pip", "install", "--dry-run", "--python", sys.executable, "--target", "t", "apple"
-        return self.run(*uv, *words, **variables).returncode == 0
 
     def lock(self, *words):
         return self.run(sys.executable, self.checkout / "scripts/lib/lock_files.py", *words)
@@ -126,7 +112,6 @@ class Machine:
     def launch(self, **variables):
         variables.setdefault("DNS_NODE_PYTHON", os.path.realpath(sys.executable))
         done = self.run(self.checkout / "dns-node", "-h", **variables)
-        self.advice = done.stderr.strip().rpartition("\n")[2]
         return done.returncode, done.stdout.strip()
 
 
@@ -136,38 +121,11 @@ def machine(tmp_path):
         yield Machine(tmp_path, url)
 
 
-@pytest.mark.parametrize(
-    "variables",
-    [
-        {"PIP_INDEX_URL": "index"},
-        {"PIP_INDEX_URL": "URL/empty", "PIP_EXTRA_INDEX_URL": "URL/other\nURL"},
-        {"PIP_INDEX_URL": "URL/empty", "UV_DEFAULT_INDEX": "URL"},
-        {"PIP_INDEX_URL": "URL/proxied", "PIP_PROXY": "URL"},
-        {"PIP_INDEX_URL": "", "PIP_NO_INDEX": "yes", "PIP_FIND_LINKS": "missing ~/index/apple"},
-        {"PIP_DEFAULT_TIMEOUT": "90.5"},
-        {"PIP_NO_CACHE_DIR": "", "HOME": os.devnull},
-    ],
-    ids=" ".join,
-)
-def test_uv_works_with_the_variables_that_pip_works_with(machine, variables):
-    assert machine.can_install(**{k: v.replace("URL", machine.url) for k, v in variables.items()})
-
-
-def test_variables_override_the_install_section_which_overrides_the_global_one(machine):
-    file = machine.home / ".config/pip/pip.conf"
-    file.parent.mkdir(parents=True)
-    empty = f"{machine.url}/empty"
-    file.write_text(f"[install]\nindex_url = {machine.url}\n[global]\nindex-url = {empty}\n")
-    assert machine.can_install(PIP_CONFIG_FILE="", PIP_INDEX_URL="")
-    assert not machine.can_install(PIP_CONFIG_FILE="", PIP_INDEX_URL=empty)
-
-
-def serving_with_tls(machine, is_authority):
+def serving_with_tls(machine):
     """Serve the index with the self-signed certificate cert.pem."""
     command = (
         "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=index "
-        "-keyout key.pem -out cert.pem -addext subjectAltName=IP:127.0.0.1 "
-        f"-addext basicConstraints=critical,CA:{str(is_authority).upper()}"
+        "-keyout key.pem -out cert.pem -addext subjectAltName=IP:127.0.0.1"
     )
     machine.run(*command.split()).check_returncode()
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -176,23 +134,12 @@ def serving_with_tls(machine, is_authority):
 
 
 @pytest.mark.needs("openssl", "venv")
-def test_the_launcher_works_with_a_trusted_certificate_that_uv_refuses(machine):
+def test_the_launcher_trusts_only_the_certificates_that_pip_trusts(machine):
     machine.lock().check_returncode()
-    with serving_with_tls(machine, is_authority=True) as url:
+    with serving_with_tls(machine) as url:
         launch = partial(machine.launch, PIP_INDEX_URL=url, NO_PROXY="127.0.0.1")
         assert launch() == (69, "")
-        assert "PIP_CERT" in machine.advice
         assert launch(PIP_CERT="cert.pem") == (0, "1")
-
-
-@pytest.mark.needs("openssl")
-def test_uv_trusts_the_servers_that_pip_trusts(machine):
-    with serving_with_tls(machine, is_authority=False) as url:
-        can_install = partial(machine.can_install, PIP_INDEX_URL=url, NO_PROXY="127.0.0.1")
-        assert not can_install()
-        assert can_install(PIP_CERT="cert.pem")
-        assert can_install(REQUESTS_CA_BUNDLE="cert.pem")
-        assert can_install(PIP_TRUSTED_HOST="127.0.0.1")
 
 
 def test_versions_are_listed_beyond_bounds_and_upgraded_within_them_on_request(machine):
@@ -230,7 +177,6 @@ def test_the_launcher_installs_exactly_what_is_locked_and_keeps_the_extras(machi
     machine.lock("--upgrade").check_returncode()
     machine.publish("apple", 2.1, code="# Changed after it was locked.")
     assert machine.launch() == (69, "")
-    assert "checksum" in machine.advice
 
 
 @pytest.fixture
@@ -242,25 +188,25 @@ def dead_url():
 
 @pytest.mark.needs("venv")
 @pytest.mark.parametrize(
-    ("variables", "installer"),
+    "variables",
     [
-        ({"PIP_EXTRA_INDEX_URL": "{url}/rebuilt"}, "uv"),
-        ({"PIP_EXTRA_INDEX_URL": "{dead}", "PIP_USER": "true"}, "uv"),
-        ({"PIP_INDEX_URL": "{dead}", "PIP_EXTRA_INDEX_URL": "{url}"}, "uv"),
-        ({"PIP_TARGET": "elsewhere", "PIP_REQUIRE_VIRTUALENV": "1"}, "uv"),
-        ({"UV_DEFAULT_INDEX": "{dead}", "PIP_PREFIX": "elsewhere", "PIP_ROOT": "elsewhere"}, "pip"),
+        {"PIP_EXTRA_INDEX_URL": "{dead}", "PIP_USER": "true"},
+        {"PIP_INDEX_URL": "{dead}", "PIP_EXTRA_INDEX_URL": "{url}", "PIP_TARGET": "elsewhere"},
+        {
+            "PIP_EXTRA_INDEX_URL": "{url}/rebuilt",
+            "PIP_PREFIX": "elsewhere",
+            "PIP_ROOT": "elsewhere",
+        },
     ],
     ids=str,
 )
 def test_the_launcher_installs_the_locked_file_however_pip_is_configured(
-    machine, dead_url, variables, installer
+    machine, dead_url, variables
 ):
     machine.lock().check_returncode()
     machine.publish("apple", 1, code="VERSION = 'rebuilt'", index="index/rebuilt")
     variables = {k: v.format(url=machine.url, dead=dead_url) for k, v in variables.items()}
     assert machine.launch(**variables) == (0, "1")
-    (file,) = machine.checkout.glob(".venv/lib/*/site-packages/apple-*/INSTALLER")
-    assert file.read_text().strip() == installer
     assert not (machine.home / "elsewhere").exists()
 
 
@@ -276,8 +222,8 @@ def test_the_launcher_survives_a_change_of_pythons_version(machine):
         assert machine.checkout.joinpath(".venv/bin/python").samefile(python)
 
 
-def test_the_launcher_blames_the_network_only_if_the_index_is_unreachable(machine, dead_url):
+@pytest.mark.needs("venv")
+def test_the_launcher_fails_without_an_index_and_succeeds_once_there_is_one(machine, dead_url):
     machine.lock().check_returncode()
-    for url, cause in (dead_url, "network"), (f"{machine.url}/empty", "version"):
-        assert machine.launch(PIP_INDEX_URL=url) == (69, "")
-        assert cause in machine.advice
+    assert machine.launch(PIP_INDEX_URL=dead_url) == (69, "")
+    assert machine.launch() == (0, "1")

@@ -68,7 +68,7 @@ def versions(lock: str) -> dict[str, set[str]]:
 
 def run_uv(command: str, lines: Iterable[str], *options: str | Path) -> None:
     """Run `uv pip COMMAND` with *lines* as its input; raises CalledProcessError."""
-    uv = [sys.executable, ROOT / "scripts/lib/run_uv.py", "pip", command, "--quiet"]
+    uv = [sys.executable, "-m", "uv", "pip", command, "--quiet"]
     words = [*uv, "--python", sys.executable, *options]
     subprocess.run(words, input="\n".join(lines), text=True, check=True)
 

@@ -8,8 +8,6 @@ PYTHONS="3.11 3.12 3.13 3.14"
 
 say() { printf '%s\n' "scripts/release: $*" >&2; }
 
-uv() { python "$home/scripts/lib/run_uv.py" "$@"; }
-
 # Sets the names that the tools have for Debian's architecture $1.
 choose() {
     architecture=$1
@@ -32,7 +30,7 @@ export_source() {
 
 # Sets `wheel`.  The wheel is built from the source archive, so that one is known to be complete.
 build_python_packages() {
-    uv build --python "$(command -v python)" --build-constraints "$locks/build.txt" \
+    python -m uv build --python "$(command -v python)" --build-constraints "$locks/build.txt" \
         --config-setting=--build-option=--plat-name="linux_$machine" --out-dir "$built" "$source"
     cp "$built"/*.tar.gz "$dist/"
     wheel=$(echo "$built"/*.whl)
@@ -47,7 +45,7 @@ build_python_packages() {
 fill_environment() {
     packages=$1/lib/python3.11/site-packages
     for python in $PYTHONS; do
-        uv pip install --quiet --python "$(command -v python)" --python-version "$python" \
+        python -m uv pip install --quiet --python "$(command -v python)" --python-version "$python" \
             --python-platform "$machine-manylinux_$DEBIAN_GLIBC" --target "$built/$python" \
             --only-binary :all: --no-binary pysyncobj --build-constraints "$locks/build.txt" \
             --require-hashes --no-deps --requirement "$locks/run.txt"

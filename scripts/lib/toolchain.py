@@ -141,9 +141,9 @@ async def download(packages: list[Package], folder: Path) -> None:
 
 def install_rattler(folder: Path) -> None:
     """Make py-rattler importable from *folder*. Raises CalledProcessError."""
-    uv = sys.executable, ROOT / "scripts/lib/run_uv.py", "pip", "install", "--no-cache"
-    options = "--python", sys.executable, "--target", folder, "--require-hashes"
-    subprocess.run([*uv, *options, "-r", LOCKS / "toolchain.txt"], check=True)
+    pip = sys.executable, "-m", "pip", "install", "--no-cache-dir", "--no-user"
+    options = "--target", folder, "--require-hashes"
+    subprocess.run([*pip, *options, "-r", LOCKS / "toolchain.txt"], check=True)
     sys.path.append(str(folder))
 
 

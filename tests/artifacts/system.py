@@ -36,8 +36,8 @@ def run(*words: object, **options) -> str:
 
 
 def uv(*words: object, **options) -> str:
-    """Run the installer of the checkout, and return its output."""
-    return run(sys.executable, ROOT / "scripts/lib/run_uv.py", *words, **options)
+    """Run uv, which builds the packages, and return its output."""
+    return run(sys.executable, "-m", "uv", *words, **options)
 
 
 def package_names(depends: str) -> list[str]:
