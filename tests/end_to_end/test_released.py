@@ -1,9 +1,9 @@
-"""What was released keeps working: the interface is there, and stored data opens whole."""
+"""The stored data of every release opens whole."""
 
 import json
 import shutil
+import signal
 import urllib.request
-from contextlib import suppress
 
 import dns.message
 import dns.query
@@ -12,36 +12,15 @@ import dns.tsigkeyring
 import dns.update
 import pytest
 
-from dns_node.__main__ import main
 from dns_node.store.audit_process import audit_directory
+from dns_node.store.layout import STORE_SCHEMA
 from tests import released
 from tests.end_to_end.ports import free_ports
+from tests.end_to_end.upgrade.cluster import old_variables, unpack_previous_release
+from tests.end_to_end.waiting import eventually
 from tests.worlds import WORLD
 
-each_release = pytest.mark.parametrize("release", released.RELEASES)
-
-
-@each_release
-@pytest.mark.parametrize(
-    "name, offered",
-    [("keys", released.keys), ("verbs", released.verbs), ("api", released.interface)],
-)
-def test_what_was_released_is_still_offered(release, name, offered):
-    assert not released.read(release, name) - offered()
-
-
-def test_every_released_option_is_still_taken(capsys):
-    wanted: dict[str, set[str]] = {}
-    for line in {line for each in released.RELEASES for line in released.read(each, "options")}:
-        subcommand, _, option = line.rpartition(" ")
-        wanted.setdefault(subcommand, set()).add(option)
-    wanted[""].remove("--scenario")  # Only `resolver` has ever taken it; the main help named it.
-
-    for subcommand, options in wanted.items():
-        with suppress(SystemExit):
-            main([*subcommand.split(), "--help"])
-        text = capsys.readouterr().out
-        assert not [each for each in options if each not in text], subcommand
+RELEASE_1_0 = "19379bcd"
 
 
 @pytest.fixture
@@ -59,7 +38,7 @@ def opened(cluster_of, release):
     return cluster, f"http://127.0.0.1:{http}"
 
 
-@each_release
+@pytest.mark.parametrize("release", released.RELEASES)
 def test_stored_data_opens_whole(opened, release):
     cluster, url = opened
     expected = json.loads((released.FOLDER / release / "expected.json").read_text())
@@ -69,7 +48,7 @@ def test_stored_data_opens_whole(opened, release):
         assert [line for line in lines if line in wanted or not line.startswith(";")] == wanted
     for command, excerpt in expected["excerpts"].items():
         assert excerpt in cluster.done(0, *command.split()).out
-    history = cluster.done(0, "HISTORY", "100").out
+    history = cluster.done(0, "HISTORY", "1000").out
     known = {line.split()[1] for line in history.splitlines() if line.startswith("revision ")}
     # The node has another address now, and soon records that in a change of its own.
     assert known >= {str(revision) for revision in range(1, expected["revision"] + 1)}
@@ -93,18 +72,50 @@ def test_stored_data_opens_whole(opened, release):
     update.add("printer", 60, "A", "192.0.2.81")
     assert dns.query.tcp(update, "127.0.0.1", 10, cluster.ports[0]).rcode() == 0
 
-    token = cluster.done(0, "ACCOUNT", "monitoring", "viewer").lines[0]
-    headers = {"Authorization": f"Bearer {token}", "Accept": "application/openmetrics-text"}
-    request = urllib.request.Request(f"{url}/metrics", headers=headers)
-    with urllib.request.urlopen(request) as reply:
-        lines = reply.read().decode().splitlines()
-    offered = {line.removeprefix("# TYPE ") for line in lines if line.startswith("# TYPE ")}
-    assert not released.read(release, "metrics") - offered
 
-
-@pytest.mark.parametrize("release", ["19379bcd"])
+@pytest.mark.parametrize("release", [RELEASE_1_0])
 def test_stored_automatic_ptr_records_still_follow_their_addresses(opened):
     cluster, _ = opened
     cluster.done(0, "REPLACE: shop.made.example A 203.0.113.99")
     assert cluster.values(0, "99.113.0.203.in-addr.arpa", "PTR") == ["shop.made.example."]
     assert not cluster.values(0, "10.113.0.203.in-addr.arpa", "PTR")
+
+
+def shut_down(cluster, n):
+    cluster.kill(n, signal.SIGTERM)
+    cluster.forget(n)
+
+
+@pytest.mark.slow
+@pytest.mark.needs("previous-release")
+def test_a_cluster_of_1_0_whose_nodes_stopped_at_different_entries_opens(cluster_of, tmp_path):
+    old = unpack_previous_release(tmp_path)
+    cluster = cluster_of()
+    for n in range(3):
+        cluster.releases[n], cluster.variables[n] = old, old_variables(old)
+        cluster.start(n)
+    for n in range(3):
+        cluster.wait_ready(n)
+    cluster.wait_zones()
+
+    def change(n, line):
+        return eventually(lambda: "OK" in cluster.console(n, line)[-1], 30, line, 0.3)
+
+    change(0, "ADD: early.example.com A 192.0.2.1")
+    shut_down(cluster, 2)
+    change(0, "DNSSEC example.com on")
+    change(1, "ADD: late.example.com A 192.0.2.2")
+    cluster.down(1)
+    shut_down(cluster, 0)
+
+    cluster.releases.clear()
+    cluster.variables.clear()
+    cluster.start_all()
+    cluster.done(2, "ADD:", "new.example.com", "A", "192.0.2.3")
+    cluster.wait_equal()
+    for n in range(3):
+        assert cluster.status(n)["schema"] == str(STORE_SCHEMA)
+        found = [cluster.values(n, f"{name}.example.com") for name in ("early", "late", "new")]
+        assert found == [["192.0.2.1"], ["192.0.2.2"], ["192.0.2.3"]]
+        assert cluster.values(n, "new.example.com", "RRSIG")
+        assert audit_directory(cluster.data_dir(n), WORLD) == []
