@@ -118,7 +118,7 @@ def read_exported(file: str, passphrase_file: str | None) -> dict[str, bytes]:
     except OSError as error:
         what = f"cannot be read: {(error.strerror or str(error)).lower()}."
         raise InputError([Problem(file, what)]) from error
-    octets = decode_text_file(octets).encode(errors="replace")
+    octets = decode_text_file(octets, file).encode(errors="replace")
     return open_key_file(octets, read_secret(PASSPHRASE, passphrase_file), file)
 
 

@@ -37,6 +37,7 @@ from dns_node.config.upstream import DNS_PORT, parse_upstream
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.metrics import Counters
 from dns_node.diagnostics.printable import say
+from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.dns.answer.access import ANYONE
 from dns_node.dns.answer.respond import AnswerSettings
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader
@@ -131,8 +132,8 @@ def read_scenario(path: str) -> dict[str, Any]:
     """Return the JSON object in the file *path*. Raises InputError if the file is unreadable or
     holds anything else."""
     try:
-        with open(path, encoding="utf-8") as file:
-            scenario = json.load(file)
+        with open(path, "rb") as file:
+            scenario = json.loads(decode_text_file(file.read(), path))
     except (OSError, ValueError) as error:
         raise InputError([Problem(path, f"can't be read: {error}.", "")]) from None
     if not isinstance(scenario, dict):

@@ -6,7 +6,6 @@ prompt on the terminal.  Only the first line of a file or of standard input coun
 openssl(1) and gpg(1); the rest of standard input is left for others to read.
 """
 
-import codecs
 import getpass
 import os
 import re
@@ -15,12 +14,11 @@ from collections.abc import MutableMapping
 from dataclasses import dataclass
 
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.utf8 import decode_text_file, describe_invalid_utf8
+from dns_node.diagnostics.utf8 import TextStream, decode_text_file, describe_invalid_utf8
 
 SECRET_OCTETS_MAX = 4096
 _READ_OCTETS_MAX = 2 * SECRET_OCTETS_MAX + 4
 """Maximum number of octets to read: enough to detect an overlong secret, even in UTF-16."""
-_UTF_16_LINE_ENDS = {codecs.BOM_UTF16_LE: b"\n\0", codecs.BOM_UTF16_BE: b"\0\n"}
 STANDARD_INPUT = "-"
 
 
@@ -34,15 +32,15 @@ class SecretSpec:
     variable: str
 
 
-def first_line(octets: bytes) -> str:
-    """Return the first line of a text file, whatever its byte order mark and line ends are."""
-    return re.split("[\r\n]", decode_text_file(octets), maxsplit=1)[0]
+def first_line(octets: bytes, where: str) -> str:
+    """Return the first line of the file *where*; raises InputError if *octets* are not text."""
+    return re.split("[\r\n]", decode_text_file(octets, where), maxsplit=1)[0]
 
 
 def parse_secret(octets: bytes, wanted: SecretSpec, where: str) -> str:
     """Return the secret in the first line of *octets*.  Raises InputError, naming *where*, when the
     line is empty, too long or not UTF-8.  Errors never contain the secret."""
-    text = first_line(octets)
+    text = first_line(octets, where)
     if not text:
         raise _refusal(where, f"there is no {wanted.name} in the first line.")
     if describe_invalid_utf8(text):
@@ -113,18 +111,12 @@ def _ask(wanted: SecretSpec, before: str = "") -> str:
 
 def _read_line(descriptor: int) -> bytes:
     """Read one line without buffering, so that the rest of the input is left for the console."""
-    line = b""
-    while len(line) < _READ_OCTETS_MAX and not _has_line_end(line):
-        octet = os.read(descriptor, 1)
-        if not octet:
-            break
+    line, stream = b"", TextStream("replace")
+    while len(line) < _READ_OCTETS_MAX and (octet := os.read(descriptor, 1)):
         line += octet
+        if "\n" in stream.decode(octet):
+            break
     return line
-
-
-def _has_line_end(line: bytes) -> bool:
-    end = _UTF_16_LINE_ENDS.get(line[:2], b"\n")
-    return line.endswith(end) and len(line) % len(end) == 0
 
 
 def _read_file(path: str) -> bytes:

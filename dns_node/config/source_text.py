@@ -1,15 +1,13 @@
-"""Reads and parses a configuration file, tolerating a byte order mark, comments and trailing
-commas."""
+"""Reads and parses a configuration file, tolerating comments and trailing commas."""
 
-import codecs
 import json
 import re
 from typing import Any, Final
 
 from dns_node.config.repeated_keys import repeated_among
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.utf8 import decode_text_file, describe_invalid_utf8
 
-_UTF_16: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _NOT_JSON: Final = re.compile(
     r"""
     "(?:[^"\\\n]|\\.)*"                     # a string stays as it is
@@ -24,18 +22,14 @@ def read_source(path: str) -> str:
     """Return the text of the configuration file at *path*; raises InputError."""
     try:
         with open(path, "rb") as file:
-            octets = file.read()
+            text = decode_text_file(file.read(), path)
     except OSError as error:
         what = f"the configuration can't be read: {error.strerror}."
         raise InputError([Problem(path, what)]) from None
-    if octets.startswith(_UTF_16) or b"\0" in octets[:4]:
-        raise InputError([Problem(path, "this is UTF-16 text.", "Save it as UTF-8.")])
-    try:
-        return octets.decode("utf-8-sig")
-    except UnicodeDecodeError as error:
-        line = octets.count(b"\n", 0, error.start) + 1
-        what = f"the octet 0x{octets[error.start]:02x} is not UTF-8."
-        raise InputError([Problem(f"{path}:{line}", what, "Save the file as UTF-8.")]) from None
+    for number, line in enumerate(text.split("\n"), 1):
+        if why := describe_invalid_utf8(line):
+            raise InputError([Problem(f"{path}:{number}", f"{why}.", "Save the file as UTF-8.")])
+    return text
 
 
 def parse_json(path: str, source_text: str) -> Any:

@@ -6,6 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
+from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.tsig import TsigKey, parse_algorithm
@@ -46,7 +47,9 @@ def read_key(path: str) -> TsigKey:
     if the file is unreadable or holds no valid key."""
     try:
         with open(path, "rb") as file:
-            match = _KEY.search(decode_text_file(file.read(65_536)))
+            match = _KEY.search(decode_text_file(file.read(65_536), path))
+    except InputError as error:
+        raise BadKey(str(error)) from None
     except OSError as error:
         raise BadKey(f"{path} can't be read: {error.strerror}") from None
     if match is None:

@@ -3,8 +3,8 @@
 import re
 from typing import Final
 
-_QUOTES: Final = "\u201c\u201d\u201e\u201f\udc84\udc93\udc94"
-"""Typographic double quotes.  The last three are Windows-1252 octets, as surrogate escapes."""
+_QUOTES: Final = "\u201c\u201d\u201e\u201f"
+"""Typographic double quotes."""
 ANY_QUOTE: Final = re.compile(f"[{_QUOTES}]")
 _STRING: Final = rf'(?<!\S)[{_QUOTES}]([^"{_QUOTES}\n]*)[{_QUOTES}](?!\S)'
 _STRINGS: Final = re.compile(_STRING)

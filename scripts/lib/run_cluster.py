@@ -121,10 +121,8 @@ class RunningNode:
 
     def _write(self, line: str) -> None:
         assert self.process.stdin is not None
-        # Octets that are not UTF-8 stay as they are, and the node refuses other surrogates.
-        errors = "surrogatepass" if "\ud800" in line else "surrogateescape"
         try:
-            self.process.stdin.write(line.encode(errors=errors) + b"\n")
+            self.process.stdin.write(line.encode(errors="surrogateescape") + b"\n")
             self.process.stdin.flush()
         except OSError:
             self._cluster.say(f"[{self.node_id}] is not running")
@@ -267,7 +265,7 @@ class RunningCluster:
         self.start()
         while True:
             reason = ""
-            with contextlib.suppress(KeyboardInterrupt):
+            try:
                 for line in self.terminal.lines(self._prompt):
                     if self.terminal.is_interactive:
                         line = without_final_semicolon(verb_table(FEATURES), line)
@@ -276,6 +274,11 @@ class RunningCluster:
                     self.type_line(line)  # Blank lines count in the node's line numbers.
                 else:
                     reason = "standard input has ended: "
+            except KeyboardInterrupt:
+                pass
+            except OSError as error:
+                self.has_failed = True
+                return f"cannot read standard input ({error.strerror}): "
             if not self.terminal.is_interactive:
                 if self._in_transaction is not None:
                     self.say("REFUSED BEGIN: nothing changed. The input has ended inside a "

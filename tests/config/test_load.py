@@ -352,6 +352,7 @@ CLEAN = b"""{
     ("name", "octets"),
     [
         ("bom.json", b"\xef\xbb\xbf" + CLEAN),
+        ("utf-16.json", CLEAN.decode().encode("utf-16")),
         ("windows.json", CLEAN.replace(b"\n", b"\r\n")),
         ("comments.json", b"# ours\n" + CLEAN.replace(b" 2\n", b" 2 /* of\n4 */ , // cores\n")),
         ("comma.json", CLEAN.replace(b"}}", b"}, /* , */ }").replace(b"10053\"}", b"10053\",}")),
@@ -385,8 +386,8 @@ def test_a_mistake_after_comments_is_named_with_its_place(tmp_path):
     assert caught.value.problems[0].where == f"{path}:6:14"
 
 
-@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be"])
-def test_utf_16_is_called_by_its_name(encoding, tmp_path):
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
+def test_utf_16_without_its_mark_is_called_by_its_name(encoding, tmp_path):
     with pytest.raises(InputError, match="UTF-16"):
         load(written(tmp_path, "c.json", CLEAN.decode().encode(encoding)))
 

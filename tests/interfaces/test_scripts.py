@@ -36,8 +36,6 @@ SAVED: dict[str, Callable[[str], bytes]] = {
     "UTF-8 with BOM": lambda text: text.encode("utf-8-sig"),
     "UTF-16": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
     "UTF-16 big-endian": lambda text: codecs.BOM_UTF16_BE + text.encode("utf-16-be"),
-    "UTF-16 without BOM": lambda text: text.encode("utf-16-le"),
-    "UTF-32": lambda text: text.encode("utf-32"),
 }
 
 
@@ -153,6 +151,10 @@ def test_a_script_has_the_same_lines_however_it_is_saved_and_arrives(how, size):
     assert decode(*pieces) == SCRIPT.splitlines()
 
 
+def test_a_short_first_line_is_not_held_back():
+    assert ScriptDecoder(100).feed(b"?\n") == ["?"]
+
+
 def test_a_line_that_is_too_long_is_cut_and_does_not_become_two():
     assert decode(b"aaaaaa", b"aaaaaa\nb", characters_max=3) == ["aaaa", "b"]
 
@@ -168,11 +170,6 @@ def test_only_complete_lines_are_waiting(unfinished):
         assert reader.waiting() == ["a", "b"]
         reader.skip(1)
         assert next(reader) == "b"
-
-
-def test_damaged_utf_16_is_refused_and_not_stored(session, node):
-    (line,) = decode("KV SET one 12".encode("utf-16")[:-1])
-    assert run(session, line) == [1]
 
 
 class CtlTest(InterfaceTest):
@@ -201,6 +198,11 @@ class CtlTest(InterfaceTest):
     async def test_a_script_from_windows_is_one_change(self) -> None:
         done = await self.pipe(SAVED["UTF-16"](SCRIPT))
         assert (done.returncode, keys(self.node)) == (0, {"one": "caf\u00e9", "two": "2"})
+
+    async def test_a_script_that_would_be_misread_changes_nothing(self) -> None:
+        for octets in ONE.encode("utf-16-le"), ONE.encode("utf-32"), ONE.encode("utf-16")[:-1]:
+            done = await self.pipe(octets)
+            assert done.returncode and b"UTF-16" in done.stderr and not keys(self.node)
 
     async def test_waiting_lines_get_their_own_replies_and_numbers(self) -> None:
         lines = [f"ADD: h{n}.example.com A 192.0.2.1" for n in range(100)]

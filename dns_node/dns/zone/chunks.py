@@ -4,12 +4,11 @@ A single interpreter operation, such as splitting a text into a million lines or
 a million names, holds the GIL throughout and blocks all other threads, including the reactor.
 """
 
-import codecs
 import re
 from collections.abc import Iterator
 from typing import Any
 
-from dns_node.diagnostics.utf8 import decode_text_file
+from dns_node.diagnostics.utf8 import TextStream
 
 CHUNK_CHARACTERS = 1 << 20
 CHUNK_ITEMS = 20_000
@@ -27,16 +26,13 @@ def lines_of(text: str) -> Iterator[str]:
 
 
 def decode(octets: bytes) -> str:
-    """Decode UTF-8 *octets*, dropping any byte order mark; invalid octets become lone surrogates.
-    UTF-16 with a byte order mark, as some Windows editors write it, is decoded too."""
-    if len(octets) <= CHUNK_CHARACTERS or octets[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):
-        return decode_text_file(octets)
-    decoder = codecs.getincrementaldecoder("utf-8-sig")("surrogateescape")
+    """Return the text of a file with *octets*, as `TextStream` decodes it."""
+    decoder = TextStream()
     text = ""
     for at in range(0, len(octets), CHUNK_CHARACTERS):
         # Append in place: joining all parts at the end would allocate all the memory in one step.
         text += decoder.decode(octets[at : at + CHUNK_CHARACTERS])
-    return text + decoder.decode(b"", True)
+    return text + decoder.decode(b"")
 
 
 def encode(text: str) -> Iterator[bytes]:

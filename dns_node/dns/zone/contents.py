@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.utf8 import not_text
 from dns_node.dns.zone.check import DEFAULT_LIMITS, ZoneFinding, ZoneLimits, check_zone
 from dns_node.dns.zone.chunks import decode, search
 from dns_node.dns.zone.comment_lines import Comments
@@ -87,10 +88,16 @@ def read_text(path: str, allowance: ReadBudget | None = None) -> str:
     """Return the text of the file at *path*; octets that are not UTF-8 become lone surrogates (see
     `utf8`).
 
-    Raises InputError when the file can't be read, is not a regular file, or exceeds the
-    *allowance*.
+    Raises InputError when the file can't be read, is not a regular file, is not text, or exceeds
+    the *allowance*.
     """
-    return normalize_line_ends(decode(read_octets(path, allowance)))
+    try:
+        text = decode(read_octets(path, allowance))
+    except UnicodeDecodeError:
+        raise not_text(path) from None
+    if "\0" in text[:2]:  # A later zero is an error of its line, or part of a comment.
+        raise not_text(path)
+    return normalize_line_ends(text)
 
 
 def read_octets(path: str, allowance: ReadBudget | None = None) -> bytes:

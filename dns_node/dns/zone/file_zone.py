@@ -23,7 +23,7 @@ _REMARK: Final = re.compile(
 def find_file_zone(file_name: str, text: str, allowance: ReadBudget) -> WireName:
     """Return the zone that loading *text* from a file called *file_name* would give.  Only the
     beginning is read.  Raises NameParseError if the zone is unclear."""
-    text = normalize_line_ends(text.removeprefix("\ufeff"))
+    text = normalize_line_ends(text)
     if len(text) > _HEAD_CHARACTERS:
         text = text[:_HEAD_CHARACTERS].rpartition("\n")[0]
     if is_document(text):

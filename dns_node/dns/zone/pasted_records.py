@@ -74,7 +74,7 @@ def read_pasted(text: str, zone: WireName, allowance: ReadBudget) -> Pasted:
     Each line that is neither empty nor a comment results in records, a problem or a warning. Raises
     TooLongError if the text exceeds the resource limits in *allowance*.
     """
-    text = re.sub(r"\r\n?|[\u2028\u2029]", "\n", text.removeprefix("\ufeff"))
+    text = re.sub(r"\r\n?|[\u2028\u2029]", "\n", text)
     reader = _PasteReader(zone, allowance)
     lines = LogicalLines(text)
     while lines.at < len(lines.lines) and len(reader.found.problems) < PROBLEMS_MAX:

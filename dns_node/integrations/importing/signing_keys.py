@@ -74,9 +74,9 @@ def _choose(paths: Sequence[str], now_s: int) -> Iterator[str]:
 def _read(path: str) -> list[FoundKey]:
     try:
         if path == STANDARD_INPUT:
-            return parse_key_files(sys.stdin.read())
+            return parse_key_files(decode_text_file(sys.stdin.buffer.read(), "standard input"))
         with open(path, "rb") as file:
-            return parse_key_files(decode_text_file(file.read()))
+            return parse_key_files(decode_text_file(file.read(), path))
     except OSError as error:
         what = f"cannot be read: {(error.strerror or str(error)).lower()}."
         raise InputError([Problem(path, what)]) from None

@@ -21,6 +21,7 @@ from dns_node.config.other_programs import (
     name_by_text,
 )
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.dns.zone.contents import ZoneContents, read_octets, read_text
 from dns_node.dns.zone.file_kinds import detect_kind
 from dns_node.dns.zone.master_file import read_master_file
@@ -125,7 +126,7 @@ def _read_configuration(place: str) -> str:
     if os.path.isdir(place):
         hint = "Name the configuration in it, such as named.conf."
         raise InputError([Problem(place, "this is a directory.", hint)])
-    return read_text(place).removeprefix("\ufeff").replace("\r", "\n")
+    return re.sub(r"\r\n?", "\n", decode_text_file(read_octets(place), place))
 
 
 def open_configuration(
@@ -146,9 +147,6 @@ def open_in_folder(
     if os.path.isfile(folder.place(path)) and is_archive(octets := folder.read_octets(path) or b""):
         return _open_resolver(read_teleporter(path, octets))
     (_, text), *_ = folder.read(path)
-    if "\0" in text:
-        what = "this is not UTF-8 text; it may be UTF-16 without a byte order mark."
-        raise InputError([Problem(path, what, "Save it as UTF-8.")])
     if name_by_text(text) != BLOCKY and (resolver := read_resolver(path, text, folder.read)):
         return _open_resolver(resolver)
     if (kind := detect_kind(text)) and kind.command != "import" and not name_by_text(text):

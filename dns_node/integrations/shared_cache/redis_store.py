@@ -16,6 +16,7 @@ from redis.exceptions import RedisClusterException, RedisError
 
 from dns_node.config.secret_input import first_line
 from dns_node.config.shared_cache_section import SharedCacheSection
+from dns_node.diagnostics.errors import InputError
 from dns_node.resolver.cache.shared_cache_messages import ENTRY_OCTETS_MAX
 from dns_node.transports.client_tls import redis_options
 
@@ -43,7 +44,10 @@ class PasswordFile(CredentialProvider):
         """Return the password, with the user's name before it if there is one; raises OSError."""
         password = ""
         if self._path is not None:
-            password = first_line(Path(self._path).read_bytes()).strip()
+            try:
+                password = first_line(Path(self._path).read_bytes(), str(self._path)).strip()
+            except InputError as error:
+                raise OSError(str(error)) from None
         return (password,) if self._username is None else (self._username, password)
 
     async def get_credentials_async(self) -> tuple[str] | tuple[str, str]:

@@ -5,6 +5,7 @@ stopped with ctrl-S can block the reactor. The commands themselves run on the re
 """
 
 import contextlib
+import errno
 import logging
 import os
 import queue
@@ -268,15 +269,15 @@ class Console:
                 self._position = Position(0, 1, 1)
                 report += " Type ABORT to go on."
             self._print((fit_to_terminal(report, self._out),))
-            self._discard_paste()
+            self._discard_input(PASTE_END_S)
             self._save(is_idle=talk.transaction is None)
         else:
             return False
         return True
 
-    def _discard_paste(self) -> None:
+    def _discard_input(self, timeout_s: float | None) -> None:
         with contextlib.suppress(OSError):
-            while self._world.await_input([self._descriptor], PASTE_END_S):
+            while self._world.await_input([self._descriptor], timeout_s):
                 if not os.read(self._descriptor, READ_OCTETS):
                     return
 
@@ -484,8 +485,12 @@ class Console:
 
     def _piped_lines(self) -> Iterator[str]:
         """Yield the lines of a pipe or file. A read error is treated as the end of input."""
-        with contextlib.suppress(OSError):
+        try:
             yield from self._script
+        except OSError as error:
+            if error.errno == errno.EILSEQ:
+                self._print((f"REFUSED {error.strerror}. The rest of the script is ignored.",))
+                self._discard_input(None)  # Otherwise a FIFO's rest would count as a new script.
 
     def _typed_lines(self) -> Iterator[str]:
         """Yield the typed lines. Raises KeyboardInterrupt if the user chooses to stop the node."""

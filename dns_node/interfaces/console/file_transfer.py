@@ -19,6 +19,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
+from dns_node.diagnostics.utf8 import TextStream
 from dns_node.system.file_patterns import FileSearch, Omission, is_pattern
 
 CHUNK_OCTETS: Final = 192 << 10
@@ -26,8 +27,8 @@ _NOT_TRUSTED: Final = Omission(
     "unreadable", "the node can't reach it, and ctl does not send what the node's user controls"
 )
 _INCLUDE: Final = re.compile(
-    rb'(?:^|\r|\A\xef\xbb\xbf)[ \t]*\$INCLUDE[ \t]+(?:"([^"\r\n\0]+)"|([^\s;\0]+))',
-    re.IGNORECASE | re.MULTILINE,
+    r'(?:^|\r)[ \t]*\$INCLUDE[ \t]+(?:"([^"\r\n\0]+)"|([^\s;\0]+))',
+    re.ASCII | re.IGNORECASE | re.MULTILINE,
 )
 
 
@@ -132,10 +133,10 @@ def _read(path: str, octets_max: int) -> bytes:
 
 def _includes(path: str, octets: bytes, folder: str) -> Iterator[str]:
     """Yield the files in or below *folder* that the file at *path*, with *octets*, includes."""
-    if b"$include" not in octets.lower():  # This is much faster than the regular expression.
+    text = TextStream("replace").decode(octets)
+    if not re.search(r"(?i)\$include", text):  # This is much faster than `_INCLUDE`.
         return
-    for quoted, plain in _INCLUDE.findall(octets):
-        name = os.fsdecode(quoted or plain)
-        included = os.path.normpath(os.path.join(os.path.dirname(path), name))
+    for quoted, plain in _INCLUDE.findall(text):
+        included = os.path.normpath(os.path.join(os.path.dirname(path), quoted or plain))
         if Path(os.path.realpath(included)).is_relative_to(os.path.realpath(folder)):
             yield included

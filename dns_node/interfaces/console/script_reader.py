@@ -1,9 +1,9 @@
-"""Reads script lines from a file, pipe or terminal, in any Unicode encoding and line ending style.
+"""Reads script lines from a file, pipe or terminal, with any style of line ends.
 
 ``dns-node ctl`` uses this module, so it imports nothing heavy.
 """
 
-import codecs
+import errno
 import os
 import re
 import select
@@ -11,6 +11,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Final
 
+from dns_node.diagnostics.utf8 import NOT_TEXT, TextStream
 from dns_node.interfaces.console.continued_lines import (
     WAITING_LINES_MAX,
     first_whole_lines,
@@ -19,17 +20,7 @@ from dns_node.interfaces.console.continued_lines import (
 from dns_node.system.world import World
 
 READ_OCTETS: Final = 65_536
-_MARKS: Final = (
-    (codecs.BOM_UTF32_LE, "utf-32"),  # Check first: it starts with the UTF-16 BOM.
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
-_MARK_OCTETS_MAX: Final = 4
 _LINE_END: Final = re.compile(r"\r\n?|\n")
-_UNREADABLE: Final = "\ud800"
-"""Stands for undecodable UTF-16 or UTF-32 input. Unlike U+FFFD, it makes the node reject the
-line."""
 
 
 def split_lines(text: str) -> list[str]:
@@ -58,14 +49,16 @@ class ScriptDecoder:
 
     def __init__(self, characters_max: int):
         self._characters_kept = characters_max + 1
-        self._head = b""
-        self._decoder: codecs.IncrementalDecoder | None = None
+        self._stream = TextStream()
+        self._is_at_line_end = True
         self._unfinished = ""
         self._is_after_cr = False
 
     def feed(self, octets: bytes) -> list[str]:
-        """Return the lines that *octets* complete; empty *octets* signal the end of the script."""
-        text = self._decode(octets)
+        """Return the lines that *octets* complete; empty *octets* signal the end of the script.
+        Raises UnicodeDecodeError for damaged UTF-16."""
+        text = self._stream.decode(octets)
+        self._is_at_line_end = not octets or octets.endswith((b"\r", b"\n"))
         if text:
             is_same_end = self._is_after_cr and text.startswith("\n")
             text, self._is_after_cr = text[is_same_end:], text.endswith("\r")
@@ -76,34 +69,12 @@ class ScriptDecoder:
 
     def is_between_lines(self) -> bool:
         """Return whether a new decoder could go on from here."""
-        if self._decoder is None:
-            return not self._head
-        is_utf_8 = self._decoder.errors != "replace"
-        return is_utf_8 and not self._unfinished and not self._decoder.getstate()[0]
-
-    def _decode(self, octets: bytes) -> str:
-        is_end = not octets
-        if self._decoder is None:
-            octets = self._head = self._head + octets
-            if not is_end and len(octets) < _MARK_OCTETS_MAX and b"\n" not in octets:
-                return ""
-            self._decoder = _choose_decoder(octets)
-        text = self._decoder.decode(octets, is_end)
-        return text.replace("\ufffd", _UNREADABLE) if self._decoder.errors == "replace" else text
-
-
-def _choose_decoder(head: bytes) -> codecs.IncrementalDecoder:
-    encoding = next((name for mark, name in _MARKS if head.startswith(mark)), None)
-    if encoding is None and re.match(rb"[^\0]\0[^\0]\0|\0[^\0]\0[^\0]", head):
-        encoding = "utf-16-le" if head[0] else "utf-16-be"
-    if encoding is None:
-        return codecs.getincrementaldecoder("utf-8-sig")("surrogateescape")
-    return codecs.getincrementaldecoder(encoding)("replace")
+        return self._stream.is_utf_8 and self._is_at_line_end
 
 
 class ScriptReader:
     """An iterator over the lines that arrive on *descriptor*; see `ScriptDecoder`. An OSError from
-    *before_read* counts as a read error."""
+    *before_read* counts as a read error, and so does input that is not text."""
 
     def __init__(
         self,
@@ -162,13 +133,17 @@ class ScriptReader:
         try:
             self._before_read()
             octets = os.read(self._descriptor, READ_OCTETS)
+            self._has_ended = not octets
+            for line in self._decoder.feed(octets):
+                if "\0" in line:
+                    raise UnicodeError
+                self._lines.append(line)
         except BlockingIOError:  # Another process has made the descriptor non-blocking.
             pass
         except OSError as error:
             self._error, self._has_ended = error, True
-        else:
-            self._has_ended = not octets
-            self._lines += self._decoder.feed(octets)
+        except UnicodeError:
+            self._error, self._has_ended = OSError(errno.EILSEQ, NOT_TEXT), True
 
     def is_empty(self) -> bool:
         """Return whether everything that was read has been consumed."""

@@ -1,17 +1,11 @@
 """Reads the text of a list in pieces, so that a large file is never in memory as a whole."""
 
-import codecs
 from collections.abc import Iterator
 from typing import BinaryIO, Final
 
-PIECE_OCTETS: Final = 1 << 17
+from dns_node.diagnostics.utf8 import TextStream
 
-_ENCODINGS: Final = (
-    (codecs.BOM_UTF32_LE, "utf-32"),
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
+PIECE_OCTETS: Final = 1 << 17
 
 
 class BlockListError(ValueError):
@@ -20,13 +14,12 @@ class BlockListError(ValueError):
 
 def read_pieces(file: BinaryIO) -> Iterator[str]:
     """Yield the text of *file* in pieces of whole lines. A line that is longer than a piece loses
-    its middle.
+    its middle. Invalid octets become U+FFFD, which spoils only their line.
 
     Raises BlockListError for a web page, such as a captive portal: no list begins with a tag.
     """
     octets = file.read(PIECE_OCTETS)
-    encoding = next((name for mark, name in _ENCODINGS if octets.startswith(mark)), "utf-8-sig")
-    decoder = codecs.getincrementaldecoder(encoding)(errors="replace")
+    decoder = TextStream("replace")
     rest, has_begun = "", False
     while octets:
         text = rest + decoder.decode(octets)
@@ -36,4 +29,4 @@ def read_pieces(file: BinaryIO) -> Iterator[str]:
         end = max(text.rfind("\n"), text.rfind("\r")) + 1
         yield text[:end]
         rest, octets = text[end : end + PIECE_OCTETS], file.read(PIECE_OCTETS)
-    yield rest + decoder.decode(b"", final=True)
+    yield rest + decoder.decode(b"")

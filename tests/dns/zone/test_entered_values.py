@@ -242,7 +242,7 @@ def test_zone_names(text, zone):
         ("shop.example.txt", "shop.example 9 IN SOA a. b. 1 1 1 1 1\nshop.example. 9 NS a.\n",
          "shop.example."),
         ("", "shop.example 9 IN SOA a. b. 1 1 1 1 1\r\nshop.example. 9 NS a.\r\n", "shop.example."),
-        ("export.txt", "\ufeff$ORIGIN Shop.example.\n@ 9 SOA a. b. 1 1 1 1 1\nbad line\n",
+        ("export.txt", "$ORIGIN Shop.example.\n@ 9 SOA a. b. 1 1 1 1 1\nbad line\n",
          "shop.example."),
         ("db.192.0.2", "@ 9 SOA a. b. 1 1 1 1 1\n1 PTR a.\n", "2.0.192.in-addr.arpa."),
         ("export.txt", "@ 9 SOA a. b. 1 1 1 1 1\n", None),

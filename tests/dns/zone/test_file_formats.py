@@ -56,6 +56,8 @@ def test_what_is_neither_is_refused(text):
     [
         (b"a A 1.2.3.4\n\xff", ":2: ", "octet 0xff is not UTF-8; convert the file"),
         (b"a A 1.2.3.4\nb TXT \xfc", ":2: ", "iconv -f latin1 -t utf-8"),
+        ("a A 1.2.3.4\n".encode("utf-16-le"), ": ", "UTF-16"),
+        ("a A 1.2.3.4\n".encode("utf-16")[:-1], ": ", "UTF-16"),
         (b"a A 1.2.3.4\nb TXT c\0", ":2: ", "zero octet"),
         (b"$ORIGIN example.com.\n$TTL 60\nb TXT c\0", ":3: ", "zero octet"),
     ],

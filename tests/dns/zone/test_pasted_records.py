@@ -88,7 +88,7 @@ def test_a_line_means_the_same_whatever_the_other_lines_are(line, record):
         'bad "line',
         "o A (",
     ):
-        assert record in lines_of(paste(f"\ufeff{other}\r\n{line}\r\n{other}"))
+        assert record in lines_of(paste(f"{other}\r\n{line}\r\n{other}"))
 
 
 @pytest.mark.parametrize(
@@ -96,7 +96,7 @@ def test_a_line_means_the_same_whatever_the_other_lines_are(line, record):
     [
         "Type\tName\tContent\tPriority\tProxy status\tTTL\nA\twww\t192.0.2.1\t\tProxied\t5 min\n"
         "MX\ta.test\tmail.a.test\t10\tDNS only\t1 hr\nTXT\t_dmarc\tv=DMARC1; p=reject\t\t\tAuto",
-        "\ufeffsep=;\r\nHost;TTL (s);Type;Prio;Value\r\nwww;300;A;0;192.0.2.1\r\n"
+        "sep=;\r\nHost;TTL (s);Type;Prio;Value\r\nwww;300;A;0;192.0.2.1\r\n"
         ";3600;MX;10;mail\r\n_dmarc;;TXT;;v=DMARC1; p=reject\r\n;;;;\r\n",
         '"value","name","type","ttl"\r192.0.2.1,www,A,300\r10 mail,@,MX,1h\r'
         '"v=DMARC1; p=reject",_dmarc,TXT,',

@@ -110,7 +110,7 @@ ONLY, BELOW, ALL = NAMES[:1], NAMES[1:2], NAMES[:2]
 )
 @pytest.mark.parametrize("ending", ["\n", "\r\n"])
 def test_a_line_blocks_what_its_format_says(line, blocked, ending):
-    text = f"\ufeff{line}{ending}! comment{ending}; comment{ending}"
+    text = f"{line}{ending}! comment{ending}; comment{ending}"
     assert blocked_by(text, *NAMES) == list(blocked)
     assert not left_out_of(text)
 

@@ -7,6 +7,7 @@ from hashlib import sha256
 from itertools import product
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.integrations.importing.bind.named_syntax import Statement, parse_statements
 from dns_node.integrations.importing.model.configuration import ReadOctets, read_apex
 from dns_node.integrations.importing.model.lmdb_rows import read_rows
@@ -59,7 +60,7 @@ def _zones(view: str, folders: Sequence[str], read: ReadOctets) -> list[Statemen
             path = os.path.join(folder, f"{stem}.{suffix}")
             if (octets := read(path)) is not None:
                 text = _database_text(path, octets) if suffix == "nzd" else octets
-                texts[path] = text.decode("utf-8-sig", errors="surrogateescape")
+                texts[path] = decode_text_file(text, path)
                 break
     if not texts:
         raise InputError([Problem(folders[0], f"the view {view} has no .nzd or .nzf file here.")])

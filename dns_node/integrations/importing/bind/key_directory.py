@@ -142,7 +142,7 @@ def _lifetime_s(key: Statement) -> int:
 
 
 def _read(files: ServerFiles, path: str) -> str:
-    return read_text(files.place(path)).removeprefix("\ufeff")
+    return read_text(files.place(path))
 
 
 def _parse_public_key(path: str, text: str) -> bytes | None:

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from dns_node.config.devices_section import parse_mac
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.integrations.importing.model.configuration import ReadFiles
 from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.resolvers.dnsmasq import DnsmasqReader
@@ -70,18 +71,18 @@ def read_teleporter(path: str, octets: bytes) -> OtherResolver:
     found, members = OtherResolver(NAME), unpack(path, octets)
     files = {os.path.basename(name): content for name, content in members.items()}
     texts = {
-        re.sub(r"^.*/dnsmasq\.d(?=/)", _DNSMASQ_DIR, name): _decode(content)
-        for name, content in members.items()
+        re.sub(r"^.*/dnsmasq\.d(?=/)", _DNSMASQ_DIR, name): _text(members, name)
+        for name in members
         if name.endswith("/etc/hosts") or "/dnsmasq.d/" in name
     }
     read_files = partial(_read_members, texts)
     if _TOML in files and "gravity.db" in files:
         tables = read_tables("gravity.db", files["gravity.db"], TABLES)
-        _convert(found, _TOML, _parse_toml(_TOML, _decode(files[_TOML])), read_files)
+        _convert(found, _TOML, _parse_toml(_TOML, _text(files, _TOML)), read_files)
     elif "setupVars.conf" in files and "adlist.json" in files:
         tables = _read_json_tables(files)
         for name in ("04-pihole-static-dhcp.conf", "05-pihole-custom-cname.conf"):
-            texts.setdefault(f"{_DNSMASQ_DIR}/{name}", _decode(files.get(name, b"")))
+            texts.setdefault(f"{_DNSMASQ_DIR}/{name}", _text(files, name))
         _convert(found, "setupVars.conf", _read_old_settings(found, files), read_files)
     else:
         what = "this is not a Teleporter archive of Pi-hole 5 or 6."
@@ -98,8 +99,8 @@ def _read_members(texts: Mapping[str, str], pattern: str) -> list[tuple[str, str
     return matches
 
 
-def _decode(octets: bytes) -> str:
-    return octets.decode("utf-8-sig", errors="replace").replace("\r\n", "\n")
+def _text(files: Mapping[str, bytes], name: str) -> str:
+    return decode_text_file(files.get(name, b""), name).replace("\r\n", "\n")
 
 
 def _parse_toml(path: str, text: str) -> dict[str, Any]:
@@ -126,7 +127,7 @@ def _read_old_settings(found: OtherResolver, files: Mapping[str, bytes]) -> dict
     keys: dict[str, Any] = {"misc.etc_dnsmasq_d": True, "dns.upstreams": []}
     reverse: dict[str, str] = {}
     for file in ("setupVars.conf", "pihole-FTL.conf"):
-        for where, line in number_lines(file, _decode(files.get(file, b""))):
+        for where, line in number_lines(file, _text(files, file)):
             name, has_value, value = (part.strip("\"' ") for part in line.partition("="))
             if name.startswith("PIHOLE_DNS_"):
                 keys["dns.upstreams"] += [value] if value else []
@@ -143,7 +144,7 @@ def _read_old_settings(found: OtherResolver, files: Mapping[str, bytes]) -> dict
         reverse = {"": "true", "_CIDR": f"{router}/24", "_TARGET": router, "_DOMAIN": domain}
     fields = (reverse.get(name, "") for name in ("", "_CIDR", "_TARGET", "_DOMAIN"))
     keys["dns.revServers"] = [",".join(fields)]
-    keys["dns.hosts"] = _decode(files.get("custom.list", b"")).split("\n")
+    keys["dns.hosts"] = _text(files, "custom.list").split("\n")
     has_dhcp = keys.get("dhcp.active") is True
     return keys | {"dns.domain.local": has_dhcp, "dns.expandHosts": has_dhcp}
 
@@ -259,7 +260,7 @@ def _convert_logging(found: OtherResolver, path: str, keys: Mapping[str, Any]) -
 
 def _list_leases(files: Mapping[str, bytes]) -> Iterator[Device]:
     """Yield the devices in the DHCP leases, then those that Pi-hole has seen, the latest first."""
-    for _, line in number_lines("", _decode(files.get("dhcp.leases", b""))):
+    for _, line in number_lines("", _text(files, "dhcp.leases")):
         _, mac, address, name, *_ = [*line.split(), "", "", ""]
         if (mac := parse_mac(mac)) and is_address(address):
             yield Device(name.strip("*"), [address], [mac])
