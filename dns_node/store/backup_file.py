@@ -14,9 +14,8 @@ import hashlib
 import hmac
 import os
 import struct
-import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, BinaryIO, NamedTuple
@@ -27,7 +26,7 @@ from dns_node.diagnostics.errors import DamageError, InputError, Problem, StoreE
 from dns_node.store.audit_process import AuditProcess, copy_store
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.lmdb_snapshot import DamageReport, Tables
-from dns_node.store.private_files import sync_directory
+from dns_node.store.private_files import atomic_write
 from dns_node.store.reader import LmdbReader
 from dns_node.store.schema import READABLE, check_schema, wrong_schema
 from dns_node.store.space import NoRoomError, space_at, write_part
@@ -128,7 +127,7 @@ def write_backup(
     if os.path.lexists(path):
         raise _exists(path)
     try:
-        with _new_backup(path) as file:
+        with atomic_write(path, is_shared=True, publish=_publish) as file:
             space = space_at(path.parent)
             with acting_as(owner):
                 if (generation := current_generation(data_directory)) is None:
@@ -155,21 +154,6 @@ def is_sound(world: World, path: Path) -> bool:
         return not AuditProcess(path, world=world).wait()
     except (InputError, StoreError):
         return False
-
-
-@contextmanager
-def _new_backup(path: Path) -> Iterator[BinaryIO]:
-    """Yield a temporary file, which becomes *path* if the block succeeds."""
-    descriptor, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
-    try:
-        with open(name, "r+b", opener=lambda *_: descriptor) as file:
-            yield file
-            file.flush()
-            os.fsync(descriptor)
-        _publish(Path(name), path)
-    finally:
-        with suppress(FileNotFoundError):
-            os.unlink(name)
 
 
 def _append_tail(
@@ -226,7 +210,6 @@ def _publish(fresh: Path, path: Path) -> None:
         if os.path.lexists(path):
             raise _exists(path) from None
         os.rename(fresh, path)
-    sync_directory(path.parent)
 
 
 def compose_tail(manifest: BackupManifest, key: bytes = b"", format_number: int = FORMAT) -> bytes:

@@ -8,7 +8,6 @@ version across restarts.
 import contextlib
 import filecmp
 import ipaddress
-import os
 import re
 from functools import lru_cache
 from pathlib import Path
@@ -16,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from dns_node.dns.answer.views import NOWHERE, Place
 from dns_node.store.generation import GEO_COPY
-from dns_node.store.private_files import new_file
+from dns_node.store.private_files import atomic_write
 
 if TYPE_CHECKING:
     from maxminddb import Reader
@@ -93,23 +92,17 @@ def take_copy(source: Path, data_directory: Path) -> GeoContents:
     Raises OSError, or ValueError if the file is incomplete, damaged or has no location data. The
     old copy is then kept.
     """
-    stamp, fresh = stamp_of(source), data_directory / f"{GEO_COPY}.new"
+    stamp = stamp_of(source)
     if not source.is_file() or stamp[1] > SIZE_OCTETS_MAX:
         raise ValueError(f"it is not a regular file of at most {SIZE_OCTETS_MAX >> 30} GiB")
-    try:
-        with open(source, "rb") as old, new_file(fresh) as new:
-            while part := old.read(1 << 20):
-                new.write(part)
-            new.flush()
-            os.fsync(new.fileno())
+    with open(source, "rb") as old, atomic_write(data_directory / GEO_COPY, sync="file") as new:
+        while part := old.read(1 << 20):
+            new.write(part)
+        new.flush()
         if stamp_of(source) != stamp:
             raise ValueError("it is being written")
-        with _open(fresh) as reader:
-            contents = _check(reader)
-        fresh.replace(data_directory / GEO_COPY)
-    finally:
-        fresh.unlink(missing_ok=True)
-    return contents
+        with _open(Path(new.name)) as reader:
+            return _check(reader)
 
 
 def is_copy_intact(source: Path, data_directory: Path) -> bool:

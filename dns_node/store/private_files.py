@@ -4,9 +4,11 @@ An existing link at the path of a new file is replaced, never followed.
 """
 
 import os
-from contextlib import suppress
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import BinaryIO, Final
+from typing import BinaryIO, Final, Literal
 
 from dns_node.diagnostics.errors import InputError, Problem
 
@@ -36,16 +38,47 @@ def write_file(path: Path, octets: bytes) -> None:
         file.write(octets)
 
 
+@contextmanager
+def atomic_write(
+    path: Path,
+    *,
+    sync: Literal["nothing", "file", "directory"] = "directory",
+    mode: int = FILE_MODE,
+    is_shared: bool = False,
+    publish: Callable[[Path, Path], None] | None = None,
+) -> Iterator[BinaryIO]:
+    """Yield a temporary file that becomes *path* if the block succeeds.  Raises OSError.
+
+    *sync* says what is flushed to the disk: nothing, the file, or also its directory.  The
+    temporary file is ``NAME.new``, so a crash leaves at most one; if *is_shared* allows for several
+    writers at once, it is ``.NAME.RANDOM.new``.  *publish* takes the place of `os.replace`.
+    """
+    if is_shared:
+        descriptor, name = tempfile.mkstemp(prefix=f".{path.name}.", suffix=".new", dir=path.parent)
+        file: BinaryIO = open(name, "r+b", opener=lambda *_: descriptor)  # noqa: SIM115
+    else:
+        file = new_file(path.with_name(f"{path.name}.new"))
+    fresh = Path(file.name)
+    try:
+        with file:
+            if mode != FILE_MODE:
+                os.fchmod(file.fileno(), mode)
+            yield file
+            if sync != "nothing":
+                file.flush()
+                os.fsync(file.fileno())
+        (publish or os.replace)(fresh, path)
+    finally:
+        with suppress(OSError):
+            fresh.unlink()
+    if sync == "directory":
+        sync_directory(path.parent)
+
+
 def replace_file(path: Path, octets: bytes) -> None:
-    """Write *octets* to *path* durably.  The old contents stay until the new ones are complete.
-    Raises OSError."""
-    fresh = path.with_name(path.name + ".new")
-    with new_file(fresh) as file:
+    """Write *octets* to *path* atomically and durably.  Raises OSError."""
+    with atomic_write(path) as file:
         file.write(octets)
-        file.flush()
-        os.fsync(file.fileno())
-    os.replace(fresh, path)
-    sync_directory(path.parent)
 
 
 def save_file(path: Path, octets: bytes) -> None:

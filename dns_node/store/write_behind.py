@@ -9,7 +9,12 @@ import os
 import threading
 from pathlib import Path
 
-from dns_node.store.private_files import make_directory, open_private, sync_directory, write_file
+from dns_node.store.private_files import (
+    atomic_write,
+    make_directory,
+    open_private,
+    sync_directory,
+)
 from dns_node.system.world import World
 
 _log = logging.getLogger("dns_node.storage")
@@ -50,9 +55,8 @@ _flusher = _Flusher()
 def replace(path: Path, octets: bytes, world: World) -> None:
     """Atomically replace the file *path* with *octets*. Raises OSError."""
     make_directory(path.parent)
-    fresh = path.with_name(path.name + ".new")
-    write_file(fresh, octets)
-    fresh.replace(path)
+    with atomic_write(path, sync="nothing") as file:
+        file.write(octets)
     _flusher.add(path, world)
 
 

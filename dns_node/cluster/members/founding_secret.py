@@ -13,6 +13,7 @@ from pathlib import Path
 from random import Random
 
 from dns_node.diagnostics.errors import InputError, Problem, this_user
+from dns_node.store.private_files import atomic_write
 
 FILE_NAME = "founding-secret"
 SECRET_OCTETS = 32
@@ -41,18 +42,12 @@ def open_founding_secret(path: Path, rng: Random) -> bytes:
     when the file can't be read or created, or is malformed."""
     with suppress(FileNotFoundError):
         return _read(path)
-    fresh = path.with_name(f".{path.name}.{rng.randbytes(8).hex()}")
-    flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW
     try:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with open(os.open(fresh, flags, 0o600), "w") as file:
-            file.write(rng.randbytes(SECRET_OCTETS).hex() + "\n")
-            file.flush()
-            os.fsync(file.fileno())
         # Several nodes may start at once: the first one's secret wins.
-        with suppress(FileExistsError):
-            os.link(fresh, path)
-        fresh.unlink()
+        writing = atomic_write(path, sync="file", is_shared=True, publish=os.link)
+        with suppress(FileExistsError), writing as file:
+            file.write(f"{rng.randbytes(SECRET_OCTETS).hex()}\n".encode())
     except OSError as error:
         what = f"cannot be created: {(error.strerror or str(error)).lower()}."
         hint = "Let the node write there, or copy the file from the machine of another founder."

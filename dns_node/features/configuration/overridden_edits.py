@@ -4,7 +4,6 @@ Overriding the file is what variables are for, so a difference alone is no fault
 records what the file had when each variable got its value, and compares the file with that.
 """
 
-import os
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -14,6 +13,7 @@ import msgspec
 from dns_node.config.launch import Launch
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
+from dns_node.store.private_files import atomic_write
 
 FILE_NAME: Final = "overridden-keys.json"
 """The file in the data directory with the checksums of `OverriddenKey`, by variable or option."""
@@ -33,10 +33,10 @@ def record_overridden(launch: Launch) -> None:
         for each in launch.overridden
     }
     if after != before:
-        with suppress(OSError):  # A full disk has an alarm of its own.
-            path = Path(launch.node.data_dir, FILE_NAME)
-            path.with_suffix(".new").write_bytes(add_checksum(msgspec.json.encode(after)))
-            os.replace(path.with_suffix(".new"), path)
+        path = Path(launch.node.data_dir, FILE_NAME)
+        # A full disk has an alarm of its own.
+        with suppress(OSError), atomic_write(path, sync="nothing") as file:
+            file.write(add_checksum(msgspec.json.encode(after)))
 
 
 def _compare(launch: Launch, record: dict[str, tuple[int, int]]) -> dict[str, Problem]:

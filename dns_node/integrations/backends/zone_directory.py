@@ -7,7 +7,6 @@ for a zone wins, and a line with only the name marks a deletion. The line with a
 the uuid of the writing cluster, so that a new, empty cluster can't delete the zones of an old one.
 """
 
-import os
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
@@ -20,6 +19,7 @@ import msgspec
 from dns_node.integrations.backends.ledger import UNKNOWN
 from dns_node.integrations.backends.target import TargetError
 from dns_node.integrations.backends.zone_copy import ZoneCopy, compose_zone_file
+from dns_node.store.private_files import atomic_write
 
 INCLUDED: Final = "zones.conf"
 LOG: Final = "written.log"
@@ -190,14 +190,8 @@ class ZoneDirectory:
 
     def _replace(self, path: Path, octets: bytes) -> None:
         # No fsync: `find_damaged` detects damage from a power failure like any other.
-        fresh = path.with_name(f"{path.name}.new")
-        with suppress(FileNotFoundError):
-            fresh.unlink()
-        descriptor = os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o644)
-        with os.fdopen(descriptor, "wb") as file:
-            os.fchmod(descriptor, 0o644)
+        with atomic_write(path, sync="nothing", mode=0o644) as file:
             file.write(octets)
-        os.replace(fresh, path)
 
 
 def _unwritable(error: OSError) -> TargetError:

@@ -4,7 +4,6 @@ The next import applies only what has changed on the old server, and so preserve
 the cluster.
 """
 
-import os
 from pathlib import Path
 from typing import Any, Final
 
@@ -13,7 +12,7 @@ import msgspec
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 from dns_node.integrations.importing.model.clients import Addresses, Clients
-from dns_node.store.private_files import new_file
+from dns_node.store.private_files import atomic_write
 
 FILE: Final = "imported-views.json"
 
@@ -101,12 +100,9 @@ def read_remembered(data_dir: str) -> Remembered:
 
 def save_remembered(data_dir: str, remembered: Remembered) -> None:
     """Save *remembered* atomically in *data_dir*. Raises InputError if it can't be written."""
-    path, fresh = Path(data_dir, FILE), Path(data_dir, f"{FILE}.new")
+    path = Path(data_dir, FILE)
     try:
-        with new_file(fresh) as file:
+        with atomic_write(path, sync="file") as file:
             file.write(add_checksum(msgspec.json.encode(remembered)))
-            file.flush()
-            os.fsync(file.fileno())
-        fresh.replace(path)
     except OSError as error:
         raise InputError([Problem(str(path), f"it can't be written: {error.strerror}.")]) from None

@@ -3,10 +3,11 @@
 import contextlib
 import os
 import re
-import tempfile
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
+
+from dns_node.store.private_files import atomic_write
 
 NAME: Final = "console-history"
 LINES_MAX: Final = 1000
@@ -42,13 +43,13 @@ def append_history(path: str | None, text: str) -> None:
     if not path or may_hold_secret(text):
         return
     lines = _worth_keeping([*read_history(path), *text.split("\n")])
-    folder, name = os.path.split(path)
-    with contextlib.suppress(OSError), tempfile.NamedTemporaryFile(dir=folder, prefix=name) as file:
+    with (
+        contextlib.suppress(OSError),
+        atomic_write(Path(path), sync="nothing", is_shared=True) as file,
+    ):
         file.write("".join(f"{line}\n" for line in lines).encode(errors="replace"))
-        file.flush()
         if os.geteuid() == 0:  # Root's `ctl` must not take the file away from the node's user.
-            os.fchown(file.fileno(), os.stat(folder or ".").st_uid, -1)
-        os.replace(file.name, path)
+            os.fchown(file.fileno(), Path(path).parent.stat().st_uid, -1)
 
 
 def _worth_keeping(lines: Iterable[str]) -> list[str]:

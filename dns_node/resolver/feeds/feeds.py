@@ -6,12 +6,11 @@ When a zone can't be read or refreshed, its last table remains: an old policy is
 import errno
 import logging
 import os
-import tempfile
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
-from typing import BinaryIO, Final, cast
+from typing import BinaryIO, Final
 
 from dns_node.cluster.event import Event
 from dns_node.diagnostics.alarm_text import AlarmText
@@ -32,6 +31,7 @@ from dns_node.resolver.policy.name_lists import ListRules, make_soa
 from dns_node.resolver.policy.rpz_rules import Action, RuleKey, SkippedRules
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.table_writer import TableWriter
+from dns_node.store.private_files import atomic_write
 from dns_node.system.world import World
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName
@@ -82,20 +82,11 @@ def new_table(directory: Path, apex: WireName) -> AbstractContextManager[BinaryI
     return new_file(table_path(directory, apex))
 
 
-@contextmanager
-def new_file(path: Path) -> Iterator[BinaryIO]:
+def new_file(path: Path) -> AbstractContextManager[BinaryIO]:
     """Give a file that atomically replaces *path* if the block ends without an exception. Raises
     OSError."""
     path.parent.mkdir(mode=0o700, exist_ok=True)
-    with tempfile.NamedTemporaryFile(dir=path.parent, suffix=".new", delete=False) as file:
-        try:
-            yield cast(BinaryIO, file)
-            file.flush()
-            os.fsync(file.fileno())
-            os.replace(file.name, path)
-        except BaseException:
-            os.unlink(file.name)
-            raise
+    return atomic_write(path, sync="file", is_shared=True)
 
 
 class FeedContext:

@@ -61,7 +61,7 @@ def test_a_disk_that_fills_up_during_the_copy_leaves_no_backup(node, tmp_path, m
         (tmp_path / ".b.new").touch()
         return os.open("/dev/full", os.O_RDWR), str(tmp_path / ".b.new")
 
-    monkeypatch.setattr(backup_file.tempfile, "mkstemp", on_full_disk)
+    monkeypatch.setattr("tempfile.mkstemp", on_full_disk)
     with pytest.raises(InputError, match="cannot be written: no space left"):
         backup_of(node, tmp_path / "b")
     assert os.listdir(tmp_path) == ["node"]

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
-from dns_node.store.private_files import new_file
+from dns_node.store.private_files import atomic_write
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -14,10 +14,8 @@ FILE: Final = "expired-zones"
 
 def write_expired(data_directory: Path, apexes: Iterable[WireName]) -> None:
     """Atomically replace the file that lists the expired secondary zones. Raises OSError."""
-    fresh = data_directory / f"{FILE}.new"
-    with new_file(fresh) as file:
+    with atomic_write(data_directory / FILE, sync="nothing") as file:
         file.write("".join(f"{name_text(apex)}\n" for apex in apexes).encode())
-    fresh.replace(data_directory / FILE)
 
 
 def forget_expired(data_directory: Path) -> None:
