@@ -153,17 +153,20 @@ class Proxy(Handler):
         self.end_headers()
 
 
-def test_a_proxy_is_used_but_does_not_hide_a_local_receiver(tmp_path, monkeypatch, receiver):
+def test_a_proxy_is_used_and_is_named_if_it_refuses(tmp_path, monkeypatch, receiver):
     with Listener(Proxy) as proxy:
-        monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{proxy.server_port}")
+        monkeypatch.setenv("http_proxy", f"http://me:secret@127.0.0.1:{proxy.server_port}")
         monkeypatch.setenv("no_proxy", "")
         node = Cluster(tmp_path, nodes=1)
         try:
             node.start_all(zones=False)
+            node.done_with_keys(0, "SETTINGS", "alarms.webhook", "http://hooks.invalid/alarm")
+            node.done(0, "WEBHOOK", "test")
             # This address reaches the loopback interface without looking like it.
             local = f"http://me:hush%2Fhush@0.0.0.0:{receiver.server_port}/"
-            for url in "http://hooks.invalid/alarm", local:
-                node.done_with_keys(0, "SETTINGS", "alarms.webhook", url)
-                node.done(0, "WEBHOOK", "test")
+            node.done_with_keys(0, "SETTINGS", "alarms.webhook", local)
+            answer = node.say(0, "WEBHOOK", "test")
+            assert answer.status and f" 127.0.0.1:{proxy.server_port}" in str(answer)
+            assert "secret@" not in str(answer)
         finally:
             node.stop()

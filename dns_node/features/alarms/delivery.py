@@ -6,7 +6,6 @@ from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from dns_node.config.list_passwords import HIDDEN, find_mark
-from dns_node.config.openid_section import is_on_this_machine
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.printable import printable
 from dns_node.features.alarms.receivers import Notice, compose, receiver_of
@@ -37,11 +36,6 @@ class Outcome(NamedTuple):
         """Whether the receiver would answer the same if it got the message again soon."""
         return 300 <= self.status < 500 and self.status not in (407, 408, 425, 429)
 
-    @property
-    def may_be_from_proxy(self) -> bool:
-        """Whether a proxy gives this outcome if it can't or won't pass a request on."""
-        return self.status in (0, 403, 405, 407) or self.status >= 500
-
 
 class Delivery:
     """Sends this node's messages over HTTP."""
@@ -54,20 +48,12 @@ class Delivery:
     async def post(self, url: str, notice: Notice) -> Outcome:
         """Send *notice* to *url*, through the proxy if there is one."""
         # The client takes a while to load, and many nodes have no webhook.
-        from dns_node.transports.http.client import has_proxy
-
-        uses_proxy = has_proxy(url) and not is_on_this_machine(url)
-        outcome = await self._post_once(url, notice, uses_proxy=uses_proxy)
-        if not (uses_proxy and outcome.may_be_from_proxy):
-            return outcome
-        # A proxy for the Internet often can't reach a receiver in the local network.
-        direct = await self._post_once(url, notice, uses_proxy=False)
-        return (
-            direct if direct.status else outcome._replace(text=f"through the proxy, {outcome.text}")
+        from dns_node.transports.http.client import (
+            FetchError,
+            describe_proxy,
+            fetch_in_thread,
+            parse_retry_after,
         )
-
-    async def _post_once(self, url: str, notice: Notice, *, uses_proxy: bool) -> Outcome:
-        from dns_node.transports.http.client import FetchError, fetch_in_thread, parse_retry_after
 
         api = self._api
         with suppress(StoreError), api.store.snapshot() as snapshot:  # The alarm may be about it.
@@ -77,7 +63,7 @@ class Delivery:
         whole, password = self._stored.get(url, (None, None))
         if find_mark(url := whole or url):
             return Outcome(0, "this node can't read the key in the webhook's URL.")
-        parts = urlsplit(url)
+        parts, route = urlsplit(url), describe_proxy(url)
         password = password if parts.password == HIDDEN else parts.password
         now_ms = api.clock.time_ns() // 1_000_000
         media_type, body = compose(receiver_of(url), notice, api.node_id, self._cluster, now_ms)
@@ -91,18 +77,19 @@ class Delivery:
                 timeout_s=ANSWER_S,
                 total_s=ANSWER_S,
                 size_octets_max=4 * QUOTED_MAX,
-                uses_proxy=uses_proxy,
+                uses_proxy=True,
                 login=None if parts.username is None else f"{parts.username}:{password or ''}",
                 fallback=fallback_resolver(self._reactor, api),
             )
         except FetchError as error:
-            return Outcome(0, f"{parts.hostname} can't be reached: {str(error).rstrip('.')}.")
+            why = str(error).rstrip(".")
+            return Outcome(0, f"{parts.hostname} can't be reached{route}: {why}.")
         said = " ".join(reply.body.decode(errors="replace").split())
         # Servers quote the request, and all of the URL but its host may be secret.
         secrets = f"{parts.username or ''} {password or ''} {parts.path} {parts.query}"
         for word in sorted(re.findall(r"[^\s/&=]{4,}", secrets), key=len, reverse=True):
             said = said.replace(word, HIDDEN)
         quote = f" ({printable(said[:QUOTED_MAX])})" if said else ""
-        text = f"{parts.hostname} answers with status {reply.status}{quote}."
+        text = f"{parts.hostname} answers{route} with status {reply.status}{quote}."
         wait_s = parse_retry_after(reply.headers.get("Retry-After", ""), api.clock.time())
         return Outcome(reply.status, text, wait_s)

@@ -22,12 +22,17 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from requests.adapters import BaseAdapter
 
 from dns_node.config.acme_section import AcmeSection
-from dns_node.config.openid_section import is_on_this_machine
 from dns_node.diagnostics.printable import printable
 from dns_node.features.certificates.state import Order, OrderError
 from dns_node.system.world import World
 from dns_node.transports.host_lookup import FallbackResolver
-from dns_node.transports.http.client import USER_AGENT, FetchError, fetch, parse_retry_after
+from dns_node.transports.http.client import (
+    USER_AGENT,
+    FetchError,
+    describe_proxy,
+    fetch,
+    parse_retry_after,
+)
 
 TIMEOUT_S: Final = 30.0
 REPLY_OCTETS_MAX: Final = 1 << 20
@@ -113,7 +118,7 @@ class _Transport(BaseAdapter):
             timeout_s=TIMEOUT_S,
             total_s=TIMEOUT_S,
             size_octets_max=REPLY_OCTETS_MAX,
-            uses_proxy=not is_on_this_machine(url),
+            uses_proxy=True,
             fallback=self._fallback,
         )
         if found.is_cut or len(found.body) > REPLY_OCTETS_MAX:
@@ -360,7 +365,8 @@ class Authority:
         except FetchError as error:
             why = getattr(error.cause, "verify_message", None)
             why = f"its certificate is not trusted ({why})" if why else error
-            raise OrderError(f"{self._name} can't be reached: {_shown(str(why))}.") from None
+            route = describe_proxy(self._section.directory or "")
+            raise OrderError(f"{self._name} can't be reached{route}: {_shown(str(why))}.") from None
         except _MALFORMED as error:
             raise self._explain(error) from None
 

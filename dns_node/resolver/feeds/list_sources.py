@@ -95,7 +95,7 @@ def download(
     Raises OSError if the download fails, and ListTooLargeError.
     """
     # Slow to load, and uploads don't need it.
-    from dns_node.transports.http.client import FetchError, fetch
+    from dns_node.transports.http.client import FetchError, describe_proxy, fetch
 
     conditions = {"If-None-Match": known.etag, "If-Modified-Since": known.last_modified}
     conditions = {name: value for name, value in conditions.items() if value}
@@ -110,6 +110,8 @@ def download(
             follows_redirects=True, login=login, target=target, fallback=fallback, world=world,
         )  # fmt: skip
     except FetchError as error:
+        if route := describe_proxy(url):
+            raise OSError(f"it can't be reached{route}: {error}") from None
         if isinstance(error.cause, socket.gaierror):
             hint = f"Check the URL. WHY {parts.hostname} shows what the node's resolver finds"
             raise OSError(f"{NO_ADDRESS} ({error.cause.strerror}). {hint}") from None
@@ -117,7 +119,7 @@ def download(
     if reply.status == HTTPStatus.NOT_MODIFIED and conditions:
         return None
     if not 200 <= reply.status < 300:
-        raise OSError(f"{reply.status} {reply.reason}")
+        raise OSError(f"{reply.status} {reply.reason}{describe_proxy(url)}")
     if reply.is_cut:
         raise OSError(CUT_OFF)
     if target.tell() > OCTETS_MAX:

@@ -31,6 +31,7 @@ from urllib.request import (
 )
 
 from dns_node import __version__
+from dns_node.config.openid_section import is_on_this_machine
 from dns_node.system.threads import run_in_thread
 from dns_node.system.world import World
 from dns_node.transports.client_tls import client_context
@@ -66,10 +67,13 @@ def is_global(address: str) -> bool:
     return ipaddress.ip_address(address).is_global
 
 
-def has_proxy(url: str) -> bool:
-    """Return whether the environment names a proxy for *url*."""
+def describe_proxy(url: str) -> str:
+    """Return " through the proxy HOST:PORT" if a request for *url* would use one, otherwise ''."""
     parts = urlsplit(url)
-    return parts.scheme in getproxies() and not proxy_bypass(parts.netloc.rpartition("@")[2])
+    proxy = getproxies().get(parts.scheme)
+    if not proxy or is_on_this_machine(url) or proxy_bypass(parts.netloc.rpartition("@")[2]):
+        return ""
+    return f" through the proxy {proxy.rpartition('@')[2].rpartition('//')[2].rstrip('/')}"
 
 
 def parse_retry_after(text: str, now_s: float) -> float:
@@ -105,8 +109,9 @@ def fetch(
     *timeout_s* limits each wait for the server, and the response must be complete within *total_s*.
     Reading stops once the body exceeds *size_octets_max*, so a caller recognizes an oversized body
     by its length.  With a limit of 0, the body is not read at all.  *uses_proxy* enables the
-    proxies named in the environment.  A server whose address *is_public* can redirect only to other
-    public addresses.  The caller must make sure that *url* is an HTTP or HTTPS URL.
+    proxies named in the environment, unless *url* is on this machine.  A server whose address
+    *is_public* can redirect only to other public addresses.  The caller must make sure that *url*
+    is an HTTP or HTTPS URL.
 
     *login* is ``user:password``, percent-encoded, for basic authentication; it follows redirects
     only within the origin of *url*.  With a *target*, the body is written there and not returned.
@@ -115,7 +120,7 @@ def fetch(
     with _Deadline(world, total_s) as deadline:
         opener = build_opener(
             _Redirects(follows_redirects),
-            ProxyHandler(None if uses_proxy else {}),
+            ProxyHandler(None if uses_proxy and not is_on_this_machine(url) else {}),
             _Connector(world, deadline, is_public, verifies_certificate, fallback),
         )
         try:

@@ -178,8 +178,12 @@ def test_loopback_private_and_link_local_addresses_are_not_public():
 def test_a_proxy_in_the_environment_is_used_only_on_request(url, monkeypatch):
     monkeypatch.setenv("http_proxy", url)
     monkeypatch.setenv("no_proxy", "")
-    assert blocking(f"{url}/page").body == b"/page"
-    assert blocking(f"{url}/page", uses_proxy=True).body == f"{url}/page".encode()
+    page = url.replace("127.0.0.1", "0.0.0.0") + "/page"  # The same server, not as loopback.
+    assert blocking(page).body == b"/page"
+    assert blocking(page, uses_proxy=True).body == page.encode()
+    assert blocking(f"{url}/page", uses_proxy=True).body == b"/page"
+    monkeypatch.setenv("no_proxy", "0.0.0.0")
+    assert blocking(page, uses_proxy=True).body == b"/page"
 
 
 @both

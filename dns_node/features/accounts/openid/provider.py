@@ -25,7 +25,7 @@ from dns_node.features.accounts.openid.errors import (
 from dns_node.features.accounts.openid.people import Person, read_person
 from dns_node.features.accounts.openid.tokens import check_claims, check_signature
 from dns_node.system.world import World
-from dns_node.transports.http.client import FetchError, fetch
+from dns_node.transports.http.client import FetchError, describe_proxy, fetch
 
 ANSWER_S: Final = 5.0
 REPLY_OCTETS_MAX: Final = 1 << 20
@@ -180,11 +180,10 @@ def _request(
         # Redirects are not followed: they would take the client secret to another server.
         reply = fetch(
             url, {"Accept": "application/json", **(headers or {})}, form, timeout_s=ANSWER_S,
-            total_s=ANSWER_S, size_octets_max=REPLY_OCTETS_MAX,
-            uses_proxy=not is_on_this_machine(url), world=world,
+            total_s=ANSWER_S, size_octets_max=REPLY_OCTETS_MAX, uses_proxy=True, world=world,
         )  # fmt: skip
     except FetchError as error:
-        raise ProviderError(_reason(error.cause)) from None
+        raise ProviderError(_reason(error.cause, describe_proxy(url))) from None
     if 300 <= reply.status < 400 and (place := reply.headers.get("Location")):
         place = place.partition("?")[0][:200]
         raise ProviderError(f"{url[:200]} redirects to {place!a}, and redirects are not followed")
@@ -211,10 +210,10 @@ def _read_reply(url: str, status: int, octets: bytes) -> dict[str, Any]:
     raise kind(f"{url[:200]} answers with status {status}{f', {said!a}' if said else ''}")
 
 
-def _reason(cause: BaseException | str) -> str:
+def _reason(cause: BaseException | str, route: str) -> str:
     if isinstance(cause, TimeoutError):
-        return f"it does not answer within {ANSWER_S:g} s"
+        return f"it does not answer{route} within {ANSWER_S:g} s"
     if isinstance(cause, ssl.SSLCertVerificationError):
         why = cause.verify_message.rstrip(".")
         return f"the node does not trust its certificate: {why} (SSL_CERT_FILE can name its CA)"
-    return f"it can't be reached: {getattr(cause, 'strerror', None) or cause}"
+    return f"it can't be reached{route}: {getattr(cause, 'strerror', None) or cause}"
