@@ -52,7 +52,7 @@ class TextStream:
         """Return the text that *octets* complete; empty *octets* end the file.  Raises
         UnicodeDecodeError for damaged UTF-16."""
         # The library would otherwise hold back a first line that is shorter than a mark.
-        is_final = not octets or (self.is_utf_8 and octets.isascii())
+        is_final = not octets or (self._decoder.encoding is None and octets.isascii())
         text: str = self._decoder.decode(octets, is_final)
         return text
 
