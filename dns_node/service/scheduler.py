@@ -68,9 +68,9 @@ def task(
     the task depends on them, or on the progress of replication.
     With *follows_settings*, the task is also started before a change of settings is acknowledged.
 
-    With *is_leader_only*, only the leader runs the task, and all nodes show its alarm. When the
-    node is found not to lead, the alarm is withdrawn and *on_step_down(self)* is called once,
-    between runs, to drop caches and the task's other alarms.
+    With *is_leader_only*, only the leader runs the task, once its store `is_upgraded`, and all
+    nodes show its alarm. When the node is found not to lead, the alarm is withdrawn and
+    *on_step_down(self)* is called once, between runs, to drop caches and the task's other alarms.
     """
     alarm = failure_of(name, Audience.CLUSTER if is_leader_only else audience, place).about()
     return declare(

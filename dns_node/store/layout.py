@@ -52,6 +52,11 @@ nests views, hides roaming ids and the keys in URLs, and restricts ALIAS and PTR
 20 keeps one base for each zone file, suspends zones that have lost their source, narrows the
 exceptions in blocking, and remembers the export of an earlier cluster key."""
 
+PREVIOUS_SCHEMA = 18
+"""The `STORE_SCHEMA` of `PREVIOUS_RELEASE`. A peer that cannot read it is refused, and features
+make no changes until the store has it. Only replay, and code that reads data, meet a lower one."""
+PREVIOUS_RELEASE = "1.4"
+
 ROOT_COPY_SINCE = 16
 """The first schema in which a copy of the root zone encloses no names."""
 EXPIRY_SINCE = 13

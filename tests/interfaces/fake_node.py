@@ -356,6 +356,7 @@ class FakeNode(NodeApi):
             waiting=str,
             reported=lambda: self._fields.read(),
         )
+        self.store.is_upgraded = lambda: True  # Tests of migrations fill old stores with changes.
         self.files, self.pool_monitor = FakeFiles(), FakePoolMonitor()
         self.networks: list[Any] = []
         """The networks that the machine is connected to."""

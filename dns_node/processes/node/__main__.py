@@ -202,7 +202,7 @@ class NodeProcess:
             self._api,
             self._member.replica,
             self._features,
-            self._member.log.is_leading,
+            lambda: self._member.log.is_leading() and self._api.store.is_upgraded(),
         )
         if (interval_s := sd_notify.watchdog_interval_s()) is not None:
             self._scheduler.add(partial(sd_notify.notify, "WATCHDOG=1"), interval_s)

@@ -23,6 +23,7 @@ from dns_node.service.requests.operation_ids import resolve_id
 from dns_node.service.requests.read_set import are_current
 from dns_node.service.requests.request import Actor, Update
 from dns_node.service.requests.resources import Resource, find_resources
+from dns_node.store.layout import PREVIOUS_SCHEMA
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 
 _REPLY_LOST: Final = Refused.because(
@@ -94,7 +95,7 @@ class BatchEvaluation:
             found = resolve_id(snapshot, submission.operation_id)
         if not isinstance(found, bytes):
             return found
-        if not are_current(snapshot, submission.reads):
+        if snapshot.meta().schema < PREVIOUS_SCHEMA or not are_current(snapshot, submission.reads):
             return Delegated()
         edits = resolve_update(snapshot, request) if isinstance(request, Update) else request
         if isinstance(edits, Done | Refused):

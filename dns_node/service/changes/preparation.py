@@ -3,7 +3,7 @@
 No I/O and no shared state, so this may run in any thread.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime
 from random import Random
@@ -12,15 +12,14 @@ from typing import Final
 import msgspec
 from msgspec import structs
 
-from dns_node.cluster.operations.command import Command, Operation, Rejected
-from dns_node.cluster.operations.comments import COMMENTS_SINCE, PutComments
+from dns_node.cluster.operations.command import Command, Rejected
 from dns_node.cluster.operations.conditions import Precondition, RightsAre
 from dns_node.cluster.operations.cost import reading_octets
 from dns_node.cluster.operations.derived import Derived
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.operation import ITEM_OCTETS
-from dns_node.cluster.operations.records import ZONE_SINCE, Add, Remove, Replace
+from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.undo import rollback_command_parts, undo_command_parts
 from dns_node.config.schema import Settings
 from dns_node.config.setting_origin import Overrides
@@ -78,7 +77,6 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rewind import revision_at
 from dns_node.system.world import Clock
 from dns_node.wire.names import name_text
-from dns_node.wire.rrset import WireName
 
 NO_CLUSTER = (
     "NO CLUSTER YET: it forms when a majority of the configured nodes is connected. "
@@ -151,9 +149,8 @@ def prepare(
     actor, granted = grant_for_update(snapshot, actor, asked.operations)
     if actor.grantors:
         actor, asked = extend_self(snapshot, actor, asked, given.now.ms)
-    edits = _for_schema(snapshot, asked, meta.schema)
     change = PendingChange(
-        snapshot, actor, edits, options, given.settings, given.now, given.host, given.rng,
+        snapshot, actor, asked, options, given.settings, given.now, given.host, given.rng,
         given.keys, given.must_be_quick, request=request, overrides=given.overrides,
     )  # fmt: skip
     change = validation.rewrite(change)
@@ -207,17 +204,6 @@ def prepare(
         # The first command of all fixes the cluster and its members.
         return Refused.because(Code.UNAVAILABLE, NO_CLUSTER)
     return command
-
-
-def _for_schema(snapshot: LmdbSnapshot, edits: Edits, schema: int) -> Edits:
-    """Return *edits* without the optional parts that a cluster with an older *schema* lacks."""
-    if schema < ZONE_SINCE:
-        edits = replace(edits, operations=tuple(_without_zones(snapshot, edits.operations)))
-    if schema < COMMENTS_SINCE:
-        # Skip zone file comments, as older releases did.
-        kept = (o for o in edits.operations if not (isinstance(o, PutComments) and o.is_of_file))
-        edits = replace(edits, operations=tuple(kept))
-    return edits
 
 
 def _answer_without_effect(change: PendingChange, validation: Validation) -> Answer:
@@ -382,20 +368,6 @@ def _refuse_mass_removal(change: PendingChange, loss: Loss) -> Refused | None:
         return None
     problem = check_mass_removal(loss, change.settings.limits.mass_delete_percent)
     return _unforced(problem) if problem else None
-
-
-def _without_zones(snapshot: LmdbSnapshot, operations: Sequence[Operation]) -> Iterator[Operation]:
-    """Yield *operations* with their `zone` field cleared, for a cluster whose schema lacks that
-    field. If clearing the field would make an operation affect a different zone, the operation is
-    yielded unchanged; it is later refused because it needs a newer schema."""
-    dropped: set[WireName] = set()
-    for each in operations:
-        if isinstance(each, Add | Remove | Replace) and each.zone is not None:
-            found = (unnamed := each.in_zone(None)).find_edited_zone(snapshot, dropped)
-            yield unnamed if found and found[0] == each.zone else each
-        else:
-            each.find_edited_zone(snapshot, dropped)
-            yield each
 
 
 def _unforced(problem: Problem) -> Refused:

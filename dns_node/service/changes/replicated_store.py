@@ -24,6 +24,7 @@ from dns_node.config.setting_origin import Overrides
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.service.access.message_filter import MessageFilter
@@ -47,7 +48,7 @@ from dns_node.service.changes.reporting import Reports
 from dns_node.service.changes.validation import Validation
 from dns_node.service.changes.visibility_waits import ServingWait, VisibilityWaits
 from dns_node.service.jobs import ProgressCallback, ignore_progress
-from dns_node.service.reports.answer import Answer, Done, Refused, Unknown, Visibility
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown, Visibility, answer_to
 from dns_node.service.reports.consequences import Consequence, NamesHidden, RecordsHidden
 from dns_node.service.reports.failing_routes import (
     ROUTE_SETTINGS,
@@ -61,14 +62,15 @@ from dns_node.service.requests.host import Host
 from dns_node.service.requests.read_set import OutdatedError
 from dns_node.service.requests.request import NO_OPTIONS, Actor, Edits, Options, Request, Undo
 from dns_node.service.requests.resources import Resource
+from dns_node.store.layout import PREVIOUS_SCHEMA
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.system.world import World
 from dns_node.wire.rrset import WireName
 
 STARTUP_WAIT_S: Final = 5.0
-"""Maximum wait for the cluster to form and for voters to receive its keys. This is enough if all
-nodes are running."""
+"""Maximum wait for the cluster to form, to upgrade an old store, and for voters to receive its
+keys. This is enough if all nodes are running."""
 POLL_S: Final = 0.05
 
 IDS_AT_ONCE: Final = 64
@@ -142,7 +144,7 @@ class ReplicatedStore:
         self._decider = Decider(self, self._leader, replica, reactor.seconds)
         self.large_signing = LargeSigning(self, world, reactor)
         self._random_octets = b""
-        self._has_begun = False
+        self._has_begun = self._is_upgraded = False
 
     def open_machine(self) -> StoreMachine:
         """Return the store; raises StoreError while it is closed."""
@@ -183,9 +185,18 @@ class ReplicatedStore:
         with self.snapshot() as snapshot:
             return bool(snapshot.cluster_uuid())
 
+    def is_upgraded(self) -> bool:
+        """Return whether the store has at least `PREVIOUS_SCHEMA`, which every change needs."""
+        with suppress(StoreError):
+            self._is_upgraded = self._is_upgraded or self._schema() >= PREVIOUS_SCHEMA
+        return self._is_upgraded
+
+    def _schema(self) -> int:
+        return self.shared_snapshot().meta().schema
+
     async def begin(self, *, with_keys: bool = True) -> None:
-        """Wait until the cluster has formed and, if *with_keys*, this node has the cluster keys, so
-        that requests just after startup don't fail.
+        """Wait until the cluster has formed, its store `is_upgraded` and, if *with_keys*, this node
+        has the cluster keys, so that requests just after startup don't fail.
 
         Returns after at most `STARTUP_WAIT_S`; the request is then refused with the reason.
         Raises StoreError while the store is closed.
@@ -196,7 +207,7 @@ class ReplicatedStore:
 
     def _is_starting(self, with_keys: bool) -> bool:
         self._has_begun = self._has_begun or self.is_formed()
-        return not self._has_begun or (with_keys and self._awaits_keys())
+        return not (self._has_begun and self.is_upgraded()) or (with_keys and self._awaits_keys())
 
     def now_ms(self) -> int:
         """Return the time of the cluster (Unix, milliseconds)."""
@@ -323,6 +334,8 @@ class ReplicatedStore:
             read_set.has_asked_leader = True
             operation_id, read_set.unused_id = operation_id or read_set.unused_id, None
         await self._require_cluster()
+        if not self.is_upgraded():
+            return answer_to(log.NotTaken((Reason.TOO_NEW.line(PREVIOUS_SCHEMA, self._schema()),)))
         operation_id = operation_id or self.new_id()
         try:
             return await self._decider.decide(actor, source, options, operation_id, resources, turn)
@@ -363,8 +376,7 @@ class ReplicatedStore:
     def _name_members(self, problems: tuple[Problem, ...]) -> tuple[Problem, ...]:
         """Return *problems* with the members that each ``NOT YET`` waits for."""
         with suppress(StoreError):
-            schema = self.shared_snapshot().meta().schema
-            return name_members(problems, schema, self._replica.status())
+            return name_members(problems, self._schema(), self._replica.status())
         return problems
 
     async def _explain_undo(self, actor: Actor, revision: int, answer: Refused) -> Refused:
