@@ -90,9 +90,6 @@ class Leader:
     def find_voters(self):
         return set(VOTERS)
 
-    def supports_calls(self, node):
-        return True
-
     def send(self, node, kind, body):
         self.probes[node] = body
 

@@ -214,7 +214,7 @@ CASES = [
 @pytest.fixture
 def node(tmp_path, monkeypatch):
     with closing(LineNode(tmp_path, monkeypatch)) as made:
-        made.replica.access.is_older = True  # Such a leader grants no locks.
+        made.replica.access.loses_locks = True
         yield made
 
 

@@ -25,7 +25,6 @@ from dns_node.cluster.operations.join_tokens import NONCE_OCTETS, make_token, to
 from dns_node.cluster.operations.members import DropMember, FormCluster, PutMember
 from dns_node.cluster.operations.sealing import seal
 from dns_node.cluster.operations.secrets import PutSecret
-from dns_node.cluster.replication.leader_calls import OlderLeaderError
 from dns_node.cluster.replication.status import MemberProgress, MemberRelease, ReplicaStatus
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.budget import Budget
@@ -49,6 +48,7 @@ from dns_node.interfaces.console.verb_table import verb_table
 from dns_node.interfaces.http.router import Router, endpoints_of
 from dns_node.processes.node.features import FEATURES
 from dns_node.resolver.pipeline.server_trial import Verdict
+from dns_node.service.changes.leader_messages import CHANGE, LOCK, Delegated, encode
 from dns_node.service.changes.validation import Validation
 from dns_node.service.features import Features
 from dns_node.service.jobs import ProgressCallback, ignore_progress
@@ -81,17 +81,18 @@ class FakeAccess:
         self.calls = self.reads = self.sequencer = self
         self.outage = None
         """A `NotServedError` for all calls, if a test sets one."""
-        self.is_older = False
-        """Whether the leader runs a release that takes no calls."""
+        self.loses_locks = False
+        """Whether the leader hands back every change, and loses each lock that it grants."""
 
     def register(self, method, handler):
         self._handlers.setdefault(method, []).append(handler)  # The last one leads.
 
     async def call(self, method, arguments, timeout_s, on_result=lambda result: None, **_):
         await self.catch_up(timeout_s)
-        if self.is_older:
-            raise OlderLeaderError("node 1 leads, and runs an older release.")
-        result = await self._handlers[method][-1](self._replica.node, arguments)
+        if self.loses_locks:
+            result = encode({CHANGE: Delegated(), LOCK: True}[method])
+        else:
+            result = await self._handlers[method][-1](self._replica.node, arguments)
         on_result(result)
         return result
 

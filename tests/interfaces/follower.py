@@ -2,10 +2,8 @@
 
 from pathlib import Path
 
-import msgspec
-
 from dns_node.cluster.replication.leader_calls import NotServedError
-from dns_node.service.changes.leader_messages import CHANGE
+from dns_node.service.changes.leader_messages import CHANGE, Delegated, encode
 from tests.interfaces.fake_node import FakeNode
 
 CATCH_UP, PROPOSE = "catch up", "propose"
@@ -14,14 +12,14 @@ CATCH_UP, PROPOSE = "catch up", "propose"
 class Follower(FakeNode):
     """A member of the cluster of *leader*. *rounds* lists what it has asked the leader for.
 
-    If *has_older_leader*, the leader hands back the requests that release 1.1.0 can't parse.
+    If *is_unparsed*, the leader hands back all changes, as it does for those of a newer release.
     *losses* is the number of replies to changes that are yet to be lost.
     """
 
     def __init__(self, folder: Path, leader: FakeNode):
         folder.mkdir()
         super().__init__(folder, data_dir=str(folder))
-        self.leader, self.has_older_leader, self.losses = leader, False, 0
+        self.leader, self.is_unparsed, self.losses = leader, False, 0
         self.rounds: list[str] = []
         replica, access = self.replica, self.replica.access
         self._apply, replica.propose = replica.propose, self._propose
@@ -46,11 +44,9 @@ class Follower(FakeNode):
 
     async def _call(self, method, arguments, timeout_s, on_result=lambda result: None, **options):
         self.rounds.append(method)
-        if method == CHANGE and self.has_older_leader:
-            tag, *_ = msgspec.msgpack.decode(arguments)[2]
-            if tag not in ("edits", "update"):
-                on_result(result := msgspec.msgpack.encode(["delegated"]))
-                return result
+        if method == CHANGE and self.is_unparsed:
+            on_result(result := encode(Delegated()))
+            return result
         result = await self.leader.replica.access.call(method, arguments, timeout_s, **options)
         if method == CHANGE and self.losses:
             self.losses -= 1

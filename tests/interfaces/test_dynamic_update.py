@@ -18,7 +18,6 @@ from dns_node.service.changes.update_message import read_update
 from dns_node.service.changes.update_retries import UPDATE_PERIOD_MS, resolve_update_id
 from dns_node.service.reports.answer import Done, Refused
 from dns_node.service.requests.request import Edits, Undo, Update, actor_of
-from dns_node.store.layout import STORE_SCHEMA
 from dns_node.wire.codes import (
     FORMERR,
     NOERROR,
@@ -42,8 +41,8 @@ from tests.worlds import WORLD
 
 
 @pytest.fixture
-def node(tmp_path, request):
-    made = FakeNode(tmp_path, getattr(request, "param", STORE_SCHEMA))
+def node(tmp_path):
+    made = FakeNode(tmp_path)
     change = Add(parse_name("www.example.com"), A, 60, (bytes(4),))
     asyncio.run(made.store.change(ME, Edits((change,))))
     yield made
@@ -169,15 +168,6 @@ def test_rfc2136_3_4_1_3_the_zone_section_decides_below_a_delegation(parent):
     assert shown(parent, "sub.example.com") == ["sub.example.com. 60 IN NS b.sub.example.com."]
     assert shown(parent, "b.sub.example.com") and not shown(parent, "ns.sub.example.com")
     assert version(parent, "sub.example.com") == child
-
-
-@pytest.mark.parametrize("node", [1], indirect=True)
-def test_beside_the_previous_release_updates_go_on_and_none_goes_to_the_wrong_zone(parent):
-    assert change(parent, ("add", "pc", 60, "A", "192.0.2.2"), ("delete", "www")) == NOERROR
-    assert shown(parent, "pc.example.com") and not shown(parent, "www.example.com")
-    before = version(parent, "sub.example.com"), version(parent, "example.com")
-    assert change(parent, ("add", "sub", 60, "NS", "b.sub")) != NOERROR
-    assert (version(parent, "sub.example.com"), version(parent, "example.com")) == before
 
 
 def test_http_changes_a_delegation_in_the_zone_that_is_named(parent):
@@ -311,9 +301,7 @@ def test_rfc4343_letter_case_is_kept_and_not_compared(node):
     assert not shown(node, name)
 
 
-@pytest.mark.parametrize("is_older", [False, True], ids=["leader", "older leader"])
-def test_rfc2136_3_7_updates_at_the_same_time_are_made_one_after_the_other(node, is_older):
-    node.replica.access.is_older = is_older
+def test_rfc2136_3_7_updates_at_the_same_time_are_made_one_after_the_other(node):
     log, running = HeldLog(node), []
     for n in range(40):
         message = dns.update.UpdateMessage("example.com")

@@ -7,7 +7,7 @@ from twisted.internet.defer import Deferred
 
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.replication.leader_calls import NotServedError
-from dns_node.service.changes.leader_messages import CHANGE, LOCK
+from dns_node.service.changes.leader_messages import CHANGE
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
 from dns_node.wire.names import parse_name
@@ -99,9 +99,9 @@ def cluster(tmp_path):
     cluster.leader.close()
 
 
-@pytest.fixture(params=["same release", "older leader"])
+@pytest.fixture(params=["parsed", "unparsed"])
 def any_cluster(cluster, request):
-    cluster.follower.has_older_leader = request.param == "older leader"
+    cluster.follower.is_unparsed = request.param == "unparsed"
     return cluster
 
 
@@ -266,12 +266,6 @@ def test_a_change_that_is_outdated_by_the_holder_of_a_lock_runs_again(cluster):
     assert not replies
     planned.callback(Edits((PutSetting("default_ttl_s", "777"),)))
     assert (replies[0].exit_status, cluster.served(NEW)) == (0, {IP: 777})
-
-
-def test_an_older_leader_decides_a_small_change_without_a_lock(cluster):
-    cluster.follower.has_older_leader = True
-    assert cluster.send(*ADDITIONS["change"]).status == 200
-    assert LOCK not in cluster.follower.rounds
 
 
 @pytest.mark.parametrize("kind", WITHOUT_TTL)

@@ -94,7 +94,7 @@ async def no_leader(serve, on_lost):
     raise NotServedError("NO QUORUM.")
 
 
-async def older_leader(serve, on_lost):
+async def unparsed(serve, on_lost):
     return messages.encode(["delegated"])
 
 
@@ -151,7 +151,7 @@ def test_a_batch_that_is_sent_again_has_the_same_replies(node):
     assert node.changed_names(2) == [*"ab"]
 
 
-@pytest.mark.parametrize("fault", [reply_lost(), reply_lost(older_leader), older_leader])
+@pytest.mark.parametrize("fault", [reply_lost(), reply_lost(unparsed), unparsed])
 def test_a_line_never_takes_effect_after_a_later_one(node, fault):
     node.faults.append(fault)
     assert node.pipe(NOTHING_THEN_ADD)[1] == 0
@@ -167,12 +167,6 @@ def test_a_retried_line_does_not_stop_the_lines_before_it(node):
 def test_each_line_gets_its_own_wait_for_a_leader(node):
     node.faults.append(no_leader)
     assert node.pipe(additions("a.plain", "b.plain", "c.plain")) == [1, 0, 0]
-
-
-def test_lines_keep_their_order_under_a_leader_that_takes_no_calls(node):
-    node.replica.access.is_older = True
-    assert node.pipe(additions("a.plain", "b.signed", "c.plain")) == [0, 0, 0]
-    assert node.changed_names(3) == [*"abc"]
 
 
 def test_only_the_changes_of_one_actor_share_a_call(node):
@@ -202,7 +196,7 @@ def test_a_retry_in_the_same_batch_is_applied_once(node):
 def test_a_change_stays_unknown_after_a_lost_call_even_if_a_later_call_has_no_effect(node):
     async def lost_on_its_way(serve, on_lost):
         on_lost()
-        return await older_leader(serve, on_lost)
+        return await unparsed(serve, on_lost)
 
     node.faults += [lost_on_its_way, no_leader, no_leader]
     answers = [start(node.store.change(ME, add(f"{name}.plain.test"))) for name in "ab"]

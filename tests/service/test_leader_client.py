@@ -6,7 +6,6 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.internet.task import Clock
 
 from dns_node.service.changes.leader_client import LeaderClient
-from dns_node.service.changes.lock_table import LockTable
 from tests.worlds import WORLD
 
 
@@ -18,7 +17,7 @@ def test_a_read_stops_waiting_for_a_slow_link_while_a_change_goes_on_waiting():
         return waits[-1]
 
     access = SimpleNamespace(reads=SimpleNamespace(catch_up=catch_up))
-    client = LeaderClient(access, LockTable(clock), lambda: 5.0, clock, WORLD.rng)
+    client = LeaderClient(access, lambda: 5.0, clock, WORLD.rng)
     ensureDeferred(client.is_current()).addBoth(read.append)
     ensureDeferred(client.catch_up()).addBoth(change.append)
     clock.advance(10)

@@ -23,14 +23,14 @@ FORCED = Options(is_forced=True)
 
 class LateNode(FakeNode):
     """Hears of what *others* do only after it has taken a request: before the leader decides it,
-    or, if the leader *is_older*, after the node itself has prepared it."""
+    or, if the leader *loses_locks*, after the node itself has prepared it."""
 
-    def __init__(self, directory: Path, *, is_older: bool):
+    def __init__(self, directory: Path, *, loses_locks: bool):
         super().__init__(directory)
         self.others: tuple = ()
         self._elsewhere, access = other_node(self), self.replica.access
-        access.is_older = is_older
-        if is_older:
+        access.loses_locks = loses_locks
+        if loses_locks:
             self.replica.propose = self._after_others(self.replica.propose)
         else:
             access.decide = self._after_others(access.decide)
@@ -58,9 +58,9 @@ class LateNode(FakeNode):
         return asyncio.run(self.store.change(actor, Edits((operation,)), options))
 
 
-@pytest.fixture(params=[False, True], ids=["leader", "older leader"])
+@pytest.fixture(params=[False, True], ids=["leader", "lost lock"])
 def node(tmp_path, request):
-    made = LateNode(tmp_path, is_older=request.param)
+    made = LateNode(tmp_path, loses_locks=request.param)
     assert isinstance(made.change(ME, add("www.example.com A 192.0.2.1")), Done)
     yield made
     made.close()

@@ -20,7 +20,7 @@ class BadDisks:
         rng = self._rng = random.Random(f"bad disks {seed}")
         self.kinds = {kind for kind in ("hang", "flush") if rng.random() < 0.4}
         size = len(cluster.nodes)
-        if size > 1 and "older" not in other_kinds:
+        if size > 1:
             self.kinds |= rng.choice(({"store"}, {"log"}, {"store", "log"}, {"store", "log"}))
         self.calm = rng.choice((0.1, 0.3, 1.0))
         """The factor for the rate of the other faults."""

@@ -11,6 +11,7 @@ from dns_node.cluster.operations.command import Command, Operation, new_operatio
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import FormCluster, RaiseSchema
 from dns_node.cluster.replication.executor import Executor, SynchronousExecutor
+from dns_node.cluster.replication.guard import Campaign
 from dns_node.cluster.replication.housekeeping import ReplicaSettings
 from dns_node.cluster.replication.memory import LostRevisions
 from dns_node.cluster.replication.proposer import StoreQueries
@@ -24,7 +25,6 @@ from tests.simulation.appends import serve_appends
 from tests.simulation.disk import Crashed, Disk, SavedDisk, mount
 from tests.simulation.network import Network
 from tests.simulation.noise import noise
-from tests.simulation.older import find_unreadable, without_news
 from tests.simulation.oracle import Oracle, Violation, WatchedMachine
 from tests.simulation.promises import Promises
 from tests.simulation.through_leader import serve
@@ -47,9 +47,6 @@ class NodeReactor(Clock):
 class FakePeer:
     node: str
     fingerprint: str
-    supports_calls: bool = True
-    supports_pre_vote: bool = True
-    supports_compression: bool = True
     version: str = "1.0.0"
     reads: int = 1
 
@@ -64,10 +61,6 @@ class Host:
         self.replica: Replica | None = None
         self.machine: WatchedMachine | None = None
         self.executors: list[Executor] = []
-        self.supports_calls = self.supports_pre_vote = True
-        """False: it tells the others that it runs an older release."""
-        self.is_older = False
-        """Whether it behaves like release 1.1.0 (`older`). Change this only while it is down."""
         self.lives = 0
         self.paused_until_s = self.down_until_s = 0.0
         self.behind_s = 0.0
@@ -188,9 +181,6 @@ class Cluster:
         replica.progress.clocks.read_ms = lambda: max(0, self.now_ms() + host.clock_ms)
         serve(replica)
         serve_appends(self, replica)
-        if host.is_older:
-            # With nobody to ask, it stands for election as soon as its timeout has passed.
-            replica.permissions.without_pre_vote = lambda: frozenset(self.hosts)
         replica.failure_changed.add_listener(lambda why: self._stopped(node, why))
         with self.dying(node):
             replica.start()
@@ -234,12 +224,9 @@ class Cluster:
         at, host.disk.crashed_at = host.disk.crashed_at, ""
         self.note(f"{node} {how}{' ' + at if at else ''}")
 
-    def make_older(self, node: str):
-        """Start *node* again as release 1.1.0."""
-        if node in self.replicas:
-            self.crash(node)
-        self.hosts[node].is_older = True
-        self.boot(node)
+    def skip_pre_votes(self, node: str):
+        """Until it restarts, *node* stands for election as soon as its timeout has passed."""
+        self.replicas[node].consensus.guard.begin_pre_vote = lambda facts, log: [Campaign()]
 
     def dying(self, node: str):
         """Within it a `Crashed` of *node*'s disk ends the node."""
@@ -296,49 +283,40 @@ class Cluster:
 
     # The network
 
-    def _peer(self, node: str, seen_by: str) -> FakePeer:
-        host = self.hosts[node]
-        are_new = not self._has_older(node, seen_by)
-        supports_pre_vote = are_new and host.supports_pre_vote
-        return FakePeer(node, host.fingerprint, host.supports_calls, supports_pre_vote, are_new)
-
-    def _has_older(self, one: str, other: str) -> bool:
-        return self.hosts[one].is_older or self.hosts[other].is_older
+    def _peer(self, node: str) -> FakePeer:
+        return FakePeer(node, self.hosts[node].fingerprint)
 
     def _is_listening(self, node: str) -> bool:
         return self.hosts[node].replica is not None and not self.is_paused(node)
 
     def _deliver(self, source: str, target: str, octets: bytes):
         replica = self.hosts[target].replica
-        frame = without_news(octets) if self._has_older(source, target) else octets
-        if replica is not None and frame is not None:
+        if replica is not None:
             with self.dying(target):
-                replica.frame_received(self._peer(source, target), frame)
+                replica.frame_received(self._peer(source), octets)
 
     def _deliver_part(self, source: str, target: str):
         host = self.hosts[target]
-        if host.replica is not None and not host.is_older:
+        if host.replica is not None:
             with self.dying(target):
-                host.replica.frame_arriving(self._peer(source, target))
+                host.replica.frame_arriving(self._peer(source))
 
     def _send(self, source: str, target: str, octets: bytes) -> bool:
         self.promises.check_frame(source, target, octets)
         is_accepted = self.network.send(source, target, octets)
         if is_accepted:
-            if self._has_older(source, target) and (what := find_unreadable(octets)):
-                self.oracle.problem = f"node {source} sends {what} to {target}, but one is older"
             self.on_sent(source, target, octets)
         return is_accepted
 
     def _peer_up(self, node: str, peer: str):
         replica = self.hosts[node].replica
         if replica is not None:
-            replica.peer_connected(self._peer(peer, node))
+            replica.peer_connected(self._peer(peer))
 
     def _peer_down(self, node: str, peer: str):
         replica = self.hosts[node].replica
         if replica is not None:
-            replica.peer_disconnected(self._peer(peer, node))
+            replica.peer_disconnected(self._peer(peer))
 
     def connect(self, one: str, other: str):
         if one in self.replicas and other in self.replicas:

@@ -1,4 +1,4 @@
-"""What every fourth seed adds: slow links, older releases, and dependent requests."""
+"""What every fourth seed adds: slow links and dependent requests."""
 
 import math
 import random
@@ -13,7 +13,7 @@ REQUESTS_WAITING_MAX = 12
 
 
 class Distance:
-    """The links and releases of *cluster*. They have a generator of their own, so the other seeds
+    """The links of *cluster*. They have a generator of their own, so the other seeds
     don't depend on them."""
 
     def __init__(self, cluster: Cluster, seed: int):
@@ -23,10 +23,6 @@ class Distance:
         self.calm = rng.choice((0.2, 0.5, 1.0))
         """The factor for the rate of the other faults, which leave little time for slow links."""
         self.kinds = {"unseat"}
-        if rng.random() < 0.4:
-            self.kinds.add("older")
-            for node in rng.sample(cluster.nodes, rng.randint(1, len(cluster.nodes))):
-                cluster.make_older(node)
         if rng.random() < 0.85:
             self.kinds.add("slow")
             self._draw_links()
@@ -43,16 +39,12 @@ class Distance:
             self._cluster.network.set_link(source, target, link)
 
     def step(self, has_appends: bool):
-        """Now and then, make a request, unseat the leader or upgrade a node that is down."""
+        """Now and then, make a request or unseat the leader."""
         cluster, rng = self._cluster, self._rng
         if has_appends and rng.random() < 0.6 and self.appends.waiting < REQUESTS_WAITING_MAX:
             self.appends.ask_any()
         if rng.random() < 0.005 and (leader := cluster.leader()) is not None:
             self._unseat(leader)
-        host = cluster.hosts[rng.choice(cluster.nodes)]
-        if host.is_older and host.replica is None and rng.random() < 0.05:
-            host.is_older = False
-            cluster.note(f"{host.node} is upgraded")
 
     def _unseat(self, leader: str):
         cluster = self._cluster

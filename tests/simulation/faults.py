@@ -117,7 +117,7 @@ class Faults:
         cluster, rng = self.cluster, self.rng
         self._pass(lambda: cluster.leader() is not None, 30.0, "no leader at first")
         self.operator.form()
-        if self.disks is not None and "older" not in self.kinds:
+        if self.disks is not None:
             self._raise_schema()
         if "weather" in self.kinds:
             cluster.network.weather = Weather(

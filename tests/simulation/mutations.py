@@ -159,13 +159,7 @@ def _grant_any_pre_vote(self, node, request, facts, log):
     return [SendMessage(node, PreVote(request.number))]
 
 
-_begin_pre_vote, _sent = Guard.begin_pre_vote, Guard.sent
-
-
-def _skip_older_voters(self, facts, log, older):
-    """Neither ask nor count the voters of an older release."""
-    actions = _begin_pre_vote(self, facts, log, frozenset())
-    return [each for each in actions if isinstance(each, Campaign) or each.node not in older]
+_sent = Guard.sent
 
 
 def _restart_on_any_failed_check(self, node, envelope_term, ack, facts, log):
@@ -189,8 +183,7 @@ def _step_alone(self):
     self._do(self.guard.on_durable(core.facts(), self.journal))
     if self.core is core:
         if core.take_election_timeout():
-            older = self._without_pre_vote()
-            self._do(self.guard.begin_pre_vote(core.facts(), self.journal, older))
+            self._do(self.guard.begin_pre_vote(core.facts(), self.journal))
         core.tick()
 
 
@@ -410,13 +403,11 @@ MUTATIONS = (
     Mutation("G8", "a stale leader or candidate is told the term",
              method(Guard, "_on_append", _silent_about_terms)),
     Mutation("G9 asking", "a voter asks for pre-votes before it stands for election",
-             method(Guard, "begin_pre_vote", lambda self, facts, log, older: [Campaign()])),
+             method(Guard, "begin_pre_vote", lambda self, facts, log: [Campaign()])),
     Mutation("G9 refusing", "a node that hears its leader grants no pre-vote",
              method(Guard, "_on_request_pre_vote", _grant_any_pre_vote)),
     Mutation("G9 granting", "a node that hears no leader grants pre-votes",
              method(Guard, "_on_request_pre_vote", lambda self, node, request, facts, log: [])),
-    Mutation("G9 older voters", "voters of an older release count as granting a pre-vote",
-             method(Guard, "begin_pre_vote", _skip_older_voters)),
     Mutation("G10", "a part of a frame is a sign of life",
              method(Guard, "on_partial_frame", lambda self, node, facts: [])),
     Mutation("G11", "an entry is sent once on a connection",

@@ -51,7 +51,7 @@ def a_bridge_does_not_disturb_the_leader(new: New):
     cluster = new(3)
     leader = cluster.elect()
     away = next(node for node in cluster.nodes if node != leader)
-    cluster.make_older(away)  # A pre-vote would keep it from standing for election.
+    cluster.skip_pre_votes(away)
     cluster.run_until(cluster.is_equal)
     cluster.run(1.0)
     cluster.cut(leader, away)
@@ -73,7 +73,7 @@ def a_vote_that_arrives_twice_counts_once(new: New):
     for node in others:
         cluster.crash(node)
     for node in (candidate, friend):
-        cluster.make_older(node)  # A pre-vote would keep it from standing for election.
+        cluster.skip_pre_votes(node)
     cluster.run(0.1)
     cluster.network.blocked[silent, candidate] = 0.0
     cluster.network.blocked[candidate, silent] = 0.0
@@ -402,7 +402,6 @@ SCRIPTED = {
     "G9 asking": scripted_links.a_stalled_follower_causes_no_election,
     "G9 refusing": scripted_links.a_stalled_follower_causes_no_election,
     "G9 granting": scripted_links.a_dead_leader_is_replaced,
-    "G9 older voters": scripted_links.a_newer_node_leads_with_the_vote_of_an_older_one,
     "G10": scripted_links.a_large_change_crosses_a_slow_link_once,
     "G11": scripted_links.a_large_change_crosses_a_slow_link_once,
     "G11 failed checks": partial(

@@ -41,7 +41,7 @@ def who_hears_nobody_deposes_nobody_later(new: Callable[..., Cluster]):
     leader = cluster.elect()
     away = next(node for node in cluster.nodes if node != leader)
     term = cluster.replicas[leader].status().term
-    cluster.make_older(away)
+    cluster.skip_pre_votes(away)
     cluster.run(1.0)
     cluster.isolate(away)
     cluster.run(30.0)

@@ -1,4 +1,4 @@
-"""Runs on slow links and with older releases. `test_slow_links` varies their arguments."""
+"""Runs on slow links. `test_slow_links` varies their arguments."""
 
 import random
 from collections.abc import Callable, Iterable
@@ -19,13 +19,9 @@ New = Callable[..., Cluster]
 FAR = Link(delay_s=0.08, bits_per_s=20e6)
 
 
-def form(
-    new: New, link: Link | None, size: int = 3, older: Iterable[str] = (), seed: int = 1
-) -> Cluster:
-    """Return a quiet cluster with *link* between all nodes, in which some are *older*."""
+def form(new: New, link: Link | None, size: int = 3, seed: int = 1) -> Cluster:
+    """Return a quiet cluster with *link* between all nodes."""
     cluster = new(size, seed=seed)
-    for node in older:
-        cluster.make_older(node)
     if link is not None:
         for source, target in permutations(cluster.nodes, 2):
             cluster.network.set_link(source, target, link)
@@ -92,17 +88,6 @@ def a_dead_leader_is_replaced(
     took_s = cluster.now_s - began_s
     write(cluster, cluster.leader(), "after")
     return took_s
-
-
-def a_newer_node_leads_with_the_vote_of_an_older_one(new: New):
-    """The leader dies, and the older of the two others lacks an entry, so it can't win."""
-    cluster = form(new, None)
-    leader, newer, older = lead(cluster)
-    cluster.crash(older)
-    write(cluster, newer, "missed")
-    cluster.crash(leader)
-    cluster.make_older(older)
-    assert cluster.elect() == newer
 
 
 def a_large_change_crosses_a_slow_link_once(

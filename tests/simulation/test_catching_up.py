@@ -52,13 +52,14 @@ def watch(cluster, node):
     """Return the alarms of *node*, and the watch that raises them."""
     host, alarms = cluster.hosts[node], Alarms(WORLD.clock)
     members = SimpleNamespace(is_removed=False)
-    links = SimpleNamespace(clones=SimpleNamespace(is_on_standby=False))
+    links = SimpleNamespace(clones=SimpleNamespace(is_on_standby=False), too_old={})
     member = SimpleNamespace(replica=host.replica, members=members, links=links, missing=dict)
     settings = parse_settings(
         {"nodes": {node: {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}},
         base_dir="/",
     )
     api = SimpleNamespace(launch=Launch(settings, settings.node(node), None, Arguments()))
+    api.store = SimpleNamespace(is_upgraded=lambda: True)
     signatures = SimpleNamespace(first_expiry_ms=lambda: None)
     return alarms, HealthMonitor(
         host.reactor, member, alarms, Features(()), SimpleNamespace(alarm=""), api, signatures

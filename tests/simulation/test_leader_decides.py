@@ -8,7 +8,7 @@ from twisted.internet.defer import ensureDeferred
 from dns_node.cluster.operations.command import Applied
 from dns_node.cluster.operations.conditions import KeyIs
 from dns_node.cluster.operations.key_values import PutKey
-from dns_node.cluster.replication.leader_calls import NotServedError, OlderLeaderError
+from dns_node.cluster.replication.leader_calls import NotServedError
 from tests.cluster.replication.manual_executor import ManualExecutor
 from tests.simulation.writing import lead, write
 
@@ -150,30 +150,6 @@ def test_a_new_leader_answers_no_read_before_it_knows_what_was_committed(new_clu
     cluster.run(0.5)
     cluster.on_turn = cluster.run_disks
     assert finish(cluster, reading) == ["1"]
-
-
-@pytest.mark.parametrize("older", ["leader", "followers"])
-def test_reads_see_every_change_beside_members_of_an_older_release(cluster, older):
-    leader, late, other = lead(cluster)
-    for node in [leader] if older == "leader" else [late, other]:
-        cluster.hosts[node].supports_calls = False
-        cluster.replicas[node].access.receivers.clear()
-        cluster.isolate(node)
-    cluster.heal()
-    assert cluster.elect() == leader
-    reader = late if older == "leader" else leader
-    cluster.do(other, PutKey("n", "1"))
-    assert finish(cluster, read(cluster, reader, "n")) == ["1"]
-
-
-def test_an_older_leader_gets_no_call(cluster):
-    leader, follower, _ = lead(cluster)
-    cluster.hosts[leader].supports_calls = False
-    cluster.cut(leader, follower)
-    cluster.heal()
-    (found,) = finish(cluster, start(cluster.replicas[follower].access.calls.call("a", b"", 5)))
-    assert isinstance(found, OlderLeaderError)
-    assert not found.may_have_effect
 
 
 @pytest.mark.parametrize("last", [lambda view: "last", lambda view: 1 / 0])

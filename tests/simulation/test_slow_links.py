@@ -1,9 +1,8 @@
-"""Clusters whose members are far apart, on slow links, or of different releases."""
+"""Clusters whose members are far apart, or on slow links."""
 
 import random
 import statistics
 from dataclasses import replace
-from itertools import combinations
 
 import pytest
 
@@ -56,21 +55,6 @@ def test_a_leader_that_can_send_but_not_receive_is_replaced(new_cluster, link):
         block(cluster, others, [deaf])  # Its connections never time out.
         cluster.turn()
     write(cluster, others[0], "after")
-
-
-@NEAR_AND_FAR
-@pytest.mark.parametrize("dead", "012")
-@pytest.mark.parametrize("older", [*combinations("012", 1), *combinations("012", 2)], ids="".join)
-def test_a_mixed_cluster_has_a_leader_whichever_node_dies(new_cluster, link, older, dead):
-    cluster = form(new_cluster, link, older=older)
-    cluster.crash(dead)
-    cluster.elect()
-    for node in cluster.replicas:
-        write(cluster, node, node, 10_000)
-
-
-def test_a_newer_node_leads_with_the_vote_of_an_older_one(new_cluster):
-    scripts.a_newer_node_leads_with_the_vote_of_an_older_one(new_cluster)
 
 
 @pytest.mark.parametrize("at", ["leader", "follower"])

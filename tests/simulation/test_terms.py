@@ -17,7 +17,7 @@ def test_a_voter_in_a_late_term_that_can_not_lead_keeps_nobody_from_leading(new_
     late, other = (node for node in cluster.nodes if node != leader)
     before = cluster.replicas[late].status().term
     # It stands for election while the clocks are wrong, and nobody hears it.
-    cluster.hosts[other].supports_pre_vote = False
+    cluster.skip_pre_votes(late)
     cluster.cut(late, other)
     cluster.connect(late, other)
     for host in cluster.hosts.values():
@@ -29,7 +29,6 @@ def test_a_voter_in_a_late_term_that_can_not_lead_keeps_nobody_from_leading(new_
     cluster.run(2.5)
     assert cluster.replicas[late].status().term > before + 80_000
     cluster.crash(late)
-    cluster.hosts[other].supports_pre_vote = True
     for host in cluster.hosts.values():
         host.clock_ms = 0
     cluster.run(20.0)  # Until the wrong times are forgotten.

@@ -83,10 +83,7 @@ class Clones:
 
 
 def is_other_instance(peer: Peer, connected: Peer) -> bool:
-    """Return whether the two peers are known to be different processes with the same key. Releases
-    up to 1.2.0 send no instance id."""
-    if not peer.instance or not connected.instance:
-        return False
+    """Return whether the two peers are different processes with the same key."""
     return peer.fingerprint == connected.fingerprint and peer.instance != connected.instance
 
 

@@ -9,13 +9,15 @@ from dns_node.cluster.members.frames import HELLO_OCTETS_MAX
 from dns_node.cluster.members.location import seen_from
 from dns_node.config.own_keys import OwnKeys
 from dns_node.diagnostics.errors import WireError
-from dns_node.store.layout import OLDEST_SCHEMA, STORE_SCHEMA
+from dns_node.store.layout import PREVIOUS_RELEASE, PREVIOUS_SCHEMA
 
 FORMAT = 1
 KINDS = (
     "raft", "snapshot", "join", "key", "statistics", "lead", "pools", "traffic", "queries",
     "policy", "refused", "dnssec", "standby",
 )  # fmt: skip
+TOO_OLD = "release"
+"""The code of the refusal of a peer that is older than the previous release."""
 
 _Id = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9._-]{1,64}\Z")]
 _Uuid = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9._-]{0,64}\Z")]
@@ -29,8 +31,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     """A node's description of itself, sent after the TLS handshake has verified its key.
 
     - *node* is the configured id; *role* is ``voter``, ``learner``, ``edge``, ``joiner`` or ''.
-    - *kind* is the purpose of the connection. A refused clone says ``standby`` instead of ``raft``,
-      which releases up to 1.2.0 reject as unknown.
+    - *kind* is the purpose of the connection. A refused clone says ``standby`` instead of ``raft``.
     - *instance* is a random id of the process, and *linked_ms* the time for which the process has
       had at least one link without interruption (`clones`).
     - *cluster_uuid* is '' if the node belongs to no cluster yet; *virgin* means that its store and
@@ -43,8 +44,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     - *calm* means that the node has no alarms for the other members to display.
     - *mute* means that none of its workers answers DNS queries.
     - *compacting* means that it is compacting its store, or is about to.
-    - *calls* means that its release supports calls to the leader (`replication.leader_calls`).
-    - *pre_vote* and *zlib* mean that it answers pre-votes and reads compressed envelopes.
+    - *calls*, *pre_vote* and *zlib* are always true. Release 1.4 reads them.
     - *settings* holds checksums of the configuration keys that must be equal on all members.
     - *limits* lists the keys that keep clients out, if its own configuration sets them.
     - *own_keys* describes the cluster-wide settings that its own configuration overrides.
@@ -60,7 +60,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     term: _Number = 0
     virgin: bool = False
     schema: Annotated[int, msgspec.Meta(ge=0, le=255)] = 0
-    reads: Annotated[int, msgspec.Meta(ge=1, le=255)] = 1
+    reads: Annotated[int, msgspec.Meta(ge=1, le=255)] = PREVIOUS_SCHEMA
     founding: _Proof = b""
     token_id: _Proof = b""
     token_nonce: _Proof = b""
@@ -68,9 +68,9 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     calm: bool = False
     mute: bool = False
     compacting: bool = False
-    calls: bool = False
-    pre_vote: bool = False
-    zlib: bool = False
+    calls: bool = True
+    pre_vote: bool = True
+    zlib: bool = True
     settings: dict[str, int] = {}
     limits: tuple[_Short, ...] = ()
     instance: _Proof = b""
@@ -105,9 +105,6 @@ class Peer:
     is_calm: bool = False
     is_mute: bool = False
     is_compacting: bool = False
-    supports_calls: bool = False
-    supports_pre_vote: bool = False
-    supports_compression: bool = False
     settings: tuple[tuple[str, int], ...] = ()
     instance: bytes = b""
     limits: tuple[str, ...] = ()
@@ -184,12 +181,12 @@ def evaluate_hello(ours: Hello, theirs: Hello, expected_node: str | None) -> Pee
                 f"the cluster of node {one.node} is at schema {one.schema}, and the release of "
                 f"node {other.node} ({other.version}) reads {reads}; upgrade node {other.node}",
             )
-    if 0 < theirs.schema < OLDEST_SCHEMA:
+    if theirs.reads < PREVIOUS_SCHEMA:
         return PeerRefusal(
-            "schema",
-            f"the cluster of node {theirs.node} is at schema {theirs.schema}, and the release of "
-            f"node {ours.node} ({ours.version}) reads {OLDEST_SCHEMA} to {STORE_SCHEMA}; "
-            "upgrade it to an intermediate release first",
+            TOO_OLD,
+            f"node {theirs.node} runs {theirs.version}, which is too old for node {ours.node}. "
+            f"Stop all nodes and start them on {ours.version}, or upgrade them to "
+            f"{PREVIOUS_RELEASE} first.",
         )
     if theirs.node == ours.node:
         text = f"two data directories run as node {ours.node}; stop one of them"
@@ -232,9 +229,6 @@ def peer_of(
         is_calm=hello.calm,
         is_mute=hello.mute,
         is_compacting=hello.compacting,
-        supports_calls=hello.calls,
-        supports_pre_vote=hello.pre_vote,
-        supports_compression=hello.zlib,
         settings=tuple(hello.settings.items()),
         limits=hello.limits,
         own_keys=hello.own_keys,

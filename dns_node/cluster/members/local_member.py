@@ -29,7 +29,7 @@ from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.members.peer_links import LinkCallbacks, PeerLinks
 from dns_node.cluster.members.question_exchange import Answer, QuestionExchange
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
-from dns_node.cluster.members.snapshot import DamagedSnapshotError, SnapshotReceiver, SnapshotSender
+from dns_node.cluster.members.snapshot import SnapshotReceiver, SnapshotSender
 from dns_node.cluster.members.snapshot_messages import SnapshotManifest
 from dns_node.cluster.members.statistics_exchange import StatisticsExchange
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
@@ -60,10 +60,9 @@ new store by then."""
 FOLLOW_S = 2.0
 """Maximum time for which applying entries pauses while the workers open a new store."""
 
-AVOID_S = 60.0
-"""Time for which a node that has sent a damaged snapshot is not asked again."""
 REFUSED_S = 10.0
-"""The same after any other failure but that of the connection, such as a lack of room."""
+"""Time for which a node is not asked again after its snapshot has failed, unless the connection was
+the cause."""
 
 REJECTION_COUNTERS = (
     "bad_frames", "bad_octets", "handshakes_refused", "no_hello", "refused_",
@@ -472,7 +471,6 @@ class LocalMember:
             rate_octets_s,
         )
         receiver = SnapshotReceiver(
-            self._world,
             self._reactor,
             self._directory / "snapshot-in",
             lambda node: self._open_channel("snapshot", node),
@@ -495,9 +493,6 @@ class LocalMember:
             "calm": self._is_calm,
             "mute": self._is_mute,
             "compacting": self._is_compacting,
-            "calls": True,
-            "pre_vote": True,
-            "zlib": True,
             "settings": self._checksums,
             "limits": self._limits,
             "own_keys": self._own_keys,
@@ -609,8 +604,7 @@ class LocalMember:
     def _snapshot_failed(self, node: str, error: Exception) -> None:
         self.replica.monitor.note_failed_snapshot(self.replica.monitor.source or node)
         if not isinstance(error, ChannelClosedError):
-            pause_s = AVOID_S if isinstance(error, DamagedSnapshotError) else REFUSED_S
-            self._avoided_until_s[node] = self._reactor.seconds() + pause_s
+            self._avoided_until_s[node] = self._reactor.seconds() + REFUSED_S
 
     def _voters_at(self, index: int) -> frozenset[str]:
         if self.replica.status().role == "stopped":

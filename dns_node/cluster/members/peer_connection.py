@@ -223,9 +223,8 @@ class PeerConnection(TwistedProtocol):
         self._send_frame(HELLO, compose_hello(self.owner.our_hello(self)))
 
     def request_echo(self, payload: bytes) -> None:
-        """Ask the peer to send *payload* back, if its release can do that."""
-        if self.peer is not None and self.peer.instance:
-            self._send_frame(ECHO_REQUEST, payload)
+        """Ask the peer to send *payload* back."""
+        self._send_frame(ECHO_REQUEST, payload)
 
     @property
     def is_overdue(self) -> bool:

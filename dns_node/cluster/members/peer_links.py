@@ -18,7 +18,14 @@ from twisted.internet.protocol import Factory
 from twisted.python.failure import Failure
 
 from dns_node.cluster.members.clones import Clones, is_other_instance
-from dns_node.cluster.members.hello import Hello, Peer, PeerRefusal, evaluate_hello, is_newer_kept
+from dns_node.cluster.members.hello import (
+    TOO_OLD,
+    Hello,
+    Peer,
+    PeerRefusal,
+    evaluate_hello,
+    is_newer_kept,
+)
 from dns_node.cluster.members.hello_exchange import HelloExchange
 from dns_node.cluster.members.link_sockets import LinkCredentials, listen
 from dns_node.cluster.members.location import join_location, split_location
@@ -102,6 +109,8 @@ class PeerLinks:
         self.faults = PeerFaults(reactor)
         self.counts = self.faults.counts
         self.clones = Clones(reactor.seconds)
+        self.too_old: dict[str, str] = {}
+        """The refusal of each member whose release was too old at its latest connection."""
         self._instance = rng.randbytes(INSTANCE_OCTETS)
         self._linked_since_s = 0.0
         self._callbacks = callbacks
@@ -205,7 +214,7 @@ class PeerLinks:
 
     def probe(self, node: str) -> Callable[[], bool]:
         """Ask the connected peer *node* for a sign of life. Return a function that tells whether
-        one has arrived. Releases up to 1.2.0 send one unasked, within two seconds."""
+        one has arrived."""
         connection = self._live[node]
         before = connection.received_octets
         connection.request_echo(b"probe")
@@ -327,6 +336,8 @@ class PeerLinks:
             return
         refusal = refusal or self._check_capacity(peer, kind)
         if refusal is not None:
+            if refusal.code == TOO_OLD and kind == "raft":
+                self.too_old[peer.node] = refusal.text
             self._refuse(connection, theirs, refusal)
             return
         self._unauthenticated.remove(connection.number)
@@ -448,6 +459,7 @@ class PeerLinks:
             older.abort()
         connection.accept(peer)
         self._live[peer.node] = connection
+        self.too_old.pop(peer.node, None)
         self._dialing.connected(peer.node)
         self.counts["connected"] += 1
         self._callbacks.on_connected(peer)

@@ -39,11 +39,9 @@ from dns_node.cluster.members.snapshot_messages import (
 )
 from dns_node.cluster.members.snapshot_progress import SnapshotProgress, describe_size
 from dns_node.diagnostics.errors import DamageError, StoreError, WireError
-from dns_node.store.audit_process import AuditProcess
 from dns_node.store.private_files import make_directory, write_file
 from dns_node.store.space import RESERVE_MIB, NoRoomError, check_room, space_at, write_part
 from dns_node.system.threads import run_in_pool
-from dns_node.system.world import World
 
 FILE_NAME = "data.mdb"
 COPIES_MAX = 2
@@ -63,10 +61,6 @@ SIZE_KNOWN_S = 600.0
 """Time for which a receiver without room for a snapshot asks for no other, which may be smaller."""
 
 log = Logger(namespace="dns_node.members.snapshot")
-
-
-class DamagedSnapshotError(StoreError):
-    """A node of an older release has sent a copy of its damaged store."""
 
 
 class SendingRate:
@@ -186,7 +180,7 @@ class SnapshotSender:
                 node=channel.peer.node, index=manifest.index,
                 size=describe_size(manifest.size_octets),
             )  # fmt: skip
-            await channel.send(compose_snapshot_message(replace(manifest, is_striped=True)))
+            await channel.send(compose_snapshot_message(manifest))
         # Continue at the start of a chunk, whatever offset the receiver named.
         skipped = fetch.offset // CHUNK_OCTETS if fetch.snapshot_id == manifest.snapshot_id else 0
         offset = (skipped + fetch.stripe) * CHUNK_OCTETS
@@ -258,7 +252,7 @@ class SnapshotSender:
             await self._in_thread(shutil.rmtree, directory, True)
             raise
         manifest = SnapshotManifest(
-            snapshot_id, index, term, cluster_uuid, voters, size_octets, sha256, is_audited=True
+            snapshot_id, index, term, cluster_uuid, voters, size_octets, sha256
         )
         copy = _Copy(directory, manifest, self._reactor.seconds(), unpin)
         self._copies[snapshot_id] = copy
@@ -306,7 +300,6 @@ class SnapshotReceiver:
 
     def __init__(
         self,
-        world: World,
         reactor: Any,
         directory: Path,
         open_channel: Callable[[str], Awaitable[SideChannel]],
@@ -319,7 +312,7 @@ class SnapshotReceiver:
     ) -> None:
         self._on_failure, self._name, self._reserve_mib = on_failure, name, reserve_mib
         self._failures: dict[str, str] = {}
-        self._world, self._reactor = world, reactor
+        self._reactor = reactor
         self._in_thread: Callable[..., Deferred[Any]] = partial(run_in_pool, reactor)
         self._directory, self._partial = directory, directory / "partial"
         self._open_channel = open_channel
@@ -357,8 +350,6 @@ class SnapshotReceiver:
             channels = [await self._open_channel(node)]
             try:
                 manifest = await self._pull(channels, progress)
-                if not manifest.is_audited:
-                    await self._in_thread(_audit_partial, self._world, self._directory)
                 await self._install(self._partial, manifest)
                 await self._in_thread(shutil.rmtree, self._directory, True)
                 for channel in channels:
@@ -371,7 +362,7 @@ class SnapshotReceiver:
                 raise
         except (ChannelClosedError, WireError, StoreError, OSError) as error:
             log.warn("snapshot transfer from node {node} failed: {why}", node=node, why=error)
-            is_remote = isinstance(error, ChannelClosedError | WireError | DamagedSnapshotError)
+            is_remote = isinstance(error, ChannelClosedError | WireError)
             where = f"node {node}" if is_remote else self._name
             self._failures[node] = f"{where}: {error}".removesuffix(".")
             self._on_failure(node, error)
@@ -414,7 +405,7 @@ class SnapshotReceiver:
         progress.size_octets, progress.done_octets = manifest.size_octets, offset
         reserve_octets = await self._in_thread(self._check_room, manifest.size_octets - offset)
         chunks = len(range(offset, manifest.size_octets, CHUNK_OCTETS))
-        for stripe in range(1, min(stripes, chunks) if manifest.is_striped else 1):
+        for stripe in range(1, min(stripes, chunks)):
             channels.append(await self._open_channel(progress.node))
             fetch = replace(fetch, snapshot_id=manifest.snapshot_id, offset=offset, stripe=stripe)
             await channels[stripe].send(compose_snapshot_message(fetch))
@@ -457,12 +448,6 @@ def _read_partial(directory: Path) -> tuple[SnapshotManifest | None, int]:
     except (OSError, WireError):
         return None, 0
     return (manifest, size_octets) if isinstance(manifest, SnapshotManifest) else (None, 0)
-
-
-def _audit_partial(world: World, directory: Path) -> None:
-    if findings := AuditProcess(directory / "partial" / FILE_NAME, world=world).wait():
-        shutil.rmtree(directory, ignore_errors=True)
-        raise DamagedSnapshotError(f"its store is damaged ({findings[0].text})")
 
 
 def _begin_partial(directory: Path, manifest: SnapshotManifest) -> None:

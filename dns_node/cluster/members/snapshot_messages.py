@@ -3,8 +3,7 @@
 The receiver sends Fetch.  The sender answers with SnapshotManifest and then the Chunks in order, or
 with NoSnapshot.  After the installation, the receiver sends Installed.
 
-If Fetch offers ``zlib``, any chunk may be a ZlibChunk.  Release 1.1.0 neither makes this offer nor
-reads it, so it sends and gets uncompressed chunks.
+If Fetch offers ``zlib``, any chunk may be a ZlibChunk.
 """
 
 import hashlib
@@ -42,9 +41,8 @@ class Fetch(msgspec.Struct, frozen=True, array_like=True, tag="fetch"):
 
 class SnapshotManifest(msgspec.Struct, frozen=True, array_like=True, tag="manifest"):
     """Describes a snapshot. *index* and *term* identify its last applied entry, and *voters* are
-    the Raft voters at that index. *size_octets* and *sha256* describe the LMDB file. If the
-    sender does not say that it *is_audited*, as older releases don't, the receiver audits it.
-    Older releases also don't say that it *is_striped*: they send all chunks on one connection."""
+    the Raft voters at that index. *size_octets* and *sha256* describe the LMDB file.
+    *is_audited* and *is_striped* are always true. Release 1.4 reads them."""
 
     snapshot_id: _Id
     index: _Count
@@ -53,8 +51,8 @@ class SnapshotManifest(msgspec.Struct, frozen=True, array_like=True, tag="manife
     voters: tuple[str, ...]
     size_octets: _Count
     sha256: _Digest
-    is_audited: bool = False
-    is_striped: bool = False
+    is_audited: bool = True
+    is_striped: bool = True
 
 
 class Chunk(msgspec.Struct, frozen=True, array_like=True, tag="chunk"):

@@ -65,7 +65,6 @@ class StoreRescue:
         )
         self.links = PeerLinks(reactor, raft_loc, lambda: hello, key, callbacks, world.rng)
         self.receiver = SnapshotReceiver(
-            world,
             reactor,
             directory / "snapshot-in",
             self._open_channel,

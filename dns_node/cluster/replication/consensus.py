@@ -6,7 +6,7 @@ outbox until the journal is flushed; they are dropped if the term changes meanwh
 """
 
 from collections import deque
-from collections.abc import Callable, Set
+from collections.abc import Callable
 from pathlib import Path
 
 from dns_node.cluster.replication.disk_watch import SLOW_S, STALL_S
@@ -78,7 +78,6 @@ class Consensus:
         on_fork: Callable[[str], None],
         now_ms: Callable[[], int],
         round_trips: RoundTrips,
-        without_pre_vote: Callable[[], Set[str]],
     ):
         self.node, self.journal = node, journal
         self._directory, self._send = directory, send
@@ -86,7 +85,7 @@ class Consensus:
         self._on_stop, self._on_need_snapshot = on_stop, on_need_snapshot
         self._on_distrust, self._on_fork = on_distrust, on_fork
         self._now_ms = now_ms
-        self._round_trips, self._without_pre_vote = round_trips, without_pre_vote
+        self._round_trips = round_trips
         self.guard = Guard(ELECTION_MIN_S, round_trips.latest_s, node)
         self.round_trip_s = 0.0
         """The round trip to a majority, or to the leader if that is longer, without queues."""
@@ -196,7 +195,7 @@ class Consensus:
         if facts.voters:
             self._allow_for_slow_votes(core)
         if core.take_election_timeout():
-            self._do(self.guard.begin_pre_vote(facts, self.journal, self._without_pre_vote()))
+            self._do(self.guard.begin_pre_vote(facts, self.journal))
         core.tick()
         if self._change is not None and self._change[0] != core.term:
             self._change_ended(LEADER_CHANGED)

@@ -261,16 +261,15 @@ class Guard:
             if is_accepted:
                 stream.sent_index = max(stream.sent_index, message.entries[-1][1])
 
-    def begin_pre_vote(self, facts: RaftState, log: TermLog, older: Set[str]) -> list[GuardAction]:
-        """Ask the voters for their pre-votes, because the election timeout has passed (G9). The
-        nodes in *older* run a release that can't be asked, so they count as agreeing."""
+    def begin_pre_vote(self, facts: RaftState, log: TermLog) -> list[GuardAction]:
+        """Ask the voters for their pre-votes, because the election timeout has passed (G9)."""
         self._enter_term(facts)
         self._pre_vote_number += 1
         self._pre_votes, self._pre_vote_began_s = set(), facts.now_s
         index = log.last_index
         request = RequestPreVote(self._pre_vote_number, index, log.term_at(index) or 0)
-        return self._count_pre_votes(older, facts) or [
-            SendMessage(node, request) for node in sorted(facts.voters - older)
+        return self._count_pre_votes(set(), facts) or [
+            SendMessage(node, request) for node in sorted(facts.voters)
         ]
 
     @property

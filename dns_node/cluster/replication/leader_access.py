@@ -84,13 +84,6 @@ class LeaderAccess:
         parts = self._find_parts()
         return frozenset() if parts is None else parts.journal.voters()
 
-    def supports_calls(self, node: str) -> bool:
-        """Return False if *node* is connected and its release does not support calls to the
-        leader."""
-        parts = self._find_parts()
-        peer = None if parts is None else parts.permissions.peers.get(node)
-        return peer is None or peer.supports_calls
-
     def may_confirm(self, leader: str, term: int) -> bool:
         """Return whether this node may confirm that it follows *leader* in *term*. A voter whose
         disk has lost entries must not, because it may also have forgotten a later term."""

@@ -44,10 +44,6 @@ class NotServedError(StoreError):
         self.why, self.hint, self.may_have_effect = why, hint, may_have_effect
 
 
-class OlderLeaderError(NotServedError):
-    """The leader runs an older release that does not support calls."""
-
-
 class Cluster(Protocol):
     """The replica interface that `LeaderCalls` needs to find and reach the leader."""
 
@@ -60,10 +56,6 @@ class Cluster(Protocol):
 
     def find_route(self) -> Route | None:
         """Return the leader's id and term, or None if no leader can be reached."""
-        ...
-
-    def supports_calls(self, node: str) -> bool:
-        """Return whether *node* runs a release that supports calls to the leader."""
         ...
 
     def find_outage(self, refusal: str, *, is_overdue: bool) -> NotServedError | None:
@@ -185,9 +177,8 @@ class LeaderCalls:
 
     def notify(self, method: str, arguments: bytes) -> None:
         """Send a call once, without retries, and ignore the result. Does nothing unless a leader
-        that supports calls is reachable."""
-        route = self._cluster.find_route()
-        if route is not None and self._cluster.supports_calls(route[0]):
+        is reachable."""
+        if (route := self._cluster.find_route()) is not None:
             self._transmit(route[0], _Call(next(self._numbers), route[1], method, arguments))
 
     async def _send(
@@ -199,8 +190,6 @@ class LeaderCalls:
         if (route := cluster.find_route()) is None:
             return None
         leader, term = route
-        if not cluster.supports_calls(leader):
-            raise OlderLeaderError(f"the leader, node {leader}, runs an older release.")
         number = next(self._numbers)
 
         def is_over() -> bool:

@@ -183,7 +183,7 @@ class VoterMemory:
             is_start = now_s - self._began_s < START_S
             if is_start and term <= self.term_at_start + TERM_LEAP_MAX:
                 self.term_at_start = max(self.term_at_start, term)
-        if mark[0]:  # An older release does not name the term.
+        if mark[0]:  # An entry without a term can't be compared.
             self.confirm(node, mark)
 
     def confirm(self, node: str, mark: Mark) -> None:

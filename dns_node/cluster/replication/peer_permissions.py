@@ -53,22 +53,6 @@ class IdentifiedPeer(Protocol):
         ...
 
     @property
-    def supports_calls(self) -> bool:
-        """Return whether the peer runs a release that supports calls to the leader (`leader_calls`)
-        and leadership probes (`read_index`)."""
-        ...
-
-    @property
-    def supports_pre_vote(self) -> bool:
-        """Return whether the peer runs a release that answers `RequestPreVote`."""
-        ...
-
-    @property
-    def supports_compression(self) -> bool:
-        """Return whether the peer runs a release that reads compressed envelopes."""
-        ...
-
-    @property
     def version(self) -> str:
         """Return the version of the peer's release."""
         ...
@@ -141,11 +125,6 @@ class PeerPermissions:
         peer = self.peers.get(node) or self._departed.get(node)
         fingerprint, _ = self.table.get(node, ("", ""))
         return peer if peer is not None and peer.fingerprint == fingerprint else None
-
-    def without_pre_vote(self) -> frozenset[str]:
-        """Return the connected members whose release does not answer `RequestPreVote`."""
-        peers = (self.peers[node] for node in self.up if node in self.peers)
-        return frozenset(peer.node for peer in peers if not peer.supports_pre_vote)
 
     def is_voter(self, node: str) -> bool:
         """Return whether the peer that is connected as *node* is a voter according to this node."""

@@ -1,8 +1,7 @@
 """Progress requests between members: "notify me when you have applied this entry".
 
 The periodic progress reports are frequent enough for log compaction, but would add noticeable
-latency for a client that waits until all nodes serve its change. Older releases ignore the request;
-the leader's next progress table then supplies the answer.
+latency for a client that waits until all nodes serve its change.
 
 A member that asks repeatedly is told of every entry for a while, so that it need not ask each time.
 """

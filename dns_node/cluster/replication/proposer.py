@@ -372,11 +372,7 @@ class Proposer:
 
     def next_entry(self) -> bytes | None:
         """Return the payload of the next log entry, with as many queued commands as fit; None if
-        there are none.
-
-        Within the entry, the commands are in arrival order, because an older release may have
-        signed one change on top of another.
-        """
+        there are none. Within the entry, the commands are in arrival order."""
         taken: dict[int, msgspec.Raw] = {}
         octets, load_octets = 16, 0
         for _ in range(len(self._queue)):

@@ -107,8 +107,7 @@ ALIVE = Ack(0, reset=False, success=False)
 class Envelope(msgspec.Struct, frozen=True, array_like=True):
     """The wrapper of every replication message, which piggybacks the sender's term, applied indexes
     and clock (Unix time). *kind* is the type of *body*. Only the leader sends *table*, the progress
-    of all members. *sent_ms* and *echo_ms* are the timestamps of `round_trips`. Older releases omit
-    the fields that have a default."""
+    of all members. *sent_ms* and *echo_ms* are the timestamps of `round_trips`."""
 
     term: Number
     applied: Number
@@ -189,11 +188,8 @@ def compress_body(body: bytes) -> bytes | None:
     return zlib.compress(body, 1) if is_suitable else None
 
 
-def parse_health_report(octets: bytes) -> HealthReport | None:
-    """Return the report, None for no octets (from an older release); raises CodecError when it is
-    malformed."""
-    if not octets:
-        return None
+def parse_health_report(octets: bytes) -> HealthReport:
+    """Return the report; raises CodecError when it is malformed."""
     try:
         return _conditions.decode(octets)
     except NOT_MSGPACK as error:

@@ -3,9 +3,6 @@
 The leader notes its commit index, and asks the voters whether they still follow it. If a majority
 does, no other leader has committed anything, so a store that has applied the noted index contains
 every acknowledged change. No clock is involved.
-
-Older releases don't answer these probes. If the leader or a voter runs one, a no-op command is
-committed instead.
 """
 
 from collections.abc import Awaitable, Callable, Set
@@ -16,12 +13,7 @@ from twisted.internet.defer import Deferred, ensureDeferred
 from twisted.python.failure import Failure
 
 from dns_node.cluster.operations.codec import NOT_MSGPACK, CodecError
-from dns_node.cluster.replication.leader_calls import (
-    LeaderCalls,
-    NotServedError,
-    OlderLeaderError,
-    Route,
-)
+from dns_node.cluster.replication.leader_calls import LeaderCalls, NotServedError, Route
 from dns_node.cluster.replication.raft_messages import Number
 
 PROBE, CONFIRMATION = "leading?", "leading"
@@ -46,11 +38,6 @@ class Quorum(Protocol):
         """Return the voters of the latest configuration in the log, committed or not."""
         ...
 
-    def supports_calls(self, node: str) -> bool:
-        """Return whether *node* runs a release that supports calls to the leader and leadership
-        probes."""
-        ...
-
     def may_confirm(self, leader: str, term: int) -> bool:
         """Return whether this node counts as a voter that follows *leader* in *term*."""
         ...
@@ -62,11 +49,6 @@ class Quorum(Protocol):
     async def wait_committed(self) -> None:
         """On the leader: return when the store has all entries that are committed now, including
         those of earlier leaders.  Raises NotServedError."""
-        ...
-
-    async def pass_through_log(self, timeout_s: float) -> None:
-        """Propose a no-op command and return once the local store has applied it. Raises
-        NotServedError."""
         ...
 
 
@@ -124,10 +106,7 @@ class ReadIndex:
         return self._reads.run(timeout_s)
 
     async def _read(self, timeout_s: float) -> None:
-        try:
-            await self._calls.call(METHOD, b"", timeout_s)
-        except OlderLeaderError:
-            await self._quorum.pass_through_log(timeout_s)
+        await self._calls.call(METHOD, b"", timeout_s)
 
     async def _serve(self, node: str, arguments: bytes) -> bytes:
         route = self._quorum.find_route()
@@ -150,9 +129,6 @@ class ReadIndex:
     async def _probe(self) -> None:
         quorum = self._quorum
         route = self._require(quorum.find_route())
-        if not all(map(quorum.supports_calls, quorum.find_voters())):
-            await quorum.pass_through_log(REPEAT_S * PROBES_MAX)
-            return
         self._round, self._confirmed = _Round(route[1], self._round.number + 1), {quorum.node}
         for _ in range(PROBES_MAX):
             if self._has_majority():

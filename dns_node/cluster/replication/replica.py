@@ -289,7 +289,6 @@ class Replica:
             self._forked,
             self.progress.now_ms,
             self._round_trips,
-            self.permissions.without_pre_vote,
         )
         self.memory = VoterMemory(
             self.node, self.journal.marks, self.journal.getCurrentTerm(), self._seconds()
@@ -620,10 +619,8 @@ class Replica:
             return False
         core = self.consensus.core
         is_telling = kind == "status" and core is not None and core.is_leader
-        compressed = None
-        if kind != "raft":  # Large log entries are compressed already.
-            peer = self.permissions.peers.get(node)
-            compressed = compress_body(body) if peer and peer.supports_compression else None
+        # Large log entries are compressed already.
+        compressed = None if kind == "raft" else compress_body(body)
         sent_ms, echo_ms = self._round_trips.stamp(node)
         envelope = Envelope(
             core.term if core is not None else 0,

@@ -26,7 +26,7 @@ frequent, and each report costs both nodes about as much as a small change."""
 ROSTER_EVERY_S = 1.0
 POLL_EVERY_S = 2.0
 GREETING = "greeting"
-"""The kind of the frame that asks a peer to report its state again. Older releases ignore it."""
+"""The kind of the frame that asks a peer to report its state again."""
 
 
 class Reports:
@@ -72,14 +72,12 @@ class Reports:
     def take(self, node: str, body: bytes) -> None:
         """Handle a status report from *node*; raises CodecError when it is malformed."""
         report = parse_health_report(body)
-        if report is not None:
-            low_on_disk = self._progress.low_on_disk
-            (low_on_disk.add if report.is_disk_low else low_on_disk.discard)(node)
-            self.digests.hear(node, report.index, report.digest)
-        is_subscribed = bool(report and report.is_subscribed)
-        self._questions.answered(node, is_subscribed=is_subscribed)
+        low_on_disk = self._progress.low_on_disk
+        (low_on_disk.add if report.is_disk_low else low_on_disk.discard)(node)
+        self.digests.hear(node, report.index, report.digest)
+        self._questions.answered(node, is_subscribed=report.is_subscribed)
         self._progress.check_waits()
-        if not is_subscribed:
+        if not report.is_subscribed:
             self.ask()
 
     def take_question(self, node: str, body: bytes, applied_index: int) -> None:

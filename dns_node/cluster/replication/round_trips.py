@@ -28,7 +28,7 @@ class _Link:
 
 class RoundTrips:
     """The round trips to the connected peers; *seconds* is a monotonic clock. A round trip is 0
-    while it is unknown, as it always is for a peer of an older release."""
+    while it is unknown."""
 
     def __init__(self, seconds: Callable[[], float]):
         self._seconds = seconds

@@ -9,7 +9,7 @@ from dns_node.cluster.event import Event
 from dns_node.cluster.operations.codec import NOT_MSGPACK, CodecError
 
 KIND: Final = "storage"
-"""The kind of the frame that carries a `StorageReport`. Older releases ignore it."""
+"""The kind of the frame that carries a `StorageReport`."""
 PROBATION_S: Final = 30.0
 """A node that was unfit is not offered the lead for this long, since its fault may come and go."""
 

@@ -20,7 +20,6 @@ from dns_node.cluster.replication.memory import find_end
 from dns_node.cluster.replication.parts import Parts
 from dns_node.cluster.replication.proposer import DEADLINE_S, Proposer
 from dns_node.cluster.replication.storage_health import FIT, Cause, StorageReport
-from dns_node.store.layout import CHECKSUMS_SINCE
 
 LAST_RESORT_S: Final = 6.0
 """An unfit node stands for election after this long without a leader. Its log may be the only one
@@ -100,13 +99,9 @@ class StorageMonitor:
         return is_needed and not self._log_disk.is_stalled
 
     def has_sound_peer(self) -> bool:
-        """Return whether a connected voter vouches for its store. Older releases can't."""
-        peers = self._parts.permissions.peers
-        return any(
-            node in peers and peers[node].reads >= CHECKSUMS_SINCE
-            for node in self._live_voters()
-            if self._health.of(node).cause != Cause.DAMAGED_STORE
-        )
+        """Return whether a connected voter vouches for its store."""
+        causes = (self._health.of(node).cause for node in self._live_voters())
+        return any(cause != Cause.DAMAGED_STORE for cause in causes)
 
     def note_failed_snapshot(self, node: str) -> None:
         """Stop waiting for *node* to repair this node's store, for a while."""

@@ -202,15 +202,17 @@ class HealthMonitor:
             _log.info("%s", news)
 
     def _cluster_state(self, status: ReplicaStatus) -> ClusterState:
-        replica = self._member.replica
+        replica, missing = self._member.replica, self._member.missing()
         state = ClusterState(
             replica.node,
             status.voters,
             status.reachable,
             status.leader,
             {node: role for node, (_, role) in replica.members.items()},
-            self._member.missing(),
+            missing,
             frozenset(filter(replica.permissions.last_seen, replica.members)),
+            too_old={n: text for n, text in self._member.links.too_old.items() if n in missing},
+            is_upgraded=self._api.store.is_upgraded(),
         )
         if state.has_majority:
             return state

@@ -48,7 +48,8 @@ class ClusterState:
     disconnected member to the addresses being tried. *seen* has the members that have been
     connected since this node started, however briefly. *expiry_ms* is when the first signature in
     the store expires, *now_ms* is cluster time, and *recover* is the shell command that makes a new
-    cluster from this node.
+    cluster from this node. *too_old* has the refusal of each missing member whose release is too
+    old. Unless the store *is_upgraded*, no change is accepted while a member is missing.
     """
 
     node: str
@@ -61,6 +62,8 @@ class ClusterState:
     expiry_ms: int | None = None
     now_ms: int = 0
     recover: str = "dns-node recover --force-new-cluster"
+    too_old: Mapping[str, str] = field(default_factory=dict)
+    is_upgraded: bool = True
 
     @property
     def has_majority(self) -> bool:
@@ -141,7 +144,9 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
     for node, locations in state.missing.items():
         where = " or ".join(locations)
         text = f"node {node} is not reachable at {where}. "
-        if state.reachable == state.voters and state.members.get(node) == "voter":
+        if node in state.too_old:
+            text = f"{state.too_old[node]} No changes are accepted meanwhile."
+        elif state.reachable == state.voters and state.members.get(node) == "voter":
             # The count includes voters that only the leader can reach.
             text = (
                 f"this node can't reach node {node} at {where}, but the leader can. Changes go on; "
@@ -150,7 +155,10 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
         elif state.has_majority and state.leader is None:
             text += "Start it, or repair the network."
         elif state.has_majority:
-            text += f"Changes go on: {state.count}. Start it or repair the network; if it is gone"
+            effect = f"Changes go on: {state.count}."
+            if not state.is_upgraded:
+                effect = "No changes are accepted until the store is upgraded, which needs it."
+            text += f"{effect} Start it or repair the network; if it is gone"
             text = AlarmText.with_hints(
                 text, console=f"for good: MEMBER remove {node}", page="for good, remove it."
             )
@@ -163,7 +171,9 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
 def _describe_minority(state: ClusterState) -> AlarmText:
     voters = [node for node in state.missing if state.members.get(node) not in FOLLOWING]
     cause: str | Hint = f"Start node {' and node '.join(voters)}, or repair the network."
-    if not voters:  # Their connections have not ended yet.
+    if state.too_old:
+        cause = next(iter(state.too_old.values()))
+    elif not voters:  # Their connections have not ended yet.
         silent = "The other voters or the network are not responding"
         cause = Hint(f"{silent}: see MEMBER list.", page=f"{silent}.")
     facts = f"{state.count}. No changes are accepted; {ANSWERS} "

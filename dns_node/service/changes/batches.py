@@ -94,7 +94,7 @@ class Batches:
         def take(reply: bytes) -> None:
             decisions = messages.parse_decisions(reply)
             if len(batch) > 1 and decisions[0] == Delegated():
-                return  # The leader can't decide batches, for example because its release is older.
+                return  # The leader can't parse one of the submissions, or its disk is unfit.
             pairs = zip(batch, decisions, strict=True)
             decided.update({each: found for each, found in pairs if found})
             if decided:
@@ -119,7 +119,7 @@ class Batches:
             await slices.rest()
             if isinstance(result, NotServedError):
                 is_unknown = result.may_have_effect or pending.may_have_effect
-                error = type(result)(result.why, result.hint, may_have_effect=is_unknown)
+                error = NotServedError(result.why, result.hint, may_have_effect=is_unknown)
                 pending.decided.errback(error)
             elif isinstance(result, Exception):
                 pending.decided.errback(result)

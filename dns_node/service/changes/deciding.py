@@ -4,7 +4,7 @@ from collections.abc import Callable, Collection
 from contextlib import suppress
 
 from dns_node.cluster.operations.command import Command
-from dns_node.cluster.replication.leader_calls import NotServedError, OlderLeaderError
+from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.cluster.replication.proposer import OUTCOME_UNKNOWN_HINT, answer_of
 from dns_node.cluster.replication.replica import Replica
 from dns_node.diagnostics.errors import StoreError
@@ -47,7 +47,6 @@ class Decider:
     ) -> Answer | Edits:
         """Make the change and return the answer, or return edits whose large zones must be signed
         first. Raises as `LockedChanges.change` does."""
-        lost = None
         try:
             if callable(source):
                 answer = await self._submit_plan(actor, source, options, operation_id)
@@ -55,18 +54,11 @@ class Decider:
                 answer = await self._submit_request(actor, source, options, operation_id, turn)
             if answer is not None:
                 return answer
-        except OlderLeaderError as error:
-            lost = error if error.may_have_effect else None
-        except NotServedError as error:
-            return self._give_up(error, operation_id)
-        try:
             if turn is not None:
                 await turn.wait_for_earlier()
-            found = await self._locked.change(actor, source, options, operation_id, resources)
+            return await self._locked.change(actor, source, options, operation_id, resources)
         except NotServedError as error:
-            return self._give_up(lost or error, operation_id)
-        is_undecided = isinstance(found, Refused) and found.is_temporary
-        return self._give_up(lost, operation_id) if lost and is_undecided else found
+            return self._give_up(error, operation_id)
 
     def _give_up(self, error: NotServedError, operation_id: bytes) -> Answer:
         """Return the result of a request that got no reply from a leader: the outcome recorded in
@@ -102,9 +94,6 @@ class Decider:
         answer = await self._submit(actor, request, options, operation_id, turn)
         if isinstance(answer, Delegated) and (read_set := actor.open_reads):
             read_set.verify(self._store.shared_snapshot())
-            if not answer.is_in_order:
-                # A leader of an older release can't verify reads, but decides the bare request.
-                answer = await self._submit(actor, request, options, operation_id, turn)
         return None if isinstance(answer, Delegated) else answer
 
     async def _submit_plan(

@@ -9,12 +9,11 @@ from twisted.internet.defer import TimeoutError as DeferredTimeoutError
 from twisted.internet.defer import ensureDeferred
 
 from dns_node.cluster.replication.leader_access import LeaderAccess
-from dns_node.cluster.replication.leader_calls import OlderLeaderError
 from dns_node.diagnostics.errors import StoreError
 from dns_node.service.changes import leader_messages as messages
 from dns_node.service.changes.batches import Batches
 from dns_node.service.changes.leader_messages import LockRequest
-from dns_node.service.changes.lock_table import LEASE_S, WAIT_S_MAX, LockTable
+from dns_node.service.changes.lock_table import LEASE_S, WAIT_S_MAX
 from dns_node.service.requests.resources import Resource
 
 RENEW_S: Final = LEASE_S / 4
@@ -23,21 +22,12 @@ KEY_OCTETS: Final = 8
 
 class LeaderClient:
     """RPC client that sends changes and lock requests to the leader through *access*. *timeout_s()*
-    returns how long to wait for a leader.
-
-    If the leader runs an older release without locks, the local table *locks* is used instead,
-    which at least serializes this node's own changes.
-    """
+    returns how long to wait for a leader."""
 
     def __init__(
-        self,
-        access: LeaderAccess,
-        locks: LockTable,
-        timeout_s: Callable[[], float],
-        reactor: Any,
-        rng: Random,
+        self, access: LeaderAccess, timeout_s: Callable[[], float], reactor: Any, rng: Random
     ):
-        self._access, self._locks, self._timeout_s = access, locks, timeout_s
+        self._access, self._timeout_s = access, timeout_s
         self._reactor, self._rng = reactor, rng
         self._keys: set[bytes] = set()
         self._timer: Any = None
@@ -77,7 +67,6 @@ class LeaderClient:
             self._keys.remove(key)
             if not self._keys:
                 self._timer.cancel()
-            self._locks.release(key)
             self._access.calls.notify(messages.UNLOCK, messages.encode([key]))
 
     async def _acquire(self, request: LockRequest) -> None:
@@ -87,18 +76,11 @@ class LeaderClient:
                 raise StoreError(*messages.LOCKED.reasons)
 
     async def _ask(self, request: LockRequest) -> bool:
-        try:
-            result = await self._access.calls.call(
-                messages.LOCK, messages.encode(request), self._timeout_s(), wait_s=WAIT_S_MAX
-            )
-        except OlderLeaderError:
-            if not await self._locks.acquire(request.key, request.actor, request.resources):
-                return False
-            await self.catch_up()
-            return True
+        result = await self._access.calls.call(
+            messages.LOCK, messages.encode(request), self._timeout_s(), wait_s=WAIT_S_MAX
+        )
         return messages.parse_flag(result)
 
     def _renew(self) -> None:
         self._timer = self._reactor.callLater(RENEW_S, self._renew)
-        self._locks.renew(self._keys)
         self._access.calls.notify(messages.RENEW, messages.encode(list(self._keys)))

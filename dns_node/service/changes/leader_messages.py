@@ -11,7 +11,7 @@ from dns_node.cluster.operations.conditions import Precondition
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.rules import known_rules
-from dns_node.service.reports.answer import OverrideHint, Refused, problem_of
+from dns_node.service.reports.answer import OverrideHint, Refused
 from dns_node.service.requests.mass_removal import Loss
 from dns_node.service.requests.read_set import Read
 from dns_node.service.requests.request import Actor, Edits, Options, Update
@@ -38,8 +38,7 @@ class _Edits(msgspec.Struct, frozen=True, array_like=True, tag="edits"):
 
 
 class _Optimistic(msgspec.Struct, frozen=True, array_like=True, tag="optimistic"):
-    """A *request* that is valid only if all *reads* are current. An older leader would ignore a
-    new field, but it hands a request with an unknown tag back."""
+    """A *request* that is valid only if all *reads* are current."""
 
     request: _Edits | Update
     reads: tuple[Read, ...]
@@ -109,28 +108,15 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
 
 
 class _Refusal(msgspec.Struct, frozen=True):
-    """A `Refused` on the wire. Older releases know only the flags instead of the *code*, and
-    only the *problems* as text instead of their *values*."""
+    """A `Refused` on the wire, with its problems in *values*. Release 1.4 requires the field
+    *problems*, but does not use it."""
 
-    problems: tuple[Problem, ...]
-    needs_force: bool = False
-    is_temporary: bool = False
-    is_forbidden: bool = False
-    ways: tuple[OverrideHint, ...] = ()
-    rcode: int = 0
-    code: str = ""
-    values: tuple[Problem, ...] = ()
+    code: str
+    values: tuple[Problem, ...]
+    ways: tuple[OverrideHint, ...]
+    rcode: int
     revision: int | msgspec.UnsetType = msgspec.UNSET
-
-    def to_code(self) -> Code:
-        """Return the code, or derive it from the flags if it is absent or unknown."""
-        if self.code in Code.__members__:
-            return Code[self.code]
-        if self.is_forbidden:
-            return Code.FORBIDDEN
-        if self.is_temporary:
-            return Code.UNAVAILABLE
-        return Code.NEEDS_FORCE if self.needs_force else Code.CONFLICT
+    problems: tuple[Problem, ...] = ()
 
 
 class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):
@@ -141,34 +127,14 @@ class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):
     @classmethod
     def of(cls, refused: Refused, revision: int | None = None) -> "Denied":
         """Convert *refused* to the reply that the leader sends to the requesting node."""
-        refusal = _Refusal(
-            tuple(map(_as_text, refused.problems)),
-            needs_force=refused.code is Code.NEEDS_FORCE,
-            is_temporary=refused.is_temporary,
-            is_forbidden=refused.code is Code.FORBIDDEN,
-            ways=refused.ways,
-            rcode=refused.rcode,
-            code=refused.code.name,
-            values=refused.problems,
-            revision=revision or msgspec.UNSET,
-        )
-        return cls(refusal)
+        code, at = refused.code.name, revision or msgspec.UNSET
+        return cls(_Refusal(code, refused.problems, refused.ways, refused.rcode, at))
 
     def to_refused(self) -> Refused:
         """Convert this message from the leader to a `Refused`."""
-        refusal, code = self.refusal, self.refusal.to_code()
-        problems = refusal.values or tuple(_from_text(each, code) for each in refusal.problems)
-        return Refused(code, problems, refusal.ways, refusal.rcode, refusal.revision or None)
-
-
-def _as_text(problem: Problem) -> Problem:
-    where = f"change {problem.change}" if problem.change else problem.where
-    return Problem(where, str(problem.what), str(problem.hint))
-
-
-def _from_text(problem: Problem, code: Code) -> Problem:
-    found = problem_of(str(Problem(problem.where, problem.what)), code)
-    return msgspec.structs.replace(found, hint=problem.hint)
+        refusal = self.refusal
+        code = Code.__members__.get(refusal.code, Code.CONFLICT)  # A newer release may have more.
+        return Refused(code, refusal.values, refusal.ways, refusal.rcode, refusal.revision or None)
 
 
 class Delegated(msgspec.Struct, frozen=True, array_like=True, tag="delegated"):
@@ -191,8 +157,8 @@ class Batch:
     the node sends those again. If *is_ordered*, it decides none after one that it hands back or
     leaves undecided.
 
-    A batch of one is encoded as a bare submission and gets a bare decision, which is all that older
-    releases know. They answer a larger batch with a bare `Delegated`.
+    A batch of one is encoded as a bare submission and gets a bare decision. A leader that can't
+    parse a batch answers it with a bare `Delegated`.
     """
 
     submissions: Annotated[list[Submission], msgspec.Meta(min_length=1, max_length=BATCH_MAX)]

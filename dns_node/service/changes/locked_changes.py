@@ -153,8 +153,8 @@ class LockedChanges:
         """Apply a change and return the answer, or return edits whose large zones must be signed
         first. If *source* is a `Plan`, it runs with *resources* locked.
 
-        Locks are lost in a leader change, and a leader of an older release grants none. If a
-        concurrent change interferes as a result, this change is prepared again.
+        Locks are lost in a leader change. If a concurrent change interferes as a result, this
+        change is prepared again.
 
         Raises BadSignatureError if a new signature does not verify, and StoreError if the store,
         the leader or the lock is unavailable. Raises OutdatedError if the actor's reads are

@@ -10,7 +10,7 @@ from typing import Final
 
 from twisted.internet.defer import Deferred, ensureDeferred
 
-from dns_node.cluster.replication.leader_calls import NotServedError, OlderLeaderError
+from dns_node.cluster.replication.leader_calls import NotServedError
 from dns_node.service.changes.batches import Batches, Pending, Results, first_batch
 from dns_node.service.changes.leader_messages import Decision, Delegated, Submission, encode
 
@@ -93,7 +93,7 @@ class Pipeline:
 
     def _go_on_after(self, results: Results) -> None:
         for turn, result in list(zip(self._undecided, results.values(), strict=False)):
-            if isinstance(result, Delegated | OlderLeaderError):
+            if isinstance(result, Delegated):
                 self._undecided[turn] = None
             else:
                 del self._undecided[turn]
@@ -104,11 +104,8 @@ class Pipeline:
         """Return the results of the first changes in *batch*, at least one."""
         if self.is_cancelled:
             return dict.fromkeys(batch, NotServedError(_INTERRUPTED))
-        results: Results
         try:
             results = await self._batches.call(batch, is_ordered=True, on_decided=self._go_on_after)
-        except OlderLeaderError as error:
-            results = {batch[0]: error} if len(batch) == 1 else {}
         except NotServedError as error:
             # If the call had no effect, each later change still gets its own wait for a leader.
             return dict.fromkeys(batch if error.may_have_effect else batch[:1], error)
@@ -117,7 +114,7 @@ class Pipeline:
         return results or await self._decide_first_alone(batch)
 
     async def _decide_first_alone(self, batch: Sequence[Pending]) -> Results:
-        """Like `_decide`, under a leader that decides no batches."""
+        """Like `_decide`, after the leader has handed back the whole batch."""
         if len(lost := [each for each in batch if each.may_have_effect]) > 1:
             # The first might take effect after later ones that an earlier leader has decided.
             return dict.fromkeys(lost, NotServedError("The leader has changed."))

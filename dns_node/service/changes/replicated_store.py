@@ -139,7 +139,7 @@ class ReplicatedStore:
         locks = LockTable(reactor)
         self._service = LeaderService(replica, locks, self.change_context, self.shared_snapshot)
         self._leader = LeaderClient(
-            replica.access, locks, lambda: settings().cluster.command_timeout_s, reactor, world.rng
+            replica.access, lambda: settings().cluster.command_timeout_s, reactor, world.rng
         )
         self._decider = Decider(self, self._leader, replica, reactor.seconds)
         self.large_signing = LargeSigning(self, world, reactor)

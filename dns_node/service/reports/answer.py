@@ -151,7 +151,7 @@ def _note(line: str) -> Message:
 
 
 def problem_of(line: str, code: Code = Code.CONFLICT) -> Problem:
-    """Return the problem that an outcome or an older leader gives as *line*."""
+    """Return the problem that an outcome gives as *line*."""
     reason = parse_stored(line)
     what = reason.replace(change=0)
     if reason.code == UNLISTED and code in (Code.FORBIDDEN, Code.UNAVAILABLE):

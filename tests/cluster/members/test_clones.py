@@ -8,8 +8,7 @@ from twisted.internet.testing import StringTransport
 from twisted.python.failure import Failure
 
 from dns_node.cluster.members.clones import SEEN_S, TAKEOVER_S
-from dns_node.cluster.members.frames import HELLO, PING, compose_frame
-from dns_node.cluster.members.hello import Hello, compose_hello
+from dns_node.cluster.members.frames import PING, compose_frame
 from dns_node.cluster.members.peer_connection import OVERDUE_TICKS
 from dns_node.cluster.members.peer_links import PeerLinks
 from dns_node.features.members.clone_alarms import CloneAlarms
@@ -102,14 +101,6 @@ class TestSameKey:
     def test_a_second_process_may_fetch_a_snapshot(self):
         assert self.net.dial(self.second, self.member, "snapshot").peer
         assert kept(self.member) == "original:1"
-
-    def test_an_older_release_gets_no_frame_that_it_does_not_know(self):
-        connection = self.member.make_connection(None)
-        connection.makeConnection(wire := StringTransport())
-        connection.dataReceived(compose_frame(HELLO, compose_hello(Hello(node="5"))))
-        wire.clear()
-        self.member.probe("5")
-        assert not wire.value()
 
     def test_a_standby_takes_over_only_after_it_has_found_the_place_free_for_a_while(self):
         self.second.stand_by()

@@ -27,6 +27,7 @@ from dns_node.cluster.members.identity import (
 )
 from dns_node.cluster.members.location import is_loopback, join_location, split_location
 from dns_node.diagnostics.errors import InputError, WireError
+from dns_node.store.layout import PREVIOUS_SCHEMA
 from dns_node.store.rows import Member
 
 ids = st.text("abcXYZ0189._-", min_size=1, max_size=64)
@@ -158,6 +159,8 @@ OURS = Hello(node="1", cluster_uuid="c1")
         (Hello(node="2"), "3", "wrong-node"),
         (Hello(node="1"), None, "same-id"),
         (Hello(node="2", format=2), None, "format"),
+        (Hello(node="2", reads=PREVIOUS_SCHEMA), None, None),
+        (Hello(node="2", reads=PREVIOUS_SCHEMA - 1, kind="join"), None, "release"),
     ],
 )
 def test_who_is_refused(theirs, expected, code):

@@ -136,23 +136,6 @@ def test_a_chunk_that_expands_beyond_its_size_is_refused_without_unpacking_it():
         tracemalloc.stop()
 
 
-class FetchOfRelease110(msgspec.Struct, array_like=True, tag="fetch"):
-    """The request as release 1.1.0 defines it."""
-
-    snapshot_id: str
-    offset: int
-
-
-def test_an_older_sender_understands_a_request_that_offers_compression():
-    request = compose_snapshot_message(Fetch("ab", 5, (ZLIB,)))
-    assert msgspec.msgpack.decode(request, type=FetchOfRelease110) == FetchOfRelease110("ab", 5)
-
-
-def test_an_older_sender_understands_a_request_for_a_stripe():
-    request = compose_snapshot_message(Fetch("ab", 5, (ZLIB,), 1, stripes=3))
-    assert msgspec.msgpack.decode(request, type=FetchOfRelease110) == FetchOfRelease110("ab", 5)
-
-
 def compressible(chunks):
     """Return as many chunks as *chunks*, each with different contents."""
     return b"".join(bytes([number]) * CHUNK_OCTETS for number in range(chunks))
@@ -213,7 +196,6 @@ class TestTransfer(LinkCase):
         low.on_request = lambda kind, channel: self.sender.serve(channel)
         self.high, self.low = high, low
         self.receiver = SnapshotReceiver(
-            WORLD,
             reactor,
             self.place / "in",
             self.open_channel,
@@ -274,15 +256,6 @@ class TestTransfer(LinkCase):
         assert self.installed[0][0] == octets
 
     @coroutine
-    async def test_an_older_receiver_gets_all_chunks_on_one_connection(self):
-        await self.pair(compressible(3))
-        channel = await self.open_channel("0")
-        await channel.send(msgspec.msgpack.encode(FetchOfRelease110("", 0)))
-        await channel.receive()
-        chunks = [parse_snapshot_message(await channel.receive()) for _ in range(3)]
-        assert [each.offset // CHUNK_OCTETS for each in chunks] == [0, 1, 2]
-
-    @coroutine
     async def test_snapshot_is_compressed_on_the_wire(self):
         octets = compressible(3) + b"tail"
         await self.pair(octets)
@@ -295,7 +268,7 @@ class TestTransfer(LinkCase):
     @coroutine
     async def test_receiver_that_offers_no_known_compression_gets_plain_chunks(self):
         await self.pair(bytes(1000))
-        for request in (FetchOfRelease110("", 0), Fetch("", 0, ("unknown",))):
+        for request in (Fetch("", 0), Fetch("", 0, ("unknown",))):
             channel = await self.open_channel("0")
             await channel.send(msgspec.msgpack.encode(request))
             await channel.receive()
@@ -312,15 +285,16 @@ class TestTransfer(LinkCase):
         octets = compressible(4)
         await self.pair(octets)
         manifest = SnapshotManifest(
-            "ab", 7, 3, "c", ("0", "1"), len(octets), make_chunk(0, octets).sha256, is_audited=True
+            "ab", 7, 3, "c", ("0", "1"), len(octets), make_chunk(0, octets).sha256
         )
         offsets = []
 
         async def serve_two_chunks(kind, channel):
-            offset = parse_snapshot_message(await channel.receive()).offset
-            offsets.append(offset)
-            await channel.send(compose_snapshot_message(manifest))
-            for at in (offset, offset + CHUNK_OCTETS):
+            fetch = parse_snapshot_message(await channel.receive())
+            if fetch.stripe == 0:
+                offsets.append(fetch.offset)
+                await channel.send(compose_snapshot_message(manifest))
+            for at in (fetch.offset, fetch.offset + CHUNK_OCTETS)[fetch.stripe :: fetch.stripes]:
                 chunk = make_chunk(at, octets[at : at + CHUNK_OCTETS])
                 await channel.send(compose_snapshot_message(pack_chunk(chunk)))
             await channel.send(b"garbage")

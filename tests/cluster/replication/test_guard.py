@@ -255,7 +255,7 @@ def test_g9_a_pre_vote_is_given_only_without_a_leader_and_to_a_complete_log(guar
 
 def test_g9_an_election_needs_pre_votes_of_a_majority_for_the_latest_attempt(guard):
     facts = replace(FOLLOWER, voters=frozenset("1234"))
-    old, new = (guard.begin_pre_vote(facts, LOG, set())[0].message.number for _ in range(2))
+    old, new = (guard.begin_pre_vote(facts, LOG)[0].message.number for _ in range(2))
     for node, number in (("1", new), ("1", new), ("9", new), ("2", old)):
         assert guard.receive(node, 5, PreVote(number), facts, LOG) == []
     assert guard.receive("2", 5, PreVote(new), facts, LOG) == [Campaign()]
@@ -267,21 +267,15 @@ def test_g9_an_election_needs_pre_votes_of_a_majority_for_the_latest_attempt(gua
 )
 def test_g9_of_two_requests_that_cross_only_one_leads_to_an_election(own, later_s, wins):
     guard, later = Guard(1.0, lambda node: 0.25, own), replace(FOLLOWER, now_s=100.0 + later_s)
-    number = guard.begin_pre_vote(FOLLOWER, LOG, set())[0].message.number
+    number = guard.begin_pre_vote(FOLLOWER, LOG)[0].message.number
     assert bool(guard.receive("1", 5, RequestPreVote(7, 5, 5), later, LOG)) != wins
     assert guard.receive("2", 5, PreVote(number), later, LOG) == [Campaign()] * wins
 
 
 def test_g9_a_pre_vote_ends_when_the_leader_is_heard(guard):
-    number = guard.begin_pre_vote(FOLLOWER, LOG, set())[0].message.number
+    number = guard.begin_pre_vote(FOLLOWER, LOG)[0].message.number
     guard.receive("2", 5, Quiet(5, 3), FOLLOWER, LOG)
     assert guard.receive("1", 5, PreVote(number), FOLLOWER, LOG) == []
-
-
-def test_g9_voters_of_an_older_release_are_not_asked_and_count_as_agreeing(guard):
-    assert guard.begin_pre_vote(FOLLOWER, LOG, {"1"}) == [Campaign()]
-    asked = guard.begin_pre_vote(replace(FOLLOWER, voters=frozenset("1234")), LOG, {"1"})
-    assert [each.node for each in asked] == ["2", "3", "4"]
 
 
 def test_g10_a_part_of_a_frame_keeps_leader_and_follower_in_contact(guard):

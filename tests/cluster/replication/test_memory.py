@@ -1,6 +1,5 @@
 """What the voters remember of each other's disks."""
 
-import msgspec
 import pytest
 
 from dns_node.cluster.operations.codec import CodecError
@@ -15,7 +14,6 @@ from dns_node.cluster.replication.memory import (
     parse_reminder,
 )
 from dns_node.cluster.replication.raft import TERM_BY_TIME_MAX, TERMS_SINCE_S, next_election_term
-from dns_node.cluster.replication.raft_messages import Envelope, compose_raft_frame, parse_envelope
 from tests.cluster.replication.test_guard import Log
 
 VOTERS = "012"
@@ -144,7 +142,7 @@ def test_a_history_that_was_replaced_is_no_fault_of_the_disk_after_a_restart_eit
     assert remind(other, new("0")), "without that, it would seem so"
 
 
-def test_a_member_of_an_older_release_has_confirmed_nothing_that_is_known():
+def test_an_entry_without_a_term_confirms_nothing():
     memory, other = new("0"), new("1")
     other.hear("0", 5, (0, 4), NOW_S)
     assert not remind(other, memory)
@@ -198,21 +196,3 @@ def test_lost_changes_are_an_alarm_on_every_node():
 def test_malformed_reminders_are_refused(octets):
     with pytest.raises(CodecError):
         parse_reminder(octets)
-
-
-def test_the_previous_release_reads_our_envelopes_and_we_read_its():
-    class Before(msgspec.Struct, frozen=True, array_like=True):
-        """An envelope of the release before."""
-
-        term: int
-        applied: int
-        durable_applied: int
-        table: "tuple[int, tuple[tuple[str, int, int], ...]] | None"
-        kind: str
-        body: bytes
-        clock_ms: int
-
-    before = Before(1, 2, 3, None, "raft", b"x", 4)
-    ours = Envelope(1, 2, 3, None, "raft", b"x", 4, 5)
-    assert msgspec.msgpack.decode(compose_raft_frame(ours), type=Before) == before
-    assert parse_envelope(msgspec.msgpack.encode(before)).applied_term == 0

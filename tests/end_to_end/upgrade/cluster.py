@@ -32,9 +32,9 @@ ROOT_HINTS = ". 3600 NS root.invalid.\nroot.invalid. 3600 A 127.53.255.1\n"
 Configure = Callable[["UpgradeCluster", int], dict[str, Any]]
 
 
-def unpack_previous_release(folder: Path) -> Path:
-    """Take the package of the previous release from git; return its folder for PYTHONPATH."""
-    command = ["git", "archive", PREVIOUS_COMMIT, "dns_node"]
+def unpack_previous_release(folder: Path, commit: str = PREVIOUS_COMMIT) -> Path:
+    """Take the package of an earlier release from git; return its folder for PYTHONPATH."""
+    command = ["git", "archive", commit, "dns_node"]
     archive = subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE).stdout
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
     return folder

@@ -29,12 +29,12 @@ ZONE = "z.example"
 pytestmark = pytest.mark.needs(*VERIFIERS)
 
 
-@pytest.fixture(params=[False, True], ids=["leader", "older leader"])
+@pytest.fixture(params=[False, True], ids=["leader", "lost locks"])
 def node(tmp_path, monkeypatch, request):
-    """Under an older leader each node signs for itself, so two nodes can take the same serial."""
+    """If locks are lost, two nodes that sign for themselves can take the same serial."""
     made = SignedNode(tmp_path, monkeypatch)
     made.do(f"ADD: www.{ZONE} A 192.0.2.1")
-    made.replica.access.is_older = request.param
+    made.replica.access.loses_locks = request.param
     yield made
     made.close()
 
@@ -59,6 +59,7 @@ def begin(store, *operations, actor=ME, options=NO_OPTIONS):
 @pytest.mark.parametrize(
     "orders", [["on"], ["on separate"], ["on", "nsec3"], ["on", "opt-out"]], ids=" ".join
 )
+@pytest.mark.parametrize("node", [False], ids=["leader"], indirect=True)
 def test_each_change_is_signed_once_and_has_its_own_revision(node, orders):
     log = sign(node, *orders)
     actors = [Actor("test", f"user{number}") for number in range(30)]
@@ -72,6 +73,7 @@ def test_each_change_is_signed_once_and_has_its_own_revision(node, orders):
 
 
 @pytest.mark.parametrize("orders", [["on ED25519"], ["on", "zonemd"]])
+@pytest.mark.parametrize("node", [False], ids=["leader"], indirect=True)
 def test_no_change_is_signed_in_vain_with_other_keys_or_a_digest(node, orders):
     log = sign(node, *orders)
     answers = [begin(node.store, add(f"n{number}")) for number in range(30)]

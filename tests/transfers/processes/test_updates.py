@@ -106,13 +106,13 @@ SCENARIOS = {
 }
 
 
-@pytest.mark.parametrize("lag", ["store", "keys", "store under an older leader"])
+@pytest.mark.parametrize("lag", ["store", "keys", "store, handed back"])
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_the_latest_change_decides(site, name, lag):
     known, missed, secret, expected = SCENARIOS[name]
     site.begin(known, secret)
     site.do(*missed)
-    site.follower.has_older_leader = "older" in lag
+    site.follower.is_unparsed = "handed back" in lag
     if lag == "keys":
         asyncio.run(site.follower.follow())
     assert site.rcodes(addition(secret)) == [expected]
