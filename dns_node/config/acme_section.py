@@ -100,7 +100,6 @@ class AcmeSection:
         "precedence.",
         [],
         is_live=True,
-        since=8,
     )
     directory: str | None = setting(
         optional(_directory()),
@@ -108,14 +107,12 @@ class AcmeSection:
         "authority's terms of service. Without it, no certificate is ordered.",
         None,
         is_live=True,
-        since=8,
     )
     email: str | None = setting(
         optional(Shape("an e-mail address", _read_email)),
         "The certificate authority can reach you at this address.",
         None,
         is_live=True,
-        since=8,
     )
     profile: str | None = setting(
         optional(text("the name of a profile")),
@@ -123,7 +120,6 @@ class AcmeSection:
         "chooses.",
         None,
         is_live=True,
-        since=8,
     )
     alias: str | None = setting(
         optional(domain_name(may_be_root=False)),
@@ -131,14 +127,12 @@ class AcmeSection:
         "cluster. Set it if the certificate's names are hosted elsewhere.",
         None,
         is_live=True,
-        since=8,
     )
     external_account: ExternalAccount | None = setting(
         optional(section_shape(ExternalAccount)),
         "The `key_id` and `password` for external account binding, if the authority requires it.",
         None,
         is_live=True,
-        since=8,
     )
 
     @property

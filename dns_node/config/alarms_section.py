@@ -10,7 +10,7 @@ class AlarmsSection:
     """`alarms`: where nodes send their alarms."""
 
     webhook: str | None = setting(
-        optional(web_address(login_since=17)),
+        optional(web_address(may_have_login=True)),
         "Each node posts to this URL when an alarm begins or ends. Slack, Discord, ntfy, Gotify "
         "and Alertmanager get their own formats. Keys in the URL are stored encrypted.",
         None,
@@ -22,5 +22,4 @@ class AlarmsSection:
         "private networks.",
         [],
         is_live=True,
-        since=9,
     )

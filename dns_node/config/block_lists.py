@@ -26,8 +26,6 @@ from dns_node.diagnostics.messages import Hint
 from dns_node.wire.names import NAME_OCTETS_MAX, ParseError, name_text, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
 
-LAYERS_SINCE: Final = 11
-"""The first store schema whose releases all follow the rules of single devices."""
 NARROW_SINCE: Final = 20
 """The first store schema whose releases all keep the rules of higher layers by default."""
 LIFT_OWN_RULES: Final = "lift-own-rules"
@@ -75,7 +73,6 @@ def allow_list() -> Shape:
     expected = 'a web address like "https://lists.example/allowed.txt"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
-        reading.require_schema(6)
         hint = Hint(
             "Write an http, https or file URL. Single names go into allowed_names.",
             page="Write an http, https or file URL. Add single domains to the allowed names.",
@@ -119,12 +116,10 @@ def _read_url(value: Any, path: str, reading: ParseContext, expected: str, hint:
     """Return the URL *value* of a list with its password and keys hidden, or refuse it."""
     if isinstance(value, str):
         if _FILE_URL.fullmatch(value):
-            reading.require_schema(6)
             return value
         hidden = hide_password(value)
         bare = re.sub(r"//[^/]*@", "//", hidden, count=1) if has_password(value) else value
         if web_address().read(bare, path, ParseContext("/")) is not UNREADABLE:
-            reading.require_schema(1 if bare == value else 6)
             return hide_keys(hidden)
         if _LOGIN.search(value):
             value = _LOGIN.sub("***@", hidden)
@@ -178,8 +173,8 @@ def allowed_name() -> Shape:
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         text = value if isinstance(value, str) else ""
-        if without_reach(text) != text:
-            reading.require_schema(LAYERS_SINCE if keeps_own_rules(text) else NARROW_SINCE)
+        if not keeps_own_rules(text):
+            reading.require_schema(NARROW_SINCE)
         hint = _allowed_name_hint(without_reach(text))
         try:
             parse_allowed_name(text)

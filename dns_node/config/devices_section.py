@@ -105,8 +105,6 @@ def parse_reference(text: str) -> str:
 def _shape(parse: Callable[[str], str], expected: str) -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and (found := parse(value)):
-            if not value.isprintable():
-                reading.require_schema(9)
             if is_hashed_id(found):  # An older member would accept the hash as the id.
                 reading.require_schema(KEYS_SINCE)
             return found

@@ -8,7 +8,6 @@ from typing import Any
 from dns_node.config.recursion_policy import PolicySection, policy_shape
 from dns_node.config.route_names import (
     ALIASES_SINCE,
-    SETS_SINCE,
     SHORT_NAMES,
     SHORT_NAMES_KEY,
     is_set_name,
@@ -69,7 +68,6 @@ def _route_suffix() -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if not (isinstance(value, str) and is_set_name(value.lower())):
             return inner.read(value, path, reading)
-        reading.require_schema(SETS_SINCE)
         return name_text(set_key(value.lower()))
 
     return Shape(inner.expected, read)
@@ -142,7 +140,6 @@ class RouteSection:
         "Whether answers are validated (DNSSEC).",
         True,
         is_live=True,
-        since=SETS_SINCE,
     )
     aliases: bool = setting(
         boolean(),
@@ -185,7 +182,6 @@ def _check_kind(route: RouteSection, path: str, reading: ParseContext) -> Any:
     if route.kind != "forward" and route.suffix == name_text(SHORT_NAMES_KEY):
         return reading.refuse(f"{path}.kind", f"{SHORT_NAMES} can only be forwarded.")
     if route.kind == "recursive":
-        reading.require_schema(SETS_SINCE)
         if route.servers or route.tls:
             return reading.refuse(
                 path, "a route of the kind recursive has neither servers nor TLS."
@@ -266,7 +262,6 @@ class QuestionLimitsSection:
         "0 if you have changed `queries`.",
         None,
         is_live=True,
-        since=10,
     )
     received_kib: int = setting(
         whole(4, 1024, "KiB"),
@@ -375,7 +370,6 @@ class RecursionSection:
         "upstreams, don't use them.",
         [],
         is_live=True,
-        since=9,
     )
     bootstrap: tuple[Upstream, ...] = setting(
         list_of(bootstrap_server()),
@@ -383,7 +377,6 @@ class RecursionSection:
         "asks the machine's other resolvers, then the root servers.",
         [],
         is_live=True,
-        since=7,
     )
     upstream_tls: bool = setting(
         boolean(),
@@ -467,7 +460,6 @@ class RecursionSection:
         "cover (RFC 8198).",
         True,
         is_live=True,
-        since=10,
     )
     trust_anchors: tuple[Anchor, ...] | None = setting(
         optional(anchors_file()),
@@ -489,7 +481,6 @@ class RecursionSection:
         "The servers in the machine's NTP configuration need no entry.",
         ["pool.ntp.org", "ntp.ubuntu.com"],
         is_live=True,
-        since=9,
     )
     limits: QuestionLimitsSection = setting(
         section_shape(QuestionLimitsSection), "How much the questions of clients may cost.", {}

@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from dns_node.config.block_lists import (
-    LAYERS_SINCE,
     allow_list,
     allowed_name,
     block_list,
@@ -182,7 +181,6 @@ class PolicySection:
         "NXDOMAIN, unless a zone, local name or route answers.",
         True,
         is_live=True,
-        since=16,
     )
     rebinding_protection: bool = setting(
         boolean(),
@@ -240,7 +238,6 @@ class PolicySection:
         "The URLs of exceptions to the lists for all clients, in the formats of block lists.",
         [],
         is_live=True,
-        since=6,
     )
     blocked_names: tuple[str, ...] = setting(
         list_of(blocked_name()),
@@ -248,7 +245,6 @@ class PolicySection:
         "`allowed_names`, the more specific entry decides.",
         [],
         is_live=True,
-        since=6,
     )
     disabled_lists: tuple[str, ...] = setting(
         list_of(block_list()),
@@ -256,14 +252,12 @@ class PolicySection:
         "and devices keep their own subscriptions to it.",
         [],
         is_live=True,
-        since=9,
     )
     blocked_services: tuple[str, ...] = setting(
         list_of(service_id()),
         "Services that are blocked for all clients, by their ids in `services_url`.",
         [],
         is_live=True,
-        since=9,
     )
     services_url: str | None = setting(
         optional(services_source()),
@@ -271,7 +265,6 @@ class PolicySection:
         "only while a service is blocked.",
         None,
         is_live=True,
-        since=9,
     )
     blocking_mode: str = setting(
         choice("nxdomain", "nodata", "null", "refused", "address"),
@@ -279,14 +272,12 @@ class PolicySection:
         "`blocking_addresses`. It does not apply to `recursion.policy.zones`.",
         "nxdomain",
         is_live=True,
-        since=9,
     )
     blocking_addresses: tuple[str, ...] = setting(
         list_of(_blocking_address()),
         "Blocked names get these addresses in the blocking mode `address`.",
         [],
         is_live=True,
-        since=9,
     )
     paused_until: str | None = setting(
         optional(instant()),
@@ -294,42 +285,36 @@ class PolicySection:
         "safe search and `zones` stay in force.",
         None,
         is_live=True,
-        since=6,
     )
     pause_keeps_own_rules: bool | None = setting(
         optional(boolean()),
         "If this is false, a pause also lifts the rules of views and devices.",
         None,
         is_live=True,
-        since=LAYERS_SINCE,
     )
     filter_aaaa: bool = setting(
         boolean(),
         "Remove AAAA records from all resolved answers, so that clients use IPv4.",
         False,
         is_live=True,
-        since=LAYERS_SINCE,
     )
     filter_aaaa_names: tuple[str, ...] = setting(
         list_of(whole_domain()),
         "Resolved answers for these domains have no AAAA records.",
         [],
         is_live=True,
-        since=LAYERS_SINCE,
     )
     safe_search: bool = setting(
         boolean(),
         "Make search engines and YouTube hide adult content.",
         False,
         is_live=True,
-        since=6,
     )
     safe_search_youtube: bool = setting(
         boolean(),
         "With safe search, also turn on YouTube's restricted mode.",
         True,
         is_live=True,
-        since=9,
     )
     canary_domains: bool = setting(
         boolean(),
@@ -337,7 +322,6 @@ class PolicySection:
         "or iCloud Private Relay.",
         True,
         is_live=True,
-        since=6,
     )
     time_zone: str | None = setting(
         optional(time_zone()),
@@ -345,7 +329,6 @@ class PolicySection:
         "machine's time zone.",
         None,
         is_live=True,
-        since=6,
     )
     rewrite_signed: bool = setting(
         boolean(),

@@ -84,7 +84,6 @@ REVERSE_RECORDS: Final = ClusterSetting(
     _zone_list(),
     "The cluster keeps PTR records for the A and AAAA records in these zones.",
     [],
-    since=8,
 )
 
 

@@ -94,10 +94,10 @@ PERIOD_KEYS: Final[dict[str, Field[Any]]] = {
         False,
     ),
     "blocked_names": setting(
-        list_of(blocked_name()), "Names that are blocked during the period.", [], since=9
+        list_of(blocked_name()), "Names that are blocked during the period.", []
     ),
     "blocked_services": setting(
-        list_of(service_id()), "Services that are blocked during the period.", [], since=9
+        list_of(service_id()), "Services that are blocked during the period.", []
     ),
 }
 """The keys of a period. They are not the fields of `Period`, because `from` is a keyword."""

@@ -13,7 +13,6 @@ from dns_node.config.acme_section import AcmeSection
 from dns_node.config.alarms_section import AlarmsSection
 from dns_node.config.backends_section import BackendsSection
 from dns_node.config.backups_section import BackupsSection
-from dns_node.config.block_lists import LAYERS_SINCE
 from dns_node.config.cluster_section import Cluster
 from dns_node.config.device_rules import DeviceRules, find_unmatched_rules
 from dns_node.config.devices_section import DeviceSection, device_list
@@ -223,7 +222,6 @@ class General:
         "always does.",
         False,
         is_live=True,
-        since=10,
     )
     views: tuple[ViewSection, ...] = setting(
         view_list(),
@@ -236,21 +234,18 @@ class General:
         "Names for clients. The query log, the top lists, views and block lists use them.",
         [],
         is_live=True,
-        since=7,
     )
     device_rules: tuple[DeviceRules, ...] = setting(
         list_of(section_shape(DeviceRules)),
         "Blocking rules for single devices, in addition to those of their views.",
         [],
         is_live=True,
-        since=LAYERS_SINCE,
     )
     local_names: tuple[LocalNameSection, ...] = setting(
         local_name_list(),
         "Records that the resolver answers itself, without a zone.",
         [],
         is_live=True,
-        since=9,
     )
     geo_database: str | None = setting(
         optional(file_path("a file")),

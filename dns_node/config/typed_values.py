@@ -293,9 +293,9 @@ def _host_hint(text: str) -> str:
     return ""
 
 
-def web_address(*, login_since: int | None = None) -> Shape:
-    """Return the parser for an HTTP or HTTPS URL. From the schema *login_since* on, it may have a
-    user name and a password."""
+def web_address(*, may_have_login: bool = False) -> Shape:
+    """Return the parser for an HTTP or HTTPS URL. With *may_have_login*, it may have a user name
+    and a password."""
     expected = 'a URL such as "https://www.example.com/path"'
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
@@ -311,10 +311,8 @@ def web_address(*, login_since: int | None = None) -> Shape:
             return _refused(value, expected, path, reading, str(error))
         if not is_good:
             return _refused(value, expected, path, reading)
-        if "@" in parts.netloc:
-            if login_since is None:
-                return _refused(value, expected, path, reading, "it can't have a user name")
-            reading.require_schema(login_since)
+        if "@" in parts.netloc and not may_have_login:
+            return _refused(value, expected, path, reading, "it can't have a user name")
         return value
 
     return Shape(expected, read)

@@ -127,10 +127,9 @@ def upstream() -> Shape:
     inner = _server_shape(expected, parse_resolver, upstream_hint)
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
-        if isinstance(value, str) and "://" in value:
-            reading.require_schema(7)
-            if _WITH_LOGIN.search(value):  # The message must not repeat the password.
-                return reading.refuse(path, "the URL of a server can't have a user or a password.")
+        # The message must not repeat the password.
+        if isinstance(value, str) and "://" in value and _WITH_LOGIN.search(value):
+            return reading.refuse(path, "the URL of a server can't have a user or a password.")
         return inner.read(value, path, reading)
 
     return Shape(expected, read)

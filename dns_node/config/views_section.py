@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from dns_node.config.block_lists import (
-    LAYERS_SINCE,
     allow_list,
     allowed_name,
     block_list,
@@ -120,7 +119,6 @@ class ViewSection:
         "ids, MAC addresses or IP addresses.",
         [],
         is_live=True,
-        since=7,
     )
     within: str | None = setting(
         _outer_view(),
@@ -153,7 +151,6 @@ class ViewSection:
         "Block lists in addition to the view's `block_lists`, or to those of the cluster.",
         [],
         is_live=True,
-        since=6,
     )
     allowed_names: tuple[str, ...] = setting(
         list_of(allowed_name()),
@@ -168,7 +165,6 @@ class ViewSection:
         "`recursion.policy.allow_lists`.",
         [],
         is_live=True,
-        since=6,
     )
     blocked_names: tuple[str, ...] = setting(
         list_of(blocked_name()),
@@ -176,56 +172,48 @@ class ViewSection:
         "over those of the cluster.",
         [],
         is_live=True,
-        since=6,
     )
     blocked_services: tuple[str, ...] = setting(
         list_of(service_id()),
         "Services that are blocked in this view, in addition to those of the cluster.",
         [],
         is_live=True,
-        since=9,
     )
     exempt_services: tuple[str, ...] = setting(
         list_of(service_id()),
         "Services in `recursion.policy.blocked_services` that are not blocked in this view.",
         [],
         is_live=True,
-        since=LAYERS_SINCE,
     )
     disabled_lists: tuple[str, ...] = setting(
         list_of(block_list()),
         "Block lists and allow lists that are switched off in this view.",
         [],
         is_live=True,
-        since=9,
     )
     schedule: tuple[Period, ...] = setting(
         schedule(),
         "Periods of the week with more blocking.",
         [],
         is_live=True,
-        since=6,
     )
     paused_until: str | None = setting(
         optional(instant()),
         "Until this time, block lists, blocked names and the schedule block nothing in this view.",
         None,
         is_live=True,
-        since=6,
     )
     pause_keeps_own_rules: bool = setting(
         boolean(),
         "Whether the pause leaves the rules of single devices in force.",
         True,
         is_live=True,
-        since=LAYERS_SINCE,
     )
     bedtime_lifted_until: str | None = setting(
         optional(instant()),
         "Until this time, the periods with `block_all` block nothing.",
         None,
         is_live=True,
-        since=9,
     )
     safe_search: bool | None = setting(
         optional(boolean()),
@@ -233,7 +221,6 @@ class ViewSection:
         "decides.",
         None,
         is_live=True,
-        since=6,
     )
     safe_search_youtube: bool | None = setting(
         optional(boolean()),
@@ -241,7 +228,6 @@ class ViewSection:
         "cluster's setting applies.",
         None,
         is_live=True,
-        since=9,
     )
     filter_aaaa: bool | None = setting(
         optional(boolean()),
@@ -250,14 +236,12 @@ class ViewSection:
         "`filter_aaaa_names`.",
         None,
         is_live=True,
-        since=LAYERS_SINCE,
     )
     filter_aaaa_names: tuple[str, ...] = setting(
         list_of(whole_domain()),
         "Further domains whose AAAA records are removed.",
         [],
         is_live=True,
-        since=LAYERS_SINCE,
     )
     routes: tuple[RouteSection, ...] | None = setting(
         optional(route_list()),

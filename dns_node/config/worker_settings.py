@@ -43,7 +43,6 @@ def _client() -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if value != CONNECTED:
             return inner.read(value, path, reading)
-        reading.require_schema(9)
         return value
 
     return Shape(f'"{CONNECTED}", {inner.expected}', read)
@@ -107,7 +106,6 @@ class Access:
         "are ignored.",
         [],
         is_live=True,
-        since=7,
     )
     kv: Networks | None = setting(
         optional(list_of(client_network())),
@@ -144,14 +142,12 @@ class Logging:
         "deletes them.",
         False,
         is_live=True,
-        since=7,
     )
     query_log_days: int = setting(
         whole(1, 365, "days"),
         "Older queries are deleted from the cluster's query log.",
         7,
         is_live=True,
-        since=7,
     )
     query_log: str | None = setting(
         optional(file_path("a file", is_per_node=True)),
@@ -167,14 +163,12 @@ class Logging:
         "as logrotate needs.",
         1024,
         is_live=True,
-        since=7,
     )
     ignored_clients: tuple[str, ...] = setting(
         list_of(network_or_device()),
         "The query logs and top lists leave out these clients.",
         [],
         is_live=True,
-        since=7,
     )
     uncounted_clients: tuple[str, ...] = setting(
         list_of(network_or_device()),
@@ -182,14 +176,12 @@ class Logging:
         "Prometheus still include them.",
         [],
         is_live=True,
-        since=15,
     )
     ignored_names: tuple[str, ...] = setting(
         list_of(plain_name(domain_name(), "An entry includes all names below it.")),
         "The query logs and top lists leave out these names and all names below them.",
         [],
         is_live=True,
-        since=7,
     )
     top_lists: bool = setting(
         boolean(),

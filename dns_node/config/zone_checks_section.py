@@ -15,14 +15,12 @@ class ZoneChecksSection:
         "The leader checks every zone once a day, and raises alarms for mistakes.",
         False,
         is_live=True,
-        since=8,
     )
     ignored_zones: tuple[str, ...] = setting(
         list_of(plain_name(domain_name(), "It includes all zones below it.")),
         "The daily check leaves out these zones and all zones below them.",
         [],
         is_live=True,
-        since=8,
     )
     allowed_networks: tuple[str, ...] = setting(
         list_of(network()),
@@ -30,5 +28,4 @@ class ZoneChecksSection:
         "public addresses.",
         [],
         is_live=True,
-        since=8,
     )
