@@ -51,14 +51,7 @@ export const PAUSE_S = 300;
 /** Timers overflow after some weeks, and stand still while a computer sleeps. */
 const WAIT_MS_MAX = 60_000;
 
-/** False while the cluster has a member of an older release, which knows no rules of devices. */
-let hasLayers = true;
-
-export async function loadOverview(): Promise<Overview> {
-  const all = await get<Overview>("/v1/blocking");
-  hasLayers = all.has_layers;
-  return all;
-}
+export const loadOverview = () => get<Overview>("/v1/blocking");
 
 /** Load the state of blocking and the rules of a *device* or *view* (null: everybody), kept current. */
 export function useOverview(device?: string, view?: string | null) {
@@ -100,7 +93,7 @@ export async function changeBlocking<Kind extends keyof Requests>(
 
 /** Return the field that leaves the rules of higher layers alone, unless they are to be lifted. */
 export const ownRules = ({ device }: Clients, liftsOwnRules: boolean) => ({
-  keep_own_rules: hasLayers && !device && !liftsOwnRules,
+  keep_own_rules: !device && !liftsOwnRules,
 });
 
 /** Block or allow *names* for some *seconds*; 0: permanently. */

@@ -18,7 +18,6 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.secrets import TSIG_SECRETS, PutSecret
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.stored_messages import Reason
 from dns_node.features.accounts.accounts import (
     IDENTITY_OCTETS,
     change_account,
@@ -39,8 +38,6 @@ from dns_node.wire.tsig import ALGORITHMS, TsigKey, algorithm_text, parse_algori
 
 ALGORITHM: Final = "hmac-sha256"
 MD5: Final = "hmac-md5"
-MD5_SINCE: Final = 9
-"""Releases before this schema can't use a key with `MD5`."""
 SECRET_OCTETS: Final = 32
 SECRET_OCTETS_MIN: Final = 10
 SECRET_OCTETS_MAX: Final = 512
@@ -119,8 +116,6 @@ async def make_tsig_key(
     store = api.store
     await store.begin()
     with store.snapshot() as snapshot:
-        if shared.algorithm == MD5 and (schema := snapshot.meta().schema) < MD5_SINCE:
-            raise InputError([Problem("", Reason.TOO_NEW.message(MD5_SINCE, schema))])
         before = snapshot.account(name)
         require_local(name, before)
         check_account(name, rules or (() if before is None else before.rules))

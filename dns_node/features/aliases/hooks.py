@@ -7,8 +7,8 @@ from functools import partial
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition, ZoneIs
-from dns_node.cluster.operations.derived import DERIVED_SINCE, MarkDerived
-from dns_node.cluster.operations.derived_marks import FIELD_SINCE, source_in
+from dns_node.cluster.operations.derived import MarkDerived
+from dns_node.cluster.operations.derived_marks import source_in
 from dns_node.cluster.operations.effects import Effects
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.note_keys import record_key
@@ -72,7 +72,7 @@ def _concerns(snapshot: StoreSnapshot, operation: Operation) -> bool:
 @derivation(find_inputs, order=10, edits_same_zone=True)
 def follow_aliases(change: PendingChange, effects: Effects) -> DerivedEdits | None:
     """Return the edits of addresses that follow from the *effects* of *change* on ALIAS records."""
-    if change.actor.interface == REFRESH_INTERFACE or change.snapshot.meta().schema < DERIVED_SINCE:
+    if change.actor.interface == REFRESH_INTERFACE:
         return None
     return _AddressPlan(change, effects).edits()
 
@@ -167,7 +167,7 @@ class _AddressPlan:
             self._remarks.append(Note.ALIAS_DECIDES.line(name_text(name.owner)))
 
     def _marks(self, name: ZoneName, wanted: Node, source: WireName | None) -> Iterator[Operation]:
-        for rrtype in ADDRESS_TYPES if self._snapshot.meta().schema >= FIELD_SINCE else ():
+        for rrtype in ADDRESS_TYPES:
             key, mark = record_key(*name, rrtype), source if rrtype in wanted else None
             if key and source_in(key, self._after.value(key)) != mark:
                 yield MarkDerived(name.apex, ((name.owner, rrtype, mark),))

@@ -11,7 +11,7 @@ from twisted.internet.defer import ensureDeferred, gatherResults
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import RRsetIs
 from dns_node.cluster.operations.derived import MarkDerived
-from dns_node.cluster.operations.derived_marks import FIELD_SINCE, UNCHECKED_ALIASES, find_source
+from dns_node.cluster.operations.derived_marks import UNCHECKED_ALIASES, find_source
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.aliases.addresses import (
     REFRESH_INTERFACE,
@@ -232,7 +232,7 @@ class AliasRefresher:
             addresses = {rrtype: each.rdatas for rrtype, each in addresses_in(node).items()}
         ttl_s = node[ALIAS].ttl_s
         yield from name.replacements(node, {t: RRset(t, ttl_s, addresses[t]) for t in addresses})
-        if not found.problem and snapshot.meta().schema >= FIELD_SINCE:
+        if not found.problem:
             unmarked = [t for t in addresses if find_source(snapshot, *name, t) != target]
             if unmarked:
                 yield MarkDerived(name.apex, tuple((name.owner, t, target) for t in unmarked))

@@ -9,7 +9,7 @@ from dataclasses import replace
 from msgspec import structs
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.derived import DERIVED_SINCE, Derived
+from dns_node.cluster.operations.derived import Derived
 from dns_node.cluster.operations.records import Add, Replace
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import Import
@@ -47,8 +47,7 @@ def ignore_earlier_serials(change: PendingChange) -> Edits:
         remarks.append(StoredWarning.SERIAL_IGNORED.line(serial, name_text(apex)))
     if not remarks:
         return edits
-    if snapshot.meta().schema >= DERIVED_SINCE:
-        operations.append(Derived(tuple(remarks)))
+    operations.append(Derived(tuple(remarks)))
     return replace(edits, operations=tuple(operations))
 
 

@@ -6,7 +6,6 @@ from typing import Any
 from msgspec import Struct
 
 from dns_node.cluster.operations.settings import UPDATE_LISTS, PutSetting
-from dns_node.config.block_lists import LAYERS_SINCE
 from dns_node.config.list_passwords import hide_secrets
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
@@ -47,10 +46,7 @@ class KnownLists(Struct):
 async def show_blocking(call: Call[requests.DeviceFilter]) -> BlockingOverview:
     """Show the pauses, lists, names and schedules of all clients, each view and each device."""
     store, settings = call.api.store, current_settings(call)
-    has_layers = store.shared_snapshot().meta().schema >= LAYERS_SINCE
-    return describe_blocking(
-        settings, store.now_ms() / 1000, has_layers=has_layers, device=call.query.device
-    )
+    return describe_blocking(settings, store.now_ms() / 1000, device=call.query.device)
 
 
 @action("GET /v1/blocking/catalog", KnownLists, right=Need("read"), may_lag=True)

@@ -6,7 +6,6 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from dns_node.config.block_lists import LAYERS_SINCE
 from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
 from dns_node.config.device_rules import DEVICE_RULES, DeviceRules
 from dns_node.config.devices_section import DEVICES, Devices, DeviceSection, parse_reference
@@ -70,7 +69,6 @@ class Draft(SettingsDraft):
         self.directory = policy_directory(Path(call.api.launch.node.data_dir))
         """The directory with this node's downloads."""
         self.schema = snapshot.meta().schema
-        self.has_layers = self.schema >= LAYERS_SINCE
         self.policy: PolicySection = self.settings.recursion.policy
         self.is_changed = False
         self.is_first_rule = False

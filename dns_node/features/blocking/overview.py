@@ -76,8 +76,7 @@ class BlockingGroup(Struct):
 class BlockingOverview(Struct):
     """The state of blocking at the node's time *now*: the settings of *everybody*, and of each of
     the *views*. It next changes by itself at *changes_at*. Schedules follow *time_zone* (null:
-    UTC). *devices* have rules of their own, which is possible once the cluster *has_layers*: when
-    no member runs an older release."""
+    UTC). *devices* have rules of their own. *has_layers* is always true."""
 
     now: str
     changes_at: str | None
@@ -92,7 +91,7 @@ class BlockingOverview(Struct):
 
 
 def describe_blocking(
-    settings: Settings, now_s: float, *, has_layers: bool, device: str | None = None
+    settings: Settings, now_s: float, *, device: str | None = None
 ) -> BlockingOverview:
     """Return the state of blocking under *settings* at the Unix time *now_s*, for all layers or
     those of one *device*. Raises ActionError if there is no such device."""
@@ -115,7 +114,7 @@ def describe_blocking(
         policy.blocking_mode,
         list(policy.blocking_addresses),
         [_group(each, locator) for each in of_devices],
-        has_layers,
+        has_layers=True,
     )
 
 

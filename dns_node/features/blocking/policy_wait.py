@@ -31,8 +31,6 @@ from dns_node.wire.soa import is_later
 POLL_S: Final = 0.2
 WORKERS_TIMEOUT_S: Final = 1.0
 """Shorter than the time for which another member waits for the answer."""
-ANSWERS_SINCE: Final = 11
-"""Releases that read this schema answer questions about policy zones."""
 
 _SETTINGS: Final = ("recursion.policy", "views", "device_rules")
 """Prefixes of the settings that can put a policy zone in force."""
@@ -57,7 +55,6 @@ class PolicyWait:
         self._reactor = reactor
         self._api = api
         self._workers = workers
-        self._replica = member.replica
         self._exchange = member.serve_questions("policy", self._answer)
         self._locks: dict[str, DeferredLock] = defaultdict(DeferredLock)
         """By member, since each accepts only a few side connections at once."""
@@ -128,14 +125,7 @@ class PolicyWait:
             try:
                 return await self._exchange.ask(node, msgspec.json.encode(serials)) == b"true"
             except (ChannelClosedError, WireError):
-                return self._is_too_old(node)
-
-    def _is_too_old(self, node: str) -> bool:
-        """Return whether the release of *node* can't be asked, so that only its store counts."""
-        return any(
-            each.node == node and each.release and each.release.reads < ANSWERS_SINCE
-            for each in self._replica.status().members
-        )
+                return False
 
     async def _answer(self, _node: str, question: bytes) -> bytes:
         try:

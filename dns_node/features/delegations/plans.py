@@ -3,7 +3,6 @@
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from random import Random
-from typing import Final
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import (
@@ -31,7 +30,6 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone.owner import File, is_foreign, is_upload, owner_of
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_template import fill_template
@@ -73,9 +71,6 @@ from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import AAAA, CNAME, DS, NS, SOA, A
 from dns_node.wire.soa import without_serial
-
-DELEGATIONS_SINCE: Final = 8
-"""The schema from which every member that may become the leader maintains the DS records."""
 
 Glue = dict[tuple[WireName, int], RRset]
 """Address records by owner and type."""
@@ -206,8 +201,6 @@ def _plan_signing(
 def _check_delegable(
     snapshot: LmdbSnapshot, cut: Cut, settings: Settings, keys: Mapping[str, bytes]
 ) -> None:
-    if (schema := snapshot.meta().schema) < DELEGATIONS_SINCE:
-        raise InputError([Problem("", Reason.TOO_NEW.message(DELEGATIONS_SINCE, schema))])
     if obstacle := find_obstacle(snapshot, cut, settings, keys):
         raise InputError([obstacle])
     if CNAME in cut.node:

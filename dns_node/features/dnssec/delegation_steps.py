@@ -13,7 +13,7 @@ from dns_node.service.keys.delegation import begin_ending, follow_parent, may_en
 from dns_node.service.keys.parent_ds import ParentDs
 from dns_node.service.keys.zone_keys import ENDING, own_rrsets
 from dns_node.service.requests.request import Edits
-from dns_node.service.signing.zone_signing import find_keys, knows_delegations, put_keys
+from dns_node.service.signing.zone_signing import find_keys, put_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
@@ -39,7 +39,7 @@ def plan_off(
         raise InputError([Problem("", f"{parent.problem}; {hint}")])
     if not parent.records and not (zone_keys and parent.cached_s):
         return plan_unsigning(snapshot, apex, keys)
-    if snapshot.zone(apex) is None or not knows_delegations(snapshot):
+    if snapshot.zone(apex) is None:
         what = (
             "the parent zone or a cache may have a DS record for it. Remove that first, wait as "
             "long as its TTL, and then add force"
@@ -61,7 +61,7 @@ def plan_delegation(
     """Return the edits for the next step in getting the zone's DS record added to or removed from
     its parent, or None if no step is due. *parent* is None if the DS records are unknown."""
     before, name = find_keys(snapshot, apex, keys), name_text(apex)
-    if before is None or not knows_delegations(snapshot):
+    if before is None:
         return None
     if may_end(before, now.ms, parent):
         return plan_unsigning(snapshot, apex, keys)

@@ -13,7 +13,6 @@ from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.signing import KSK, SigningKey
 from dns_node.dns.dnssec.validity import SigningTime
@@ -26,7 +25,6 @@ from dns_node.features.dnssec.commands import (
 )
 from dns_node.features.dnssec.key_options import KeyOptions
 from dns_node.features.dnssec.signing_plans import (
-    check_algorithms,
     check_not_ending,
     find_inactive_keys,
     find_zone,
@@ -57,7 +55,6 @@ from dns_node.wire.dnssec_codes import RSASHA1
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
-CUSTOM_KEYS_SINCE: Final = 9
 KEYS_MAX: Final = 8
 """Maximum number of keys of a zone. Each active key adds to the cost of every change."""
 
@@ -130,7 +127,6 @@ def _plan_edit(
 ) -> Edits | None:  # fmt: skip
     header = find_zone(snapshot, apex)
     wish = KeyOptions(given=(edit.added,) if edit.added else ())
-    check_algorithms(snapshot, apex, wish)
     if is_ours(snapshot, apex, header, keys):
         before = open_keys(snapshot, apex, keys)
     elif is_signed(snapshot.node(header.zone_id, apex)):
@@ -145,8 +141,6 @@ def _plan_edit(
         before = cancel_ending(before, cached_ttl_s(snapshot, apex, now), now.ms)
     if (after := _edited(apex, before, edit, now)) is None:
         return None
-    if (schema := snapshot.meta().schema) < CUSTOM_KEYS_SINCE and after.is_custom and after.keys:
-        raise InputError([Problem("", Reason.TOO_NEW.message(CUSTOM_KEYS_SINCE, schema))])
     _check_valid(apex, after)
     _check_parent(apex, before, after, parent)
     reason = f"{name_text(apex)}: {edit}"
@@ -172,8 +166,6 @@ def _with_inactive_keys(
     rng: Random,
 ) -> Edits:
     """Return *edits*, extended to store the keys that are *left* of an unsigned zone."""
-    if snapshot.meta().schema < CUSTOM_KEYS_SINCE:
-        return edits  # Older releases can't read an empty set, so the key stays, as after `off`.
     name = secret_name(apex)
     kept = ZoneKeys(
         left.keys, is_hashed=left.is_hashed, has_opt_out=left.has_opt_out, is_custom=True

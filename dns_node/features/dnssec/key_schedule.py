@@ -12,7 +12,6 @@ from msgspec import Struct, structs
 
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
-from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.signing import ZSK
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.features.dnssec.key_options import KeyOptions
@@ -25,8 +24,6 @@ from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
-LIFETIMES_SINCE: Final = 9
-"""The first schema in which all members can read keys that have a lifetime."""
 NOTICE_S: Final = 7 * DAY_S
 """How long in advance a rollover that needs a new DS record is announced."""
 
@@ -82,7 +79,7 @@ def plan_lifetime(
     if all(key.lifetime_s == wish.lifetime_s for key in chosen):
         return None
     if wish.lifetime_s:
-        _check_schedulable(snapshot, name, before)
+        _check_schedulable(name, before)
     changed = (
         structs.replace(key, lifetime_s=wish.lifetime_s, since_ms=key.since_ms or now.ms)
         if key in chosen
@@ -94,9 +91,7 @@ def plan_lifetime(
     return plan_keys(snapshot, apex, after, keys, now, reason, rng, is_whole=False)
 
 
-def _check_schedulable(snapshot: LmdbReader, name: str, zone_keys: ZoneKeys) -> None:
-    if (schema := snapshot.meta().schema) < LIFETIMES_SINCE:
-        raise InputError([Problem("", Reason.TOO_NEW.message(LIFETIMES_SINCE, schema))])
+def _check_schedulable(name: str, zone_keys: ZoneKeys) -> None:
     if zone_keys.is_custom:
         what = "its keys are managed through the PowerDNS API."
         raise InputError([Problem(name, what, "First delete the keys that it no longer needs.")])

@@ -35,7 +35,7 @@ from dns_node.service.keys.zone_keys import (
 )
 from dns_node.service.known_views import find_visibility
 from dns_node.service.requests.request import Edits
-from dns_node.service.signing.zone_signing import find_keys, knows_delegations, put_keys
+from dns_node.service.signing.zone_signing import find_keys, put_keys
 from dns_node.store.reader import LmdbReader
 from dns_node.transfers.secondary_state import BEHIND_S_MAX
 from dns_node.wire.names import name_text
@@ -100,7 +100,7 @@ def may_signal(
     zone_keys, visibility = find_keys(snapshot, apex, keys), find_visibility(snapshot, settings)
     if zone_keys is None or zone_keys.delegation not in (UNKNOWN, OFFERED):
         return False
-    servers = find_servers(snapshot, visibility, apex) if knows_delegations(snapshot) else ()
+    servers = find_servers(snapshot, visibility, apex)
     return any(find_host(snapshot, visibility, apex, server, keys) for server in servers)
 
 

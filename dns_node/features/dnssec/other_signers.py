@@ -10,7 +10,6 @@ from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
-from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.keys import ZoneKey
 from dns_node.dns.dnssec.signing import FLAGS, name_of
 from dns_node.dns.dnssec.validity import SigningTime
@@ -29,7 +28,6 @@ from dns_node.wire.rdata import rdata_text, type_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import CDNSKEY, CDS, DNSKEY
 
-OTHER_KEYS_SINCE: Final = 5
 OTHER_KEYS_MAX: Final = 8
 WARNINGS_MAX: Final = 20
 
@@ -77,11 +75,6 @@ def plan_adding_key(
     """Return the edits that publish another signer's *dnskey*, or None if it is published already.
     Raises InputError if the key does not fit the zone."""
     zone_keys, name = require_zone_keys(snapshot, apex, keys), name_text(apex)
-    if (schema := snapshot.meta().schema) < OTHER_KEYS_SINCE:
-        what = "can't have another signer while a member runs an old release."
-        raise InputError(
-            [Problem(name, what), Problem("", Reason.TOO_NEW.message(OTHER_KEYS_SINCE, schema))]
-        )
     if dnskey in zone_keys.other_keys:
         return None
     if problem := _find_problem(name, zone_keys, dnskey):

@@ -17,7 +17,6 @@ from dns_node.cluster.operations.zone_files import Import, hand_over
 from dns_node.cluster.operations.zones import PutSigned
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
-from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.signing import as_published
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.dns.zone.nsec_chain import without_signing
@@ -65,7 +64,6 @@ from dns_node.service.signing.zone_signing import (
     is_due,
     is_ours,
     is_signed_with,
-    knows_delegations,
     next_soa,
     open_keys,
     put_keys,
@@ -75,7 +73,7 @@ from dns_node.service.signing.zone_signing import (
 from dns_node.store.cached_ttls import cached_ttl_s
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
-from dns_node.wire.dnssec_codes import ED448, P256, P384, RSASHA1, RSASHA1_NSEC3, RSASHA512
+from dns_node.wire.dnssec_codes import P256, RSASHA1
 from dns_node.wire.names import labels, name_text
 from dns_node.wire.rrset import Node, WireName
 from dns_node.wire.rrtypes import DNSKEY, NSEC3PARAM, SOA
@@ -85,8 +83,6 @@ RENEWED_MAX: Final = 500
 """Maximum number of names whose signatures are renewed in one change."""
 SCANNED_MAX: Final = 20_000
 """Maximum number of names scanned for one renewal change, since other work waits for the scan."""
-_ALGORITHM_SCHEMAS: Final = {RSASHA512: 5, P384: 5, ED448: 5, RSASHA1: 6, RSASHA1_NSEC3: 6}
-"""The schema from which all members can sign with an algorithm that older releases lack."""
 
 
 def find_zone(snapshot: LmdbSnapshot, apex: WireName) -> ZoneHeader:
@@ -124,7 +120,6 @@ def plan_signing(
     header = snapshot.zone(apex)
     published = () if header is None else _published(snapshot, apex, header)
     wish = replace(wish, given=tuple(as_published(key, published) for key in wish.given))
-    check_algorithms(snapshot, apex, wish)
     if header is None:
         chosen = _choose_keys(snapshot, apex, wish, keys, rng)
         return plan_awaiting(snapshot, apex, chosen, keys, rng)
@@ -157,26 +152,12 @@ def plan_signing(
         zone_keys = _choose_keys(snapshot, apex, wish, keys, rng, published)
         if wish.denial:
             zone_keys = _with_denial(zone_keys, wish.denial)
-        if knows_delegations(snapshot):
-            zone_keys = begin_early(zone_keys, ttl_s, now.ms)
+        zone_keys = begin_early(zone_keys, ttl_s, now.ms)
         if is_signed(snapshot.node(header.zone_id, apex)):
             note = (PutKey(signing_key(apex), REPLACING),)
     reason = f"{name_text(apex)} is signed from now on"
     edits = plan_keys(snapshot, apex, zone_keys, keys, now, reason, rng)
     return replace(edits, operations=(*edits.operations, *note))
-
-
-def check_algorithms(snapshot: LmdbReader, apex: WireName, wish: KeyOptions) -> None:
-    """Raise InputError if a member may be unable to sign with an algorithm in *wish*."""
-    for algorithm in (wish.algorithm, *(key.algorithm for key in wish.given)):
-        if (schema := snapshot.meta().schema) < (needed := _ALGORITHM_SCHEMAS.get(algorithm, 0)):
-            what = f"can't be signed with algorithm {algorithm} while a member runs an old release."
-            raise InputError(
-                [
-                    Problem(name_text(apex), what),
-                    Problem("", Reason.TOO_NEW.message(needed, schema)),
-                ]
-            )
 
 
 def _reusable_keys(
@@ -250,8 +231,7 @@ def plan_first_keys(
     InputError if the zone can't be signed."""
     header = find_zone(snapshot, apex)
     _check_signable(snapshot, apex, header, keys, is_known=False)
-    if knows_delegations(snapshot):
-        zone_keys = begin_early(zone_keys, cached_ttl_s(snapshot, apex, now), now.ms)
+    zone_keys = begin_early(zone_keys, cached_ttl_s(snapshot, apex, now), now.ms)
     reason = f"{name_text(apex)} is signed from now on"
     return plan_keys(snapshot, apex, zone_keys, keys, now, reason, rng)
 
@@ -370,7 +350,6 @@ def plan_rollover(
     if zone_keys.is_rolling:
         what = f"its key is being replaced already: {describe_step(zone_keys, now.ms)}."
         raise InputError([Problem(name, what)])
-    check_algorithms(snapshot, apex, wish)
     before = zone_keys.keys[-1].pair.algorithm
     algorithm = wish.algorithm or (P256 if zone_keys.is_deprecated else before)
     if zone_keys.other_keys and algorithm != before:

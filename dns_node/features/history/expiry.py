@@ -156,8 +156,6 @@ class HistoryExpirer:
         """Delete a batch of the oldest renewals, and return whether there may be more. The newest
         revisions only lose their signatures, and only if the history *is_too_large*."""
         with self._api.store.snapshot() as snapshot:
-            if snapshot.meta().schema < DropRenewals.since:
-                return False
             kind: type[Expire] = DropRenewals
             newest, name = snapshot.revision(), "renewals"
             last = newest - FOLLOWED_REVISIONS
@@ -179,8 +177,6 @@ class HistoryExpirer:
         examined = self._ages.examined
         before = examined.get("signatures", 0), examined.get("details", 0)
         with self._api.store.snapshot() as snapshot:
-            if snapshot.meta().schema < Expire.since:
-                return False
             last = older_than(min(age_s, SIGNATURES_S)).revision
             signatures, signed = _search(snapshot, before[0], last, _has_signatures)
             # A renewal is measured only once it has lost its signatures.

@@ -68,11 +68,11 @@ class KeyRenewal:
             return None
         # Read the secrets last, because an absent voter delays the offers by seconds.
         with self._store.snapshot() as snapshot:
-            secrets, schema = list(renewed_at_once(snapshot)), snapshot.meta().schema
+            secrets = list(renewed_at_once(snapshot))
         kept = keyring.voters if keyring and fresh.voters is None else ""
         exposed = {name: sealed for name, sealed in secrets if sealing_key_id(sealed) != kept}
         change = renew_keyring(keyring, exposed, self._exchange.keys, fresh, self._rewrites)
-        return change, (SecretsAre.of(secrets),) if schema >= SecretsAre.since else ()
+        return change, (SecretsAre.of(secrets),)
 
     async def reseal(self, actor: Actor) -> int:
         """Encrypt the next DNSSEC keys with the voters' key, if they have an earlier one. Return

@@ -4,13 +4,11 @@ author, time and record of each comment."""
 from collections.abc import Mapping
 
 import msgspec
-from msgspec.structs import replace
 
 from dns_node.cluster.operations.conditions import KeyIs
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.note_keys import parse_key
 from dns_node.cluster.operations.note_values import (
-    PAIRS_SINCE,
     RecordNote,
     parse_note,
     raw_fields,
@@ -42,8 +40,6 @@ def plan_notes(
                 ]
             case (_, _, _) if text_of(stored) == text_of(given):
                 comments = list(parse_note(given, RecordNote).comments)
-                if snapshot.meta().schema < PAIRS_SINCE:
-                    comments = [replace(each, record="") for each in comments]
                 new = with_comments(stored, comments)
         if new and new != stored:
             operations.append(PutKey(key, new))

@@ -10,10 +10,8 @@ import msgspec
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import Need, plain
-from dns_node.cluster.operations.note_keys import is_state_key
-from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
-from dns_node.diagnostics.stored_messages import Note, Reason
+from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.record_line import TTL_S_MAX
 from dns_node.features.records.lowered_ttls import ZoneTtls
@@ -25,11 +23,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of
 from dns_node.service.changes.validation import (
-    PendingChange,
     RecordChange,
-    Stage,
-    guard,
-    only_for,
     review,
 )
 from dns_node.service.reports.answer import Answer, Done, Refused
@@ -37,7 +31,7 @@ from dns_node.service.reports.consequences import NewMistake
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
 from dns_node.store.reader import LmdbReader
-from dns_node.store.suspension import SUSPENSION_NOTE, SUSPENSION_SINCE, suspension_key
+from dns_node.store.suspension import SUSPENSION_NOTE, suspension_key
 from dns_node.wire.names import name_text
 
 LOW_TTL_S: Final = 300
@@ -130,16 +124,6 @@ def _without_repetition(refusal: Refused) -> Refused:
     reasons = (each for each in refusal.problems if each.code != Note.MORE_LINES.code)
     problems = (msgspec.structs.replace(each, change=0) for each in reasons)
     return replace(refusal, problems=tuple({str(each): each for each in problems}.values()))
-
-
-@guard(Stage.EVERY_CHANGE)
-@only_for(PutKey)
-def check_schema(change: PendingChange) -> None:
-    """Refuse the notes of these states while an older member would ignore them."""
-    schema = change.snapshot.meta().schema
-    keys = (each.key for each in change.edits.operations if isinstance(each, PutKey))
-    if schema < SUSPENSION_SINCE and any(map(is_state_key, keys)):
-        raise InputError([Problem("", Reason.TOO_NEW.message(SUSPENSION_SINCE, schema))])
 
 
 @review

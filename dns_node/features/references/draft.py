@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition, SettingIs
-from dns_node.cluster.operations.derived import DERIVED_SINCE, Derived
+from dns_node.cluster.operations.derived import Derived
 from dns_node.cluster.operations.needs import Need
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.config.cluster_settings import shown_value
@@ -97,12 +97,10 @@ class ReferenceDraft:
             return edits
         # The reply may be cut off, so warnings come first.
         remarks = sorted(self._remarks, key=lambda text: self._remarks[text] is Severity.NOTE)
-        has_marker = self.change.snapshot.meta().schema >= DERIVED_SINCE
-        marker = [Derived(tuple(remarks))] if has_marker else []
         is_lossless = all(isinstance(each, PutSetting) for each in edits.operations)
         return replace(
             edits,
-            operations=(*edits.operations, *marker, *self._operations),
+            operations=(*edits.operations, Derived(tuple(remarks)), *self._operations),
             preconditions=(*edits.preconditions, *self._conditions),
             loss=NO_LOSS if is_lossless else edits.loss,
         )

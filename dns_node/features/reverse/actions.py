@@ -151,7 +151,7 @@ async def put_reverse_records(call: Call[ChangeOptions, ReverseChange]) -> Answe
         marks = _adopt(plan, apex) if wanted.adopt else _release(plan, apex) if wanted.keep else []
         zones_read = (each for each in plan.store.preconditions() if isinstance(each, ZoneIs))
         return Edits(
-            (put, *write_marks(marks, snapshot.meta().schema)),
+            (put, *write_marks(marks)),
             (switches_are(snapshot), *zones_read),
             notes=(
                 Message.note(
@@ -175,14 +175,14 @@ def _adopt(plan: Plan, apex: WireName) -> list[NewMark]:
     """Return the marks for the ordinary PTR records that match addresses of the zone at *apex*."""
     plan.review([apex])
     steps = plan.adoptable_in(apex)
-    return [NewMark(each.place.apex, each.place.owner, each.name, each.now.note) for each in steps]
+    return [NewMark(each.place.apex, each.place.owner, each.name) for each in steps]
 
 
 def _release(plan: Plan, apex: WireName) -> list[NewMark]:
     """Return the marks that turn the PTR records for the zone at *apex* into ordinary ones."""
     found = ((place, plan.places.contents(place)) for place in plan.places.search_marked())
     return [
-        NewMark(place.apex, place.owner, None, now.note)
+        NewMark(place.apex, place.owner, None)
         for place, now in found
         if now.followed and plan.hosts.zone_of(now.followed) == apex
     ]

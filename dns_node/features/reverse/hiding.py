@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from dns_node.cluster.operations.command import Operation
-from dns_node.cluster.operations.derived_marks import FIELD_SINCE, source_in, with_source
+from dns_node.cluster.operations.derived_marks import source_in, with_source
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import record_key
 from dns_node.cluster.operations.overlays import Hide, InView
@@ -35,7 +35,7 @@ def plan_hiding(
     from exactly these *views*."""
     header = store.zone(place.apex)
     overlays = store.overlays(place.apex, header) if header else {}
-    if not (views or overlays) or store.snapshot.meta().schema < FIELD_SINCE:
+    if not (views or overlays):
         return
     for view in sorted({*views, *overlays}):
         if (key := record_key(place.apex, place.owner, PTR, view)) is None:

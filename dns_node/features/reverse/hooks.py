@@ -21,8 +21,6 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.cluster_settings import VIEWS, parse_setting
 from dns_node.config.private_zones import PRIVATE_PREFIX
 from dns_node.config.reverse_records import REVERSE_RECORDS, read_followed_zones
-from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.reverse.marks import NewMark, marked_name, write_marks
 from dns_node.features.reverse.names import TREES, is_reverse
@@ -67,12 +65,9 @@ class _LongText(str):
 
 @guard(Stage.NOT_SMALL)
 def check_setting(change: PendingChange) -> None:
-    """Raise InputError if *change* sets `reverse_records` to an invalid value, or before all
-    members can follow it."""
+    """Raise InputError if *change* sets `reverse_records` to an invalid value."""
     if (value := changed_settings(change.edits.operations).get(SETTING)) is not None:
         parse_setting(REVERSE_RECORDS, value)
-        if (schema := change.snapshot.meta().schema) < REVERSE_RECORDS.since:
-            raise InputError([Problem("", Reason.TOO_NEW.message(REVERSE_RECORDS.since, schema))])
 
 
 def find_inputs(snapshot: StoreSnapshot) -> Inputs:
@@ -104,8 +99,6 @@ def _is_request(operation: Operation) -> bool:
 def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | None:
     """Return the edits of PTR records that follow from the *effects* of *change*."""
     snapshot, operations = change.snapshot, change.edits.operations
-    if snapshot.meta().schema < REVERSE_RECORDS.since:
-        return None
     adopted = _find_adopted(snapshot, operations)
     plan = Plan(
         snapshot, effects, change.settings, change.keys, adopted, partial(_may_point, change)
@@ -116,7 +109,7 @@ def follow_addresses(change: PendingChange, effects: Effects) -> DerivedEdits | 
     may_write = cache(lambda apex: _may_write(change, plan, apex))
     steps = _most_urgent(plan, [step for step in plan.steps if may_write(step.place.apex)])
     postponed = {step.place for step in plan.steps} - {step.place for step in steps}
-    edits = list(_operations_for(steps, snapshot.meta().schema))
+    edits = list(_operations_for(steps))
     for each in plan.hidings:
         if may_write(each.place.apex) and (each.is_hidden or each.place not in postponed):
             edits += each.operations
@@ -194,7 +187,7 @@ def _may_write(change: PendingChange, plan: Plan, apex: WireName) -> bool:
     return has_keys or not (is_replaced or plan.store.value(signing_key(apex)))
 
 
-def _operations_for(steps: Sequence[Step], schema: int) -> Iterator[Operation]:
+def _operations_for(steps: Sequence[Step]) -> Iterator[Operation]:
     marks = []
     for step in steps:
         apex, owner, now = step.place.apex, step.place.owner, step.now
@@ -202,9 +195,8 @@ def _operations_for(steps: Sequence[Step], schema: int) -> Iterator[Operation]:
             yield Replace(owner, PTR, step.ttl_s, (step.name,), zone=apex)
         elif now.followed is not None:
             yield Remove(owner, PTR, (now.followed,), zone=apex)
-        has_records = step.name is not None or now.has_foreign
-        marks.append(NewMark(apex, owner, step.name, now.note if has_records else None))
-    yield from write_marks(marks, schema)
+        marks.append(NewMark(apex, owner, step.name))
+    yield from write_marks(marks)
 
 
 @rewrite

@@ -6,7 +6,7 @@ from typing import Final
 from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.reverse_records import REVERSE_RECORDS, compose_followed_zones
-from dns_node.store.entry_lists import MARK, ROWS_SINCE
+from dns_node.store.entry_lists import MARK
 from dns_node.store.item_edits import ItemEdit
 from dns_node.store.rows import StoreSnapshot
 from dns_node.store.setting_entries import entry_name, with_entry
@@ -28,5 +28,5 @@ def put_switch(
 
 def switches_are(snapshot: StoreSnapshot) -> SettingIs:
     """Return the condition that all zones are switched as in *snapshot*."""
-    name = SETTING + MARK if snapshot.meta().schema >= ROWS_SINCE else SETTING
+    name = SETTING + MARK
     return SettingIs(name, snapshot.setting(name))

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from msgspec import structs
 
 from dns_node.cluster.members.local_member import LocalMember
-from dns_node.cluster.operations.conditions import Precondition, SecretsAre
+from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.keyring import open_keyring
 from dns_node.cluster.operations.members import DropTokens
 from dns_node.cluster.operations.needs import SIGNING
@@ -16,7 +16,6 @@ from dns_node.cluster.operations.secrets import PutKeyring
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.diagnostics.stored_messages import Reason
 from dns_node.features.members.key_renewal import KeyRenewal
 from dns_node.features.serving import cookie_secrets
 from dns_node.service.access.rules import Need
@@ -119,10 +118,8 @@ class KeyRotation:
     async def _read_keyring(self, *, is_forced: bool) -> Keyring | Refused:
         await self._api.store.begin()
         with self._api.store.snapshot() as snapshot:
-            keyring, schema = snapshot.keyring(), snapshot.meta().schema
+            keyring = snapshot.keyring()
             member = snapshot.member(self._api.node_id)
-        if schema < SecretsAre.since:
-            return Refused.because(Code.CONFLICT, Reason.TOO_NEW.message(SecretsAre.since, schema))
         if keyring is not None and keyring.voters in self._member.keys.keys:
             return keyring
         if keyring is None or not is_forced or member is None or member.role != "voter":

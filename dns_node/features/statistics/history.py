@@ -178,7 +178,7 @@ class Report(Struct):
     top: Top
     has_names: bool
     blocks: Annotated[list[Block], Meta(max_length=BLOCKS_MAX)] = []
-    """The recent blocks, if they were asked for. Older releases send none."""
+    """The recent blocks, if they were asked for."""
 
 
 def find_starts(name: SpanName, now_s: float) -> range:

@@ -77,17 +77,17 @@ class Readings(Struct, frozen=True):
     was last known to be current. None if unknown."""
 
     stale_page: StalePage | None = None
-    """Replaces `stale_copies` if they exceed one report. Older releases send none."""
+    """Replaces `stale_copies` if they exceed one report."""
 
     file_secondaries: Annotated[list[_ZoneName], Meta(max_length=FILE_ZONES_MAX)] | None = None
     """The entries of `transfers.secondaries` in the node's file, without the expired zones. None if
-    the list is too long, or if the node runs an older release."""
+    the list is too long."""
 
     alarms: Annotated[dict[_Subject, _Text], Meta(max_length=64)] = {}
     """Alarms about tasks that this node performs for the whole cluster, by subject."""
 
     summaries: Annotated[dict[_Subject, _Text], Meta(max_length=64)] = {}
-    """The texts of `alarms` without console commands, by subject. Older releases send none."""
+    """The texts of `alarms` without console commands, by subject."""
 
     alarm_details: Annotated[dict[_Subject, AlarmDetails], Meta(max_length=64)] = {}
     """The urgency and the place of `alarms`, by subject. Older releases send none."""

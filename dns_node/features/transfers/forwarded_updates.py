@@ -1,12 +1,10 @@
 """Submits the updates that the exchange process has admitted, and sends it their results."""
 
 from collections.abc import Callable, Sequence
-from itertools import takewhile
 from typing import Any, Final
 
 from twisted.internet.defer import Deferred
 
-from dns_node.cluster.operations.needs import DENIALS_SINCE
 from dns_node.config.shared_settings import is_in_file, read_shared
 from dns_node.diagnostics.errors import DnsNodeError, WireError
 from dns_node.features.transfers.dynamic_update import update
@@ -101,10 +99,4 @@ class ForwardedUpdates:
         texts = settings.transfers.rules
         if not is_in_file(settings, RULES):
             texts = read_shared(RULES, read_set.watch(store.shared_snapshot()).setting(RULES))
-        # Rules for principals have no effect here, but an older leader would take them for names.
-        rules = tuple(rule for rule in known_rules(texts) if not rule.principals)
-        has_denials = any(rule.is_denial for rule in rules)
-        if has_denials and store.shared_snapshot().meta().schema < DENIALS_SINCE:
-            # An older leader would skip the denials of this node's configuration file.
-            return tuple(takewhile(lambda rule: not rule.is_denial, rules))
-        return rules
+        return tuple(rule for rule in known_rules(texts) if not rule.principals)

@@ -1,10 +1,8 @@
 """Passes requests for a NOTIFY to the leader, which is the only node that sends them."""
 
-from contextlib import suppress
 from typing import Final
 
 from dns_node.cluster.members.local_member import LocalMember
-from dns_node.cluster.replication.leader_calls import OlderLeaderError
 from dns_node.features.transfers.exchange import TransferServer
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -22,9 +20,7 @@ class NotifyRequests:
 
     async def request(self, apex: WireName) -> None:
         """Have the leader queue a NOTIFY for the zone at *apex*. Raises NotServedError."""
-        # Clients ask after each change, which an older leader announces too. They must not fail.
-        with suppress(OlderLeaderError):
-            await self._calls.call(METHOD, name_text(apex).encode(), TIMEOUT_S)
+        await self._calls.call(METHOD, name_text(apex).encode(), TIMEOUT_S)
 
     async def _serve(self, _node: str, arguments: bytes) -> bytes:
         self._server.notify(parse_name(arguments.decode()))

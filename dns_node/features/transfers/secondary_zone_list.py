@@ -48,9 +48,6 @@ CATALOG: Final = AlarmKind("catalog", Audience.CLUSTER, Place("setting", "transf
 
 DNS_PORT: Final = 53
 TLS_PORT: Final = 853
-LABELS_SCHEMA: Final = 2
-"""The first store schema in which a secondary zone's owner records its member label in the catalog.
-Earlier releases refuse to update a zone that has such a label."""
 
 
 @dataclass
@@ -72,23 +69,15 @@ class ReconcilePlan:
 
 
 def plan(
-    names: frozenset[WireName],
-    catalogs: Catalogs,
-    owned: Mapping[WireName, Secondary],
-    *,
-    has_labels: bool = True,
+    names: frozenset[WireName], catalogs: Catalogs, owned: Mapping[WireName, Secondary]
 ) -> ReconcilePlan:
     """Reconcile the existing secondary zones (*owned*, with their owners) with the zone *names* in
-    the settings and the members of *catalogs*.
-
-    *has_labels* says whether the store can record each zone's member label (`LABELS_SCHEMA`).
-    """
+    the settings and the members of *catalogs*."""
     found = ReconcilePlan(dict.fromkeys(names, Secondary()))
     present = {apex: owner.catalog for apex, owner in owned.items() if owner.catalog}
     chosen = dict(assign_catalogs(names, catalogs, present))
     for apex, catalog in chosen.items():
-        label = catalogs[catalog][apex].label
-        found.listed[apex] = Secondary(catalog, label if has_labels else b"")
+        found.listed[apex] = Secondary(catalog, catalogs[catalog][apex].label)
     found.ignored = {
         (apex, catalog)
         for catalog, members in catalogs.items()
@@ -148,7 +137,6 @@ class SecondaryZoneReconciler:
         self._gone: dict[WireName, dict[WireName, tuple[Secondary, Owner]]] = {}
         """By catalog, the zones that are to be removed."""
         self._seen: Any = None
-        self._schema = 0
         self._broken: dict[Subject, str] = {}
         self._refused: dict[Subject, str] = {}
 
@@ -240,7 +228,7 @@ class SecondaryZoneReconciler:
     async def _read_catalogs(
         self, snapshot: LmdbReader, index: CatalogIndex, slices: Slices
     ) -> None:
-        broken, schema = {}, snapshot.meta().schema
+        broken = {}
         for apex, before in self._catalogs.items():
             header, is_own = snapshot.zone(apex), self._entries[apex].own_catalog
             header = header if header and is_own != is_secondary(header) else None
@@ -251,9 +239,7 @@ class SecondaryZoneReconciler:
                 name = name_text(apex)
                 what = f"the catalog {name} is not followed: {why}. No zone is removed."
                 broken[CATALOG.about(name)] = what
-        if self._schema < LABELS_SCHEMA <= schema:
-            self._changed.compare_all()
-        self._broken, self._schema = broken, schema
+        self._broken = broken
 
     def _plan(
         self, snapshot: LmdbReader, index: CatalogIndex, apexes: Collection[WireName]
@@ -272,7 +258,7 @@ class SecondaryZoneReconciler:
             for catalog, why in self._catalogs.items()
         }
         names = (a for a in apexes if a in self._entries and not self._entries[a].own_catalog)
-        return plan(frozenset(names), catalogs, owned, has_labels=self._schema >= LABELS_SCHEMA)
+        return plan(frozenset(names), catalogs, owned)
 
     async def _apply_plan(
         self, apexes: Collection[WireName], found: ReconcilePlan, is_leading: bool

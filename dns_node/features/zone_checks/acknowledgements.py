@@ -9,7 +9,7 @@ import msgspec
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.needs import Need, plain
-from dns_node.cluster.operations.note_keys import ACKNOWLEDGED_SINCE, acknowledgement_key
+from dns_node.cluster.operations.note_keys import acknowledgement_key
 from dns_node.cluster.operations.note_values import parse_note
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
@@ -57,9 +57,6 @@ async def store_acknowledgement(call: Call[ChangeOptions], found: Finding) -> An
     """Acknowledge the finding *found* in the zone of *call*. Raises ActionError."""
     apex, store, note = call.name("zone"), call.api.store, options_of(call, call.query).reason
     with store.snapshot() as snapshot:
-        if snapshot.meta().schema < ACKNOWLEDGED_SINCE:
-            what = "Some members run an older release, which would still raise the alarm."
-            raise ActionError.of(Code.CONFLICT, what, "Finish the upgrade first.")
         exists = ZoneIs(apex, require_zone(snapshot, apex).zone_id)
         entry = read_acknowledged(snapshot, apex).get(found.id)
     if entry is None or note not in ("", entry.note):

@@ -11,7 +11,7 @@ import msgspec
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import ZoneIs
-from dns_node.cluster.operations.derived import DERIVED_SINCE, Derived
+from dns_node.cluster.operations.derived import Derived
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.metered_snapshot import TooMuchWorkError
 from dns_node.cluster.operations.note_keys import conflict_prefix
@@ -67,7 +67,7 @@ def merge_files(change: PendingChange) -> Edits:
             operations: list[Operation] = [*_corrections(snapshot, load, zone, remarks)]
         except TooMuchWorkError as error:
             raise InputError([Problem("", str(error))]) from None
-        if (operations or remarks) and snapshot.meta().schema >= DERIVED_SINCE:
+        if operations or remarks:
             operations.insert(0, Derived(tuple(remarks)))
         edits = replace(edits, operations=(*edits.operations, *operations))
         if not is_signed(snapshot.node(zone.zone_id, apex)):  # Signing adds its own condition.

@@ -5,8 +5,7 @@ from typing import Annotated
 from dns_node.cluster.operations.conditions import ZoneIsFrom
 from dns_node.cluster.operations.zone_files import hand_over
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.diagnostics.stored_messages import Reason
-from dns_node.dns.zone.owner import PANEL_RULES_SINCE, Panel, describe_owner
+from dns_node.dns.zone.owner import Panel, describe_owner
 from dns_node.features.accounts.verbs import Account
 from dns_node.features.zone_files.zone_verbs import ZONE
 from dns_node.integrations.directadmin.comparison import find_owned
@@ -48,8 +47,6 @@ def rename_server(account: Account, old: Host, new: Host) -> Invocation:
 async def hand_over_zones(call: Call[object, tuple[Panel, str]]) -> Answer:
     """Give all zones of a server to another host name of the same account."""
     (old, hostname), store = call.body, call.api.store
-    if (schema := store.shared_snapshot().meta().schema) < PANEL_RULES_SINCE:
-        return Refused.because(Code.CONFLICT, Reason.TOO_NEW.message(PANEL_RULES_SINCE, schema))
     zones = [(apex, owner) async for apex, _, owner in find_owned(call.api, old)]
     answer: Answer = Refused.because(Code.NOT_FOUND, f"no zone belongs to {describe_owner(old)}.")
     for at in range(0, len(zones), EDITS_MAX):

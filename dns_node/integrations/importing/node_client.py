@@ -146,10 +146,6 @@ class RunningNode:
                 raise InputError([Problem("", what, "Try again when it has ended.")]) from None
             yield
 
-    def has_layers(self) -> bool:
-        """Return whether all members of the cluster know the rules of single devices."""
-        return self._get("BLOCKING", "has_layers", bool)
-
     def zone_names(self) -> set[str]:
         """Return the names of all zones, in lower case."""
         return {zone.name.lower() for zone in self._get("ZONES", "zones", list[_Named])}

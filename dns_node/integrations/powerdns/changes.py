@@ -11,7 +11,7 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import record_key
-from dns_node.cluster.operations.note_values import PAIRS_SINCE, RecordNote
+from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.record_notes import disabled_records, read_record_note, write
 from dns_node.cluster.operations.records import Add, Remove, Replace
@@ -54,7 +54,7 @@ def operations_for(
         if edit.comments and edit.rdatas is None:
             shown = _shown_order(OverlayReader(snapshot, view_name), apex, edit, before)
             edit = replace(edit, order=shown)
-        notes[subject] = note_after(snapshot, edit, before)
+        notes[subject] = note_after(edit, before)
         if edit.rdatas is not None or edit.change == "DELETE":
             if view_name:
                 if edit.rrtype != SOA:
@@ -130,13 +130,13 @@ def write_note(
         raise ActionError.of(Code.INVALID, what) from None
 
 
-def note_after(snapshot: LmdbReader, edit: RRsetEdit, before: RecordNote) -> RecordNote:
+def note_after(edit: RRsetEdit, before: RecordNote) -> RecordNote:
     """Return the RRset's note (comments, disabled records, original texts) after applying *edit* to
     the note *before*."""
     if edit.change == "DELETE":
         return RecordNote()
     comments = before.comments if edit.comments is None else edit.comments
-    if edit.comments and snapshot.meta().schema >= PAIRS_SINCE:
+    if edit.comments:
         comments = paired(comments, edit.order)
     if edit.change == "PRUNE":
         disabled = disabled_records(before, edit.rrtype, None)

@@ -62,7 +62,7 @@ async def create_variant(call: Call, body: ZoneBody) -> None:
         for edit in edits:
             subject = edit.owner, edit.rrtype
             key = record_key(apex, *subject, view_name)
-            notes += write_note(snapshot, key, note_after(snapshot, edit, RecordNote()), subject)
+            notes += write_note(snapshot, key, note_after(edit, RecordNote()), subject)
         filled = fill_view(snapshot, apex, view_name, wanted)
         return joined(filled, Edits(tuple(notes)))
 

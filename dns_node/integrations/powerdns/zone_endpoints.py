@@ -359,7 +359,7 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
         for edit in edits:
             await slices.rest()
             subject = edit.owner, edit.rrtype
-            note = note_after(snapshot, edit, RecordNote())
+            note = note_after(edit, RecordNote())
             notes += write_note(snapshot, record_key(apex, *subject), note, subject)
     if len(rows) < STAGED_RRSETS_MIN:
         source = SourceKey("", "http", apex)

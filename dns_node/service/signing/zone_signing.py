@@ -118,12 +118,6 @@ def find_keys(
     return found if found is not None and is_signed_by(node, found) else None
 
 
-def knows_delegations(snapshot: StoreSnapshot) -> bool:
-    """Return whether the cluster's schema is new enough to store `ZoneKeys.delegation`, the state
-    of a zone's DS record at its parent."""
-    return snapshot.meta().schema >= 2
-
-
 def put_keys(
     snapshot: LmdbSnapshot,
     apex: WireName,

@@ -2,7 +2,7 @@
 // sessions. The drafts belong to one account: a logout or another account's login discards them.
 import { computed, effect, signal } from "@preact/signals";
 import { hasLoggedOut, type Identity, isSameAccount, me, tabAccount } from "../api";
-import { type Content, contentOf, EMPTY, isSame, keyOf, type Place } from "./content";
+import { type Content, EMPTY, isSame, keyOf, type Place } from "./content";
 import {
   type Draft,
   type Edit,
@@ -17,13 +17,6 @@ import {
 } from "./machine";
 
 const STORAGE_KEY = "dns-node-drafts";
-/** Earlier releases stored pending changes under this key, in the form of `OldChange`. */
-const OLD_STORAGE_KEY = "dns-node-pending";
-
-type OldChange = Place &
-  Record<"before" | "after", Parameters<typeof contentOf>[0]> & {
-    comment?: { before: string; after: string };
-  };
 
 /** The account that has written the drafts. Earlier releases did not store it. */
 const author = signal<Identity | undefined>(undefined);
@@ -32,24 +25,13 @@ function restore(): State {
   try {
     if (hasLoggedOut()) return INITIAL;
     const stored = sessionStorage.getItem(STORAGE_KEY);
-    if (stored) {
-      const { account, ...rest } = JSON.parse(stored);
-      author.value = account;
-      return step(rest, { is: "reloaded" });
-    }
-    const old: OldChange[] = Object.values(JSON.parse(sessionStorage[OLD_STORAGE_KEY] ?? "{}"));
-    return step(INITIAL, { is: "edited", edits: old.map(convertOldChange) });
+    if (!stored) return INITIAL;
+    const { account, ...rest } = JSON.parse(stored);
+    author.value = account;
+    return step(rest, { is: "reloaded" });
   } catch {
     return INITIAL;
   }
-}
-
-function convertOldChange({ zone, view, name, type, before, after, comment }: OldChange): Edit {
-  return {
-    place: { zone, view, name, type },
-    seen: { ...contentOf(before), comment: comment?.before ?? "" },
-    update: () => ({ ...contentOf(after), comment: comment?.after ?? "" }),
-  };
 }
 
 export const state = signal(restore());
@@ -79,7 +61,6 @@ function trySave(value: State): boolean {
       STORAGE_KEY,
       JSON.stringify({ ...value, inputs: Object.fromEntries(storable), account: author.value }),
     );
-    sessionStorage.removeItem(OLD_STORAGE_KEY);
     return true;
   } catch {
     return false;

@@ -76,7 +76,7 @@ type ChoiceProps = {
 /** The choice to let a change for everybody or a view lift the rules of higher layers too. */
 export function LiftOwnRules({ of: { view, device }, all, isChecked, onChange }: ChoiceProps) {
   const hasViews = !view && all.views.length > 0;
-  if (device || !all.has_layers || !(hasViews || all.devices.length)) return null;
+  if (device || !(hasViews || all.devices.length)) return null;
   return (
     <label class="lift-own-rules">
       <input

@@ -97,7 +97,7 @@ function Rules({ device, view }: { device: string | undefined; view: string | nu
               <Services {...props} />
               <Switches {...props} />
               {isForAll(group) ? <BlockingMode {...props} /> : lists}
-              {all.has_layers && <AaaaFilter {...props} />}
+              <AaaaFilter {...props} />
               {device && <DeviceDetails name={device} />}
             </div>
           );
@@ -165,8 +165,7 @@ function State(props: Props) {
         )}
         {view && (
           <p>
-            {texts.family.follows} <a href={linkOf(view)}>{view.view}</a>.{" "}
-            {all.has_layers && texts.family.alone}
+            {texts.family.follows} <a href={linkOf(view)}>{view.view}</a>. {texts.family.alone}
           </p>
         )}
         {isPauseFolded
@@ -243,7 +242,7 @@ function Switches({ of: group, all, onChanged }: Props) {
   const inherited = group.below.find((each) => each.safe_search !== null);
   const setSafeSearch = (choice: string) => {
     const enabled = choice ? choice !== "off" : null;
-    // Older nodes in the cluster don't know the setting for YouTube, so send it only if it changes.
+    // The setting for YouTube stays inherited unless it changes.
     const youtube =
       enabled && hasYoutube(layersOf(group)) !== (choice === "on") ? choice === "on" : null;
     return run(() => changeBlocking("safe-search", { enabled, youtube }, group).then(onChanged));

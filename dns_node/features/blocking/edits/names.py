@@ -130,10 +130,8 @@ def _add_names(
     if wanted.replaces is not None:
         _remove(draft, key, [wanted.replaces], wanted.replaces_until)
     until_s = inf if wanted.duration_s is None else ceil(draft.now_s) + wanted.duration_s
-    # With an older release, any exception wins over a block of the same name.
-    covered_s = inf if key == BLOCKED and not draft.has_layers else until_s
-    has_dropped = _drop_names(draft, draft.target, opposite, names, covered_s)
-    others = current_entries(texts_for(getattr(draft.target, opposite), names), covered_s)
+    has_dropped = _drop_names(draft, draft.target, opposite, names, until_s)
+    others = current_entries(texts_for(getattr(draft.target, opposite), names), until_s)
     contested = {each.name for each in others}
     keeps = key == BLOCKED or wanted.keep_own_rules or isinstance(draft.target, DeviceRules)
     added = {name: Entry(name, label, until_s, keeps) for name, label in names.items()}
@@ -158,7 +156,7 @@ def _add_names(
             replaced.add(text)
     kept = [text for text in current if text not in replaced]
     texts = list(map(str, added.values()))
-    has_higher = key == ALLOWED and draft.has_layers and not isinstance(draft.target, DeviceRules)
+    has_higher = key == ALLOWED and not isinstance(draft.target, DeviceRules)
     if has_higher and draft.schema < NARROW_SINCE and keeps:  # Older members have another default.
         texts = [f"{each} {KEEP_OWN_RULES}" for each in texts]
     draft.set(key, [*kept, *texts])

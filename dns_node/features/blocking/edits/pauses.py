@@ -27,7 +27,7 @@ def pause(draft: Draft, wanted: requests.BlockingPause) -> None:
 
 def _set_pause(draft: Draft, until: str | None, *, keeps_own_rules: bool = True) -> None:
     draft.set("paused_until", until)
-    if isinstance(draft.target, DeviceRules) or not draft.has_layers:
+    if isinstance(draft.target, DeviceRules):
         return
     # Members of older releases have the opposite default.
     is_stated = until is not None and (not keeps_own_rules or draft.schema < NARROW_SINCE)

@@ -35,8 +35,6 @@ _SPARE_VIEWS: Final = 2
 class Destination:
     """The facts about the cluster that the plan depends on."""
 
-    has_layers: bool = True
-    """Whether all members know device rules, exemptions from services and the AAAA filter."""
     other_views: Sequence[Keys] = ()
     """The views that did not come from this source."""
     earlier_views: Mapping[str, Keys] = field(default_factory=dict)
@@ -70,10 +68,8 @@ def fit_client_rules(found: OtherResolver, destination: Destination) -> None:
     """Return the rules for certain clients to the policy zone if their groups can't get views:
     there is no room, or the clients belong to other views."""
     groups = [g for g in found.groups if g.records or g.allowed_names or g.is_implied]
-    if destination.has_layers:  # Devices with the same local names can share a view.
-        needed = {str((g.networks, g.records)) for g in found.groups}
-    else:
-        needed = {g.name for g in found.groups}
+    # Devices with the same local names can share a view.
+    needed = {str((g.networks, g.records)) for g in found.groups}
     if len(needed) < destination.room:
         groups = [each for each in groups if destination.has_other_view(each)]
     if not groups:
@@ -138,8 +134,7 @@ class ClientLayers:
                 own = group.services.get("blocked_services", ())
                 if exempt := [each for each in always if each not in own]:
                     group.settings["exempt_services"] = exempt
-        has_exempt = any("exempt_services" in group.settings for group in self._groups)
-        if always and (self._destination.has_layers or not has_exempt):
+        if always:
             self.settings["recursion.policy.blocked_services"] = always
         else:
             self._general = general
@@ -161,13 +156,12 @@ class ClientLayers:
                 group.settings["allowed_names"] = list(dict.fromkeys(group.allowed_names))
         names = list(dict.fromkeys(self._found.allowed_names))
         has_own_services = self._general or any(group.services for group in self._groups)
-        if self._destination.has_layers and not has_own_services:
+        if not has_own_services:
             names = [f"{name} {KEEP_OWN_RULES}" for name in names]
         elif names:
             what = "exceptions become allowed names, so they also lift any bedtime that you add."
             self._found.leave("Rules", what)
-            if self._destination.has_layers:
-                names = [f"{name} {LIFT_OWN_RULES}" for name in names]
+            names = [f"{name} {LIFT_OWN_RULES}" for name in names]
         if names:
             self.settings["recursion.policy.allowed_names"] = names
 
@@ -212,7 +206,7 @@ class ClientLayers:
 
     def _gets_device_rules(self, group: ClientGroup, is_crowded: bool) -> bool:
         destination = self._destination
-        if not destination.has_layers or group.networks or self._had_view(group):
+        if group.networks or self._had_view(group):
             return False
         if is_crowded or any(each.name in destination.ruled_devices for each in group.devices):
             return True

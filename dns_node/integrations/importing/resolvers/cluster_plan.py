@@ -13,7 +13,6 @@ from dns_node.integrations.importing.model.configuration import (
     ConfiguredZone,
     OtherConfiguration,
 )
-from dns_node.integrations.importing.model.differences import Gap
 from dns_node.integrations.importing.resolvers.client_layers import (
     ClientLayers,
     Destination,
@@ -26,8 +25,6 @@ from dns_node.integrations.importing.resolvers.local_names import (
     compose_view_names,
 )
 from dns_node.integrations.importing.resolvers.other_resolver import (
-    FILTER_AAAA,
-    FILTER_AAAA_NAMES,
     OtherResolver,
 )
 from dns_node.integrations.importing.resolvers.valid_settings import make_valid
@@ -129,7 +126,6 @@ class _Planner:
             LOCAL_NAMES: local_names,
             "devices": [{k: v for k, v in asdict(each).items() if v} for each in found.devices],
         }
-        self._check_aaaa_filter(settings)
         mode = settings.pop("recursion.mode", "forwarding")
         if found.serves_clients:
             settings["recursion.mode"] = mode if found.upstreams else "recursive"
@@ -150,15 +146,6 @@ class _Planner:
         )
         configuration = OtherConfiguration(zones, views=tuple(layers.views))
         return ClusterPlan(configuration, make_valid(found, settings), sets)
-
-    def _check_aaaa_filter(self, settings: dict[str, Any]) -> None:
-        """Remove the AAAA filter from *settings* if a member of the cluster does not know it."""
-        for name in (FILTER_AAAA, FILTER_AAAA_NAMES):
-            if not self._destination.has_layers and settings.pop(name, None):
-                what = "AAAA records are not filtered, because a node runs an older release."
-                self._found.leave(
-                    name, what, "Upgrade all nodes, and import again.", gap=Gap.BLOCKS_LESS
-                )
 
     def _routes(self) -> Iterator[dict[str, Any]]:
         found = self._found
