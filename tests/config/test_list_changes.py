@@ -68,8 +68,8 @@ def test_a_mistake_after_many_known_entries_is_refused(last):
 def test_a_known_entry_still_needs_its_schema():
     setting = find_setting("recursion.policy.allowed_names")
     for count in (20, 21):
-        names = ["a.example keep-own-rules", *(f"n{n}.example" for n in range(count))]
-        assert value_schema(setting, json.dumps(names)) == 11
+        names = ["a.example lift-own-rules", *(f"n{n}.example" for n in range(count))]
+        assert value_schema(setting, json.dumps(names)) == 20
 
 
 def test_the_cached_settings_follow_every_change_and_survive_a_cut_line(tmp_path):

@@ -13,7 +13,6 @@ from dns_node.config.upstream import Upstream, bootstrap_server, server_address,
 from dns_node.resolver.from_config import resolver_settings
 from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP
 from tests.config.test_recursion import NODES, read, told
-from tests.interfaces.fake_node import FakeNode, ask, session_at
 
 FORWARDING = {"mode": "forwarding"}
 
@@ -114,13 +113,6 @@ def test_a_malformed_url_is_refused_without_its_password(text):
     reading = ParseContext("/")
     upstream().read(text, "key", reading)
     assert reading.problems and "secret" not in str(reading.problems)
-
-
-@pytest.mark.parametrize(("text", "schema"), [("192.0.2.1#a.example", 1), ("tls://192.0.2.1", 7)])
-def test_a_url_needs_members_that_can_read_it(text, schema):
-    reading = ParseContext("/", schema=1)
-    upstream().read(text, "key", reading)
-    assert reading.schema == schema
 
 
 @pytest.mark.parametrize(
@@ -229,18 +221,3 @@ def test_a_key_that_others_make_ineffective_is_named(recursion, view, key):
 def test_a_key_of_the_shared_cache_that_others_make_ineffective_is_named(keys, key):
     found = read(shared_cache=keys).recursion.shared_cache.find_ineffective()
     assert [each.where for each in found] == [key] * bool(key)
-
-
-@pytest.mark.parametrize(
-    "command",
-    [
-        'SETTINGS recursion.upstreams ["https://dns.example"]',
-        'SETTINGS recursion.bootstrap ["192.0.2.1"]',
-        'SETTINGS recursion.routes [{"suffix": "lan", "servers": ["tls://192.0.2.1"]}]',
-    ],
-)
-@pytest.mark.parametrize(("schema", "status"), [(6, 1), (7, 0)])
-def test_urls_and_bootstrap_servers_wait_for_schema_7(tmp_path, command, schema, status):
-    node = FakeNode(tmp_path, schema)
-    assert ask(session_at(node), command).exit_status == status
-    node.close()

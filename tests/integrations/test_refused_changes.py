@@ -202,11 +202,10 @@ def test_directadmin_may_send_what_bind_loads(node, lines):
 
 
 @pytest.mark.parametrize("node", [{"schema": PANEL_RULES_SINCE - 1}], indirect=True)
-def test_beside_older_members_the_new_rules_are_refused_with_an_alarm(node):
+def test_at_an_older_schema_the_new_rules_are_refused_with_an_alarm(node):
     server = Server(node)
     assert [server.save(), server.save("@ MX 10 192.0.2.25.")] == [200, 400]
     assert "shop.example" in told(node)
-    assert ask(session_at(node), "ZONE hand-over panel old.test new.test").exit_status
 
 
 def test_a_refused_zone_has_an_alarm_until_it_is_sent_correctly_or_deleted(node):

@@ -3,7 +3,6 @@
 Most edits are made in the Text tab.  The rules themselves have property tests in web/test.
 """
 
-import json
 from collections.abc import Iterator
 from itertools import count
 from typing import Any
@@ -165,18 +164,6 @@ def test_records_that_a_delegation_hides_are_not_called_live(tab: Tab) -> None:
     shown = tab.person.publish()
     assert "Live" not in shown
     assert f"lab.{tab.zone}"[:-1] in shown
-
-
-def test_changes_from_the_previous_release_are_still_pending(tab: Tab) -> None:
-    place = {"zone": tab.zone, "name": f"www.{tab.zone}", "type": "A"}
-    before, after = ({"ttl": 300, "records": [f"192.0.2.{n}"]} for n in (1, 2))
-    stored = json.dumps({"www": {**place, "before": before, "after": after}})
-    tab.area.wait_for()
-    tab.page.evaluate("sessionStorage.clear()")
-    tab.page.evaluate("stored => sessionStorage.setItem('dns-node-pending', stored)", stored)
-    tab.page.reload()
-    tab.person.publish()
-    assert tab.answers("www") == ["192.0.2.2"]
 
 
 def test_a_session_that_ends_at_publish_says_so_and_keeps_the_changes(tab: Tab) -> None:

@@ -331,25 +331,6 @@ def test_aaaa_answers_are_left_out(parent: Person) -> None:
     row(parent, "films").wait_for(state="detached")
 
 
-def test_with_an_older_member_the_page_asks_for_nothing_new(parent: Person, api: Ask) -> None:
-    page = parent.page
-    run(parent, f"DEVICE add Tablet {TABLET}")
-    overview = api("GET", "/v1/blocking") | {"has_layers": False}
-    page.route("**/v1/blocking", lambda route: route.fulfill(json=overview))
-    for screen, marker in (
-        ("blocking", ".blocking .family"),
-        ("blocking?device=Tablet", ".rule-source"),
-    ):
-        parent.open(screen)
-        page.wait_for_selector(marker)
-        parent.click("Add site")
-        page.get_by_placeholder("shop.example").fill("news.example.net")
-        with page.expect_response("**/v1/blocking/allow*") as sent:
-            parent.click("Allow")
-        assert not sent.value.request.post_data_json["keep_own_rules"]
-        assert "alone" not in sent.value.url
-
-
 def test_home_counts_the_hits_of_both_caches(parent: Person, api: Ask) -> None:
     statistics = api("GET", "/v1/statistics")
     statistics["history"]["sum"] |= {"cache_hits": 11, "cache_misses": 39, "rrset_cache_hits": 6}

@@ -96,9 +96,9 @@ def test_a_member_has_its_label_and_its_coo():
     assert read_members(CATALOG, nodes) == {A: Member(b"x", OTHER)}
 
 
-def outcome(catalogs, origin=Secondary(CATALOG, b"x"), **options):  # noqa: B008 (frozen)
+def outcome(catalogs, origin=Secondary(CATALOG, b"x")):  # noqa: B008 (frozen)
     """Return whether the zone A with *origin* loses its contents, and its origin afterwards."""
-    found = plan(frozenset(), catalogs, {A: origin}, **options)
+    found = plan(frozenset(), catalogs, {A: origin})
     if A not in found.remove:
         assert found.give.get(A, (origin, origin))[1] == found.listed[A]
     return A in found.remove, found.listed[A]
@@ -109,9 +109,8 @@ def test_rfc9432_5_4_a_member_with_another_label_is_a_new_zone():
     assert outcome({CATALOG: members(A, label=b"y")}) == (True, Secondary(CATALOG, b"y"))
 
 
-def test_a_member_that_an_earlier_release_copied_stays_and_gets_its_label_with_the_schema():
+def test_a_member_that_an_earlier_release_copied_stays_and_gets_its_label():
     catalogs, origin = {CATALOG: members(A)}, Secondary(CATALOG)
-    assert outcome(catalogs, origin, has_labels=False) == (False, origin)
     assert outcome(catalogs, origin) == (False, Secondary(CATALOG, b"x"))
 
 

@@ -16,7 +16,7 @@ from dns_node.wire.key_names import key_text
 from dns_node.wire.names import from_labels
 from tests.features.accounts import test_sessions
 from tests.features.accounts.test_sessions import PASSWORD, Browser
-from tests.interfaces.fake_node import NOW_MS, FakeNode, ask, session_at
+from tests.interfaces.fake_node import NOW_MS, ask, session_at
 from tests.interfaces.http.conftest import Client
 
 client = test_sessions.client
@@ -132,16 +132,6 @@ def test_an_invitation_works_once_until_its_end(client, node):
     for hours, status in ((73, 401), (71, 200), (71, 401)):
         node.replica.progress.now_ms = lambda hours=hours: NOW_MS + hours * 3_600_000
         assert follow(Browser(client), link) == status
-
-
-def test_a_cluster_with_an_older_member_has_only_plain_links_and_no_parents(tmp_path):
-    node = FakeNode(tmp_path, schema=13)
-    client = Client(node, "allow all", name="anna")
-    logged_in(client)
-    assert client.ask("POST", f"/v1/accounts/anna/login-link?{DAYS}")[0] >= 400
-    assert put(client, "ben", "allow read, exceptions")[0] >= 400
-    assert put(client, "ben", "allow read on exceptions")[0] == 200
-    node.close()
 
 
 def test_the_last_administrator_who_can_log_in_can_not_step_down(client):

@@ -15,7 +15,7 @@ from dns_node.wire.rdata import make_rrset, parse_rdata
 from dns_node.wire.rrtypes import CNAME, SOA
 from tests.end_to_end.ports import free_ports
 from tests.features.certificates.authority import ACCOUNT, KEY_ID, MAC_KEY, Authority
-from tests.features.certificates.conftest import LIFETIME_S, NAME, Node
+from tests.features.certificates.conftest import LIFETIME_S, NAME
 from tests.interfaces.http.conftest import Client
 
 CHALLENGE = f"_acme-challenge.{NAME}"
@@ -175,14 +175,6 @@ def test_the_caller_must_have_the_right_to_publish_the_challenge(node, authority
     assert client.ask("POST", "/v1/certificate/renew")[0] == 200
     assert client.ask("DELETE", "/v1/certificate")[0] == 200
     assert client.ask("GET", "/v1/certificate")[1]["state"] == "off"
-
-
-def test_it_is_refused_until_all_members_are_upgraded(tmp_path, authority):
-    node = Node(tmp_path, schema=7)
-    node.do(f"ADD: {NAME} A 192.0.2.1")
-    assert is_refused(node, f"CERTIFICATE set {NAME} directory={authority.url}")
-    assert not authority.requests
-    node.close()
 
 
 @pytest.mark.needs("pebble")

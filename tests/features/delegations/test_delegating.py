@@ -16,7 +16,7 @@ from dns_node.wire.codes import NOTZONE
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import A
-from tests.features.delegations.conftest import CHILD, PARENT, SERVER, VIEWS, ParentNode
+from tests.features.delegations.conftest import CHILD, PARENT, SERVER, VIEWS
 from tests.interfaces.fake_node import ME
 from tests.interfaces.http.conftest import Client
 
@@ -256,12 +256,6 @@ def test_as_many_records_as_the_limit_move_and_no_more(node):
 def test_a_zone_in_between_takes_over_the_managed_delegation(node):
     node.do(f"DELEGATE x.{CHILD}", DELEGATE, f"DROP x.{CHILD}")
     assert node.below(CHILD) == {"@ SOA", "@ NS", "db. A"}
-
-
-def test_it_waits_until_all_members_are_upgraded(tmp_path, monkeypatch):
-    old = ParentNode(tmp_path, monkeypatch, schema=7)
-    assert old.refuses(DELEGATE)
-    old.close()
 
 
 ON_CHILD = f"allow read, create, apex, update, drop on {CHILD}"

@@ -88,20 +88,6 @@ def test_http_names_a_device_and_lists_it_with_its_view(node):
     assert [client.ask("DELETE", path)[0] for _ in range(2)] == [200, 404]
 
 
-@pytest.mark.parametrize(
-    "line",
-    [
-        "DEVICE set Tablet 10.0.0.7",
-        "SETTINGS access.routers 10.0.0.1",
-        'SETTINGS views [{"name": "kids", "devices": ["10.0.0.7"]}]',
-    ],
-)
-def test_devices_wait_until_all_members_know_them(tmp_path, line):
-    node = FakeNode(tmp_path, 6)
-    assert ask(session_at(node), line).exit_status == 1
-    node.close()
-
-
 def test_why_asks_as_a_device(node):
     ask(session_at(node), 'WHY games.example device="Kim\'s TV" AAAA')
     assert (node.workers.asked[-1]["device"], node.workers.asked[-1]["type"]) == ("kim's tv", 28)

@@ -71,11 +71,3 @@ def test_a_name_has_no_hidden_or_control_characters(node, name):
     do(node, f"DEVICE add x {TABLET}")
     body = {"name": name}
     assert Client(node, "allow all").ask("PUT", "/v1/devices/x", body)[0] == 422
-
-
-@pytest.mark.parametrize(
-    "line", ["SETTINGS access.recursion add connected", f'DEVICE add "{NAMES[0]}" {TABLET}']
-)
-def test_new_values_wait_until_all_members_can_read_them(tmp_path, line):
-    with closing(FakeNode(tmp_path, 8)) as node:
-        assert ask(session_at(node), line).exit_status == 1

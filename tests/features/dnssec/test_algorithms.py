@@ -45,13 +45,3 @@ def test_an_rsa_key_takes_its_hash_function_from_the_published_key():
     assert as_published(read_key(RSASHA256, key.private), [key.dnskey]) == key
     with pytest.raises(ValueError, match="algorithm"):
         read_key(P384, key.private)
-
-
-def test_algorithms_that_older_members_lack_wait_for_schema_5(tmp_path, monkeypatch):
-    node = SignedNode(tmp_path, monkeypatch, schema=4)
-    node.do("ADD: www.example.com A 192.0.2.1")
-    assert node.say("DNSSEC example.com on ED448").exit_status != 0
-    node.do("DNSSEC example.com on")
-    assert node.say("DNSSEC example.com roll ED448").exit_status != 0
-    node.do("DNSSEC example.com roll ED25519")
-    node.close()

@@ -1,18 +1,13 @@
 """The parent is asked for the first DS record when that is safe, and to remove the last one."""
 
-import asyncio
 import base64
-import json
 from dataclasses import replace
 
 import pytest
 
-from dns_node.cluster.operations.members import RaiseSchema
-from dns_node.cluster.operations.needs import secret_name
-from dns_node.cluster.operations.sealing import unseal
 from dns_node.service.keys.parent_ds import FORMER_TTL_S, ParentDs
 from dns_node.service.keys.zone_keys import MARGIN_S
-from dns_node.service.signing.zone_signing import find_signed_zones, open_keys
+from dns_node.service.signing.zone_signing import open_keys
 from dns_node.wire.names import parse_name
 from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrtypes import CDNSKEY, CDS
@@ -178,26 +173,6 @@ def test_a_cancelled_off_is_no_short_cut_to_the_first_ds(node):
     assert asked_for(node) == []
     node.wait(FORMER_TTL_S)
     assert asked_for(node) not in ([], DELETE)
-
-
-def test_at_schema_1_keys_and_zone_stay_as_the_previous_release_knows_them(tmp_path, monkeypatch):
-    node = SignedNode(tmp_path, monkeypatch, schema=1)
-    node.do(
-        "ADD: ns.host.example 60 A 192.0.2.1", "DNSSEC host.example on",
-        f"ADD: www.{ZONE} 60 A 192.0.2.1", f"REPLACE: {ZONE} 60 NS ns.host.example.",
-        f"DNSSEC {ZONE} on",
-    )  # fmt: skip
-    assert asked_for(node)
-    node.wait(DAY_S)
-    node.publish_ds(ZONE)
-    assert node.say(f"DNSSEC {ZONE} off").exit_status != 0
-    with node.store.snapshot() as snapshot:
-        for apex, sealed in find_signed_zones(snapshot):
-            assert len(json.loads(unseal(sealed, secret_name(apex), node.store.keys()))) == 9
-    asyncio.run(node.apply(RaiseSchema(2)))
-    node.do(f"DNSSEC {ZONE} off")
-    assert asked_for(node) == DELETE
-    node.close()
 
 
 def roll_until_the_parent_is_asked(node):

@@ -89,10 +89,3 @@ def test_a_combined_key_inherits_the_lifetime_of_the_ksk(node):
         assert node.say(f"DNSSEC {ZONE} lifetime {words}").exit_status
     [only] = node.state(ZONE).schedule
     assert (only.key, only.lifetime_s) == ("csk", 365 * DAY_S)
-
-
-def test_lifetimes_wait_for_schema_9(tmp_path, monkeypatch):
-    node = SignedNode(tmp_path, monkeypatch, schema=8)
-    node.do(f"ADD: www.{ZONE} A 192.0.2.1", f"DNSSEC {ZONE} on")
-    assert node.say(f"DNSSEC {ZONE} lifetime 1y").exit_status
-    node.close()

@@ -55,16 +55,6 @@ def test_a_rollover_leads_to_algorithm_13_and_every_step_verifies(node, old):
     assert not node.state(ZONE).warning
 
 
-def test_keys_are_refused_while_a_member_may_be_unable_to_sign_with_them(tmp_path, monkeypatch):
-    node = SignedNode(tmp_path, monkeypatch, schema=5)
-    node.do("ADD: www.example.com 300 A 192.0.2.1")
-    key = pair_of(PRIVATE, rsa_algorithm=RSASHA1)
-    records = {DNSKEY: RRset(DNSKEY, HOUR_S, (key.dnskey,))}
-    node.do("BEGIN", *key_record_lines(ZONE, records), "COMMIT force")
-    assert node.say(f"DNSSEC {ZONE} on {private_key_word(key)}").exit_status == 1
-    node.close()
-
-
 def test_an_alarm_asks_for_the_rollover_until_it_begins(node):
     take_over(node)
     node.wait(HOUR_S)

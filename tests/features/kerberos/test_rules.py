@@ -9,7 +9,7 @@ from dns_node.service.access.rules import Need, known_rules, parse_rule
 from dns_node.service.requests.request import Actor, principal_actor
 from dns_node.store.rows import AccountRow
 from dns_node.wire.rrtypes import A
-from tests.interfaces.fake_node import FakeNode, ask, session_at
+from tests.interfaces.fake_node import ask, session_at
 
 OWN = "allow update names self principals *@AD.EXAMPLE"
 
@@ -88,12 +88,6 @@ def test_a_rule_that_would_not_do_what_it_says_is_refused(node, line):
     revision = len(node.replica.commands)
     assert ask(session_at(node), line).exit_status != 0
     assert len(node.replica.commands) == revision
-
-
-def test_rules_for_principals_wait_until_all_members_know_them(tmp_path):
-    node = FakeNode(tmp_path, schema=7)
-    assert ask(session_at(node), f"ACCOUNT a {OWN}").exit_status != 0
-    node.close()
 
 
 def test_an_account_for_principals_gets_no_token_and_needs_a_keytab(node):

@@ -2,7 +2,6 @@
 
 import asyncio
 import io
-from contextlib import closing
 
 import dns.message
 import dns.rrset
@@ -14,7 +13,6 @@ from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.messages import RelayedRequest
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers
 from dns_node.wire.messages import parse
-from tests.interfaces.fake_node import FakeNode
 from tests.interfaces.http.conftest import Client
 from tests.interfaces.programs import ZONES, Program
 from tests.worlds import WORLD
@@ -181,13 +179,3 @@ def test_records_and_their_comment_come_in_one_change(client, revision):
 def test_the_search_looks_at_names_types_values_and_comments(client, revision, search, found):
     rrsets = client.ask("GET", f"/v1/records?search={search}")[1]["rrsets"]
     assert [f"{each['name'].removesuffix('.a.test.')} {each['type']}" for each in rrsets] == found
-
-
-def test_a_cluster_at_schema_2_loads_an_export_without_its_comments(tmp_path):
-    (folder := tmp_path / "old").mkdir()
-    with closing(FakeNode(folder, 2, data_dir=str(folder))) as node:
-        client = Client(node, "allow all")
-        for _ in range(2):
-            assert upload(client, f"{FILE}; comment www A: the shop\n".encode()) < 300
-        assert comments(client) == {}
-        assert change(client, comment("x"))[0] >= 400

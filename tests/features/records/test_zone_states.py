@@ -124,13 +124,6 @@ def test_an_account_that_edits_records_cannot_undo_a_suspension(node):
     assert not is_served(node)
 
 
-@pytest.mark.parametrize("line", [SUSPEND, LOWER])
-def test_the_states_wait_for_older_members(tmp_path, line):
-    with closing(FakeNode(tmp_path, 14)) as node:
-        assert ask(session_at(node), "ADD: a.test A 192.0.2.1").exit_status == 0
-        assert ask(session_at(node), line).exit_status == 1
-
-
 def test_a_zone_with_a_disabled_soa_is_created_suspended(node):
     node.do("ZONE remove a.test")
     program, content = Program(node, "allow all"), "ns.invalid. h.invalid. 1 2 3 4 5"

@@ -21,7 +21,7 @@ from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import make_rrset
 from dns_node.wire.rrtypes import NS, PTR, SOA, A
 from tests.features.backups import places
-from tests.interfaces.fake_node import ME, FakeNode, ask, session_at
+from tests.interfaces.fake_node import ME
 from tests.interfaces.http.conftest import Client
 from tests.service.background import run_tasks
 from tests.service.signed_node import SignedNode, are_done, compete
@@ -415,11 +415,3 @@ def test_a_locked_change_does_not_hand_an_address_to_a_name_that_lost_it(
 def test_bad_input_changes_nothing(node, line):
     before = node.revision()
     assert node.say(line).exit_status == 1 and node.revision() == before
-
-
-def test_it_is_refused_until_all_members_are_upgraded(tmp_path):
-    node = FakeNode(tmp_path, schema=7)
-    ask(session_at(node), f"ADD: {WWW} A 192.0.2.1")
-    reply = ask(session_at(node), "REVERSE example.com on")
-    node.close()
-    assert reply.exit_status == 1 and "NOT YET" in reply.lines[-1]

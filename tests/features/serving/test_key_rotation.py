@@ -51,8 +51,8 @@ class Voter:
 class RotatingNode(SignedNode):
     """One of two voters."""
 
-    def __init__(self, folder, monkeypatch, **more):
-        super().__init__(folder, monkeypatch, data_dir=str(folder), **more)
+    def __init__(self, folder, monkeypatch):
+        super().__init__(folder, monkeypatch, data_dir=str(folder))
         self.own, self.other = (Voter(self, folder, node_id) for node_id in "01")
         self.own.other = self.other
         self._member.keys = self.own.exchange
@@ -190,13 +190,6 @@ def test_a_node_that_cannot_save_the_new_key_refuses(node):
     node.own.directory.rmdir()
     node.own.directory.touch()
     assert node.say("ROTATE-KEY").exit_status == REFUSED and node.keyring() == RING
-
-
-def test_it_waits_until_all_members_are_upgraded(tmp_path, monkeypatch):
-    node = RotatingNode(tmp_path, monkeypatch, schema=7)
-    assert "NOT YET" in node.say("ROTATE-KEY").lines[-1]
-    assert node.keyring() == RING and read_keys(node.other.directory) == KEYS
-    node.close()
 
 
 @pytest.mark.parametrize("name", ["novel one", "novel three"])

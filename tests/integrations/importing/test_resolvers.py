@@ -382,9 +382,8 @@ def test_exceptions_lift_services_but_no_later_bedtime(tmp_path: Path) -> None:
 
 
 def test_a_client_is_exempted_from_the_common_services(tmp_path: Path) -> None:
-    old = adguard(tmp_path, (), [PC | EXEMPT], ["tiktok"], has_layers=False)
-    assert old.views == {"pc": {"devices": ["PC"]}, "others": {"blocked_services": ["tiktok"]}}
-    new = adguard(tmp_path, (), [PC | EXEMPT], ["tiktok"], earlier_views=old.views)
+    earlier = {"pc": {"devices": ["PC"]}, "others": {"blocked_services": ["tiktok"]}}
+    new = adguard(tmp_path, (), [PC | EXEMPT], ["tiktok"], earlier_views=earlier)
     assert new.views == {"pc": {"devices": ["PC"], "exempt_services": ["tiktok"]}, "others": {}}
     assert new.settings["recursion.policy.blocked_services"] == ["tiktok"]
 
@@ -435,11 +434,9 @@ def test_a_joined_emoji_in_the_name_of_a_device_stays_whole(tmp_path: Path) -> N
     ("unbound.conf", f"{UNBOUND}local-zone: . block_aaaa"),
     ("unbound.conf", f'{UNBOUND}module-config: "respip iterator" response-ip: ::/0 redirect'),
 ], ids=lambda value: value[-20:])  # fmt: skip
-def test_the_aaaa_filter_is_set_unless_a_member_is_too_old(tmp_path: Path, name, text) -> None:
+def test_the_aaaa_filter_is_set(tmp_path: Path, name, text) -> None:
     key = "recursion.policy.filter_aaaa"
     assert Imported(tmp_path, name, text).settings[key] is True
-    old = Imported(tmp_path, name, text, has_layers=False)
-    assert key not in old.settings and key in old.report
 
 
 def test_unbound_filters_aaaa_records_in_one_domain(tmp_path: Path) -> None:

@@ -61,8 +61,8 @@ class Panel(Program):
 
 
 @pytest.fixture
-def panel(tmp_path, monkeypatch, request):
-    node = SignedNode(tmp_path, monkeypatch, **getattr(request, "param", {}))
+def panel(tmp_path, monkeypatch):
+    node = SignedNode(tmp_path, monkeypatch)
     node.do(f"ADD: {WWW} 60 A 192.0.2.1")
     yield Panel(node, f"allow all on {NAME}")
     node.close()
@@ -208,13 +208,6 @@ def test_an_account_that_only_edits_records_can_not_change_keys(panel):
     key, editor = panel.add("csk"), Panel(panel.node, f"allow update on {NAME}", name="editor")
     assert editor.ask("POST", KEYS, {})[0] == editor.put(key) == editor.delete(key) == 403
     assert editor.ask("PUT", ZONE, {"nsec3param": "1 0 0 -"})[0] == 403
-
-
-@pytest.mark.parametrize("panel", [{"schema": 8}], indirect=True)
-def test_custom_key_sets_wait_for_schema_9(panel):
-    key = panel.add("csk")
-    assert panel.ask("POST", KEYS, {"active": True})[0] == 422
-    assert panel.delete(key, "?force=true") == 204 and not panel.listed()
 
 
 def test_nsec3_parameters_are_applied_or_refused(panel):

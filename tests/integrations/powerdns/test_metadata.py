@@ -237,12 +237,6 @@ def test_data_that_an_older_release_could_store_grants_nothing(panel):
     assert not panel.shown() and not panel.transferring()
 
 
-def test_grants_wait_for_the_upgrade_of_all_members(tmp_path):
-    with closing(FakeNode(tmp_path, 8, data_dir=str(tmp_path))) as node:
-        old = Panel(node, "allow all")
-        assert (old.create(A), old.put(AXFR_FROM, NETWORK), old.shown()) == (201, 422, {})
-
-
 @pytest.mark.long
 def test_zones_have_more_grants_than_an_account_or_the_settings_could_hold(panel):
     networks = [f"2001:db8:1:{n + 1}::/64" for n in range(60)]
@@ -314,9 +308,3 @@ def test_a_secondary_zone_takes_grants_before_its_first_transfer(panel):
     assert panel.transferring(C) == {("", INSIDE)}
     panel.say("SETTINGS transfers.secondaries []")
     assert panel.create(C) == 201 and not panel.transferring(C)
-
-
-def test_early_grants_are_refused_while_an_older_member_would_refuse_them(tmp_path):
-    with closing(FakeNode(tmp_path, 10)) as node:
-        panel = Panel(node, "allow all")
-        assert (panel.create(C, **SECONDARY), panel.put(AXFR_FROM, NETWORK, zone=C)) == (201, 422)

@@ -46,7 +46,7 @@ def test_a_date_does_not_go_back_to_the_time(program):
     assert program.ask("POST", ZONES, NEW | EPOCH)[1]["serial"] == date + 2
 
 
-def test_a_cluster_with_an_older_member_keeps_using_dates(tmp_path):
+def test_entries_of_schema_10_are_applied_with_dates(tmp_path):
     with closing(FakeNode(tmp_path, 10)) as node:
         program = Program(node, "allow all")
         date = program.ask("POST", ZONES, NEW | {"name": "b.example."})[1]["serial"]
