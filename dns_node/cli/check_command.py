@@ -1,7 +1,6 @@
 """The command ``dns-node check``, which checks a configuration without starting anything."""
 
 import os
-import sys
 from argparse import Namespace
 from contextlib import suppress
 from dataclasses import replace
@@ -17,7 +16,7 @@ from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.printable import counted, say, say_report
+from dns_node.diagnostics.printable import counted, say_report
 from dns_node.features.configuration.acceptance import accept_configuration
 from dns_node.features.configuration.outputs import find_unwritable
 from dns_node.features.configuration.overridden_edits import find_overridden_edits
@@ -30,8 +29,7 @@ def check_command(words: list[str], world: World) -> int:
     """Check a configuration file; return the exit status."""
     parser = new_parser(
         "dns-node check",
-        "Check a configuration and list all mistakes, without starting anything. For a node with\n"
-        "data on this machine, also list the upgrade steps that apply to it.\n"
+        "Check a configuration and list all mistakes, without starting anything.\n"
         "Exit status: 0 no mistakes, 78 mistakes.",
     )
     add_node_options(parser)
@@ -47,9 +45,6 @@ def check_command(words: list[str], world: World) -> int:
 
         problems += find_ineffective_rules(settings)
     warnings = [*settings.advice, *map(str, problems), *certificate_warnings(settings)]
-    warnings += dict.fromkeys(
-        step for each in data_dirs.values() for step in _steps_for(settings, each)
-    )
     verdict = f"no mistakes, {counted(len(warnings), 'warning')}" if warnings else "good"
     for line in (*warnings, f"{verdict}, {counted(len(settings.nodes), 'node')}."):
         say_report(f"{options.config}: {line}")
@@ -101,16 +96,3 @@ def _prepare_member(arguments: Arguments) -> Launch:
             if has_joined(Path(launch.node.data_dir)):
                 return launch
         raise
-
-
-def _steps_for(settings: Settings, data_dir: str) -> list[str]:
-    try:
-        os.stat(os.path.join(data_dir, "store", "CURRENT"))
-    except PermissionError:
-        say(f"To see the upgrade steps for {data_dir}, run this command with sudo.", sys.stderr)
-        return []
-    except OSError:
-        return []
-    from dns_node.cli.upgrade_steps import upgrade_steps
-
-    return upgrade_steps(settings, data_dir)

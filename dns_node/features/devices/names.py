@@ -1,6 +1,6 @@
 """Finds the names of clients: in `devices` or `local_names`, by reverse lookup, or in our zones."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from contextlib import suppress
 from ipaddress import ip_address
 from itertools import islice
@@ -20,7 +20,6 @@ from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.node import NodeApi
 from dns_node.service.requests.tenants import Tenants
-from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import is_wildcard, name_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import AAAA, A
@@ -130,14 +129,6 @@ class DeviceNames:
                 rule_lists = frozenset(account.rules for _, account in snapshot.accounts())
                 if rule_lists != self._tenants.rule_lists:
                     self._tenants = Tenants(rule_lists)
-
-
-def untrusted_names(snapshot: LmdbReader, settings: Settings) -> Iterator[tuple[str, str]]:
-    """Yield each address for which `Tenants` rejects all address records, with its first name."""
-    tenants = Tenants(frozenset(account.rules for _, account in snapshot.accounts()))
-    for address, owners in _index_addresses(snapshot, _policy_zones(settings)).items():
-        if not any(tenants.is_trusted(apex, owner, address) for apex, owner in owners):
-            yield address, name_text(owners[0][1])
 
 
 def _policy_zones(settings: Settings) -> set[str]:
