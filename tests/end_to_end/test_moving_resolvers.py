@@ -332,7 +332,9 @@ def test_a_plan_that_is_refused_in_part_changes_nothing(home: Home, lists: str) 
     assert "@" not in home.cluster.done(0, "ROUTE list").out
 
 
-def test_local_names_replace_the_zones_of_an_earlier_import_with_their_edits(home: Home) -> None:
+def test_the_zone_of_an_earlier_import_stays_and_the_names_it_hides_are_reported(
+    home: Home,
+) -> None:
     file = home.cluster.folder / "lan.zone"
     file.write_text(
         "$ORIGIN lan.\n$TTL 60\n@ SOA localhost. nobody.invalid. 1 3600 1200 604800 60\n"
@@ -344,10 +346,11 @@ def test_local_names_replace_the_zones_of_an_earlier_import_with_their_edits(hom
     save_remembered(str(home.cluster.data_dir(0)), state)
     text = "192.168.1.10 nas.lan\n192.168.1.11 printer.lan\n"
     home.take("hosts", text, status=78)  # The earlier release did not record enough to tell.
+    assert "printer.lan" in home.take("hosts", text, "--server", "hosts", status=1)
+    home.wait_for({("tv.lan", TV): ("NOERROR", ["192.168.1.20"])})
+    home.cluster.done(0, "ZONE", "remove", "lan", "force")
     home.take("hosts", text, "--server", "hosts")
-    assert "lan." not in home.cluster.done(0, "ZONES").out
-    hosts = {"nas.lan": 10, "printer.lan": 11, "tv.lan": 20}
-    home.wait_for({(name, TV): ("NOERROR", [f"192.168.1.{n}"]) for name, n in hosts.items()})
+    home.wait_for({("printer.lan", TV): ("NOERROR", ["192.168.1.11"])})
 
 
 def test_a_name_inside_a_hosted_zone_is_only_for_the_clients_of_the_resolver(home: Home) -> None:

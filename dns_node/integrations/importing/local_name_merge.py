@@ -1,14 +1,12 @@
 """Merges imported local names into those that the cluster has. No I/O."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
-from dns_node.integrations.importing.resolvers.local_names import Entry, compose_entry
-from dns_node.integrations.importing.resolvers.other_resolver import WILDCARD, is_address
-from dns_node.wire.names import ancestors, parse_name
-from dns_node.wire.rdata import type_text
+from dns_node.integrations.importing.resolvers.local_names import Entry
+from dns_node.integrations.importing.resolvers.other_resolver import is_address
+from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import NS, SOA
 
 _EXCLUSIVE: Final = frozenset(("CNAME", "PASS", "NXDOMAIN"))
 
@@ -69,20 +67,3 @@ def _merge_view(
 
 def _values(types: ByType, kind: str) -> set[str]:
     return {(entry.get("value") or "").removesuffix(".") for entry in types.get(kind, ())}
-
-
-def edited_records(
-    apex: WireName,
-    records: Mapping[WireName, Mapping[int, list[str]]],
-    imported: Mapping[WireName, Mapping[int, set[str]]],
-) -> Iterator[Entry]:
-    """Yield the *records* that users may have written into the zone at *apex*, which release 1.0
-    made for local names. *imported* has the records of the old server."""
-    if records[apex][SOA][0].split()[2] == "1":  # Any edit would have raised the serial.
-        return
-    for name, node in records.items():
-        owners = name, *(WILDCARD + each for each in list(ancestors(name))[1:])
-        known = next((imported[each] for each in owners if each in imported), {})
-        for rrtype, texts in node.items():
-            if (name != apex or rrtype not in (SOA, NS)) and set(texts) != known.get(rrtype):
-                yield from (compose_entry(name, type_text(rrtype), text) for text in texts)

@@ -25,7 +25,7 @@ from dns_node.integrations.importing.import_state import (
     read_remembered,
     save_remembered,
 )
-from dns_node.integrations.importing.local_name_merge import by_name, edited_records, merge_names
+from dns_node.integrations.importing.local_name_merge import by_name, merge_names
 from dns_node.integrations.importing.model.clients import EVERYBODY, LOOPBACK, Addresses, Clients
 from dns_node.integrations.importing.model.configuration import OtherConfiguration, OtherView
 from dns_node.integrations.importing.model.differences import Difference
@@ -48,20 +48,16 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
 )
 from dns_node.integrations.importing.resolvers.valid_settings import (
     NAMING_KEYS,
-    check_value,
     make_valid,
 )
 from dns_node.integrations.importing.route_sets import Sets
 from dns_node.integrations.importing.setting_gaps import addresses_of, check_clients, gap_without
 from dns_node.integrations.importing.views_setting import (
     NOBODY,
-    find_listing,
     merge_device_rules,
-    with_listing,
 )
 from dns_node.system.privileges import acting_as
 from dns_node.wire.names import ROOT, ancestors, name_text, parse_name
-from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrset import WireName
 
 QUERY: Final = "access.query"
@@ -92,7 +88,6 @@ class ResolverImport:
         self._changes: dict[str, Any] = {}
         self._edited: list[Difference] = []
         self.domain_sets: Sets = {}
-        self._replaced_zones: list[str] = []
         self._hosted = set(map(parse_name, self._own_zones() - self._last.zones))
         earlier = set(map(parse_name, self._last.zones))
         self._nested = tuple(compose_nested_zones(found, self._hosted, earlier))
@@ -151,7 +146,6 @@ class ResolverImport:
         """Store the new settings, and return *configuration* as it may be imported now. Raises
         InputError."""
         change = self._submit(self._node)
-        self._last.zones -= set(self._replaced_zones)
         self._save()
         if QUERY in self._changes and (change.not_visible_on or change.unreachable):
             return replace(configuration, zones=self._private.zones, views=self._private.views)
@@ -170,8 +164,6 @@ class ResolverImport:
         self._last.zones = gone | (zones & (self._run.taken | self._last.zones))
         self._save()
         lines = [f"  {name}: {_shown(value)}" for name, value in self._changes.items()]
-        if self._replaced_zones:
-            lines.append(f"  Local names replace these zones: {_shown(self._replaced_zones)}")
         title = "Would set:" if self._node.is_dry_run else "Set for the whole cluster:"
         return [title, *lines] if lines else []
 
@@ -216,11 +208,7 @@ class ResolverImport:
                 self._found.leave(name, str(problem.what), str(problem.hint))
 
     def _submit(self, node: RunningNode) -> Change:
-        if self._replaced_zones:  # Their records are kept as local names.
-            node = replace(node, is_forced=True)
-        return node.put_settings(
-            self._changes, self._replaced_zones, is_awaited=QUERY in self._changes
-        )
+        return node.put_settings(self._changes, is_awaited=QUERY in self._changes)
 
     def _save(self) -> None:
         if self._node.is_dry_run:
@@ -228,8 +216,6 @@ class ResolverImport:
         with acting_as(self._node.user):
             remembered = read_remembered(self._node.data_dir)
             remembered.resolvers[self._run.name] = self._last
-            for zone in self._replaced_zones:
-                remembered.zones.pop(zone, None)
             save_remembered(self._node.data_dir, remembered)
 
     def _wanted_settings(self, planned: dict[str, Any]) -> dict[str, Any]:
@@ -299,9 +285,7 @@ class ResolverImport:
         default, present = find_setting(name).default, self._node.setting(name)
         last = self._last.settings.get(name, default)
         if name == LOCAL_NAMES:
-            edited = [] if present.overridden else self._replace_zones()
-            here, _ = merge_names(present.value, (), edited, is_replacing=True)
-            value = self._merge_names(here, last, self._without_hidden(wanted))
+            value = self._merge_names(present.value, last, self._without_hidden(wanted))
         else:
             spelling = Spelling(name, self._roaming_hashes(name), wanted, present.value)
             here = spelling.of(present.value)
@@ -330,35 +314,6 @@ class ResolverImport:
         found = (one for each in self._found.devices if each.roaming for one in each.ids)
         return {*filter(is_hashed_id, stored), *map(hash_id, found)}
 
-    def _replace_zones(self) -> list[Entry]:
-        """Plan to delete the zones that release 1.0 made for local names, and return the records
-        that were edited in them. A zone stays if local names can't express its contents."""
-        zones = {zone for zone in self._last.zones if not zone.endswith(".rpz.")}
-        # Local names would be hidden by the zone above.
-        zones = {zone for zone in zones if self._hosted.isdisjoint(ancestors(parse_name(zone)))}
-        if not zones:
-            return []
-        zones -= {zone for each in self._node.differing_zones().values() for zone in each}
-        imported = {
-            name: {kind: {rdata_text(kind, each) for each in node[kind]} for kind in node}
-            for name, node in self._found.records.items()
-        }
-        kept = []
-        for zone in sorted(zones & self._node.zone_names()):
-            edited = list(edited_records(parse_name(zone), self._node.record_texts(zone), imported))
-            if not check_value(LOCAL_NAMES, edited):
-                self._replaced_zones.append(zone)
-                kept += edited
-        if kept:
-            what = f"these names differ from the old server, and become local names: {_shown(kept)}"
-            self._run.notes.append(what)
-        views = self._node.setting("views").value
-        listing = find_listing(views)
-        rest = {zone: each for zone, each in listing.items() if zone not in self._replaced_zones}
-        if rest != listing:
-            self._changes["views"] = with_listing(views, rest)
-        return kept
-
     def _with_used_view(self, configuration: OtherConfiguration) -> OtherConfiguration:
         """Return *configuration* with the view that release 1.0 made for local zones, if the view
         was edited or still has zones or records."""
@@ -366,7 +321,7 @@ class ResolverImport:
         made = self._remembered.views.get(self._run.name, {}).get(name, {})
         if made.keys() != {"name", "networks"} or any(view.name == name for view in views):
             return configuration
-        entries = self._changes.get("views", self._node.setting("views").value)
+        entries = self._node.setting("views").value
         present = next((each for each in entries if each["name"] == name), made)
         if present == made and not self._node.differing_zones().get(name):
             return configuration
@@ -375,7 +330,7 @@ class ResolverImport:
 
     def _without_hidden(self, entries: list[Entry]) -> list[Entry]:
         """Return *entries* without those for which a zone of the cluster answers; report them."""
-        zones = set(map(parse_name, self._own_zones() - set(self._replaced_zones)))
+        zones = set(map(parse_name, self._own_zones()))
         nested = {zone.apex for zone in self._nested}  # Their entries give the reverse names.
         zones |= nested
         routes, visible = self._found.routes, []
@@ -389,7 +344,7 @@ class ResolverImport:
                 hidden.setdefault(closest, []).append(entry)
         for apex, lost in hidden.items():
             what = f"the cluster's zone {name_text(apex)} answers before local names."
-            hint = "Add the records to it. If an import made the zone, repeat that import first."
+            hint = "Add the records to it, or remove the zone and import again."
             self._run.problems.append(Problem(_shown(lost), what, hint))
         return visible
 
