@@ -183,8 +183,6 @@ data:
     SETTINGS_NOTE, CLUSTER_NOTE = "dns-node/settings", "dns-node/cluster"
     RECURSION = "access.recursion"
     AUTOMATION = "dns-node-automation"
-    LOGIN_AT = (6, 14, 60, 300)
-    """After so many rejections of the token, a second apart, the password is tried."""
     EXIT_REFUSED = 78
     SCHEMA_S = 15
     """How long after the upgrade of its last node a cluster may still refuse new settings."""
@@ -226,8 +224,6 @@ data:
             request = urllib.request.Request(self._url + path, data, headers, method=method)
             try:
                 with self._opener.open(request, timeout=30) as reply:
-                    if cookie := reply.headers["Set-Cookie"]:
-                        self.headers["Cookie"] = cookie.partition(";")[0]
                     is_json = reply.headers.get_content_subtype() == "json"
                     return json.loads(reply.read(REPLY_MAX)) if is_json else None
             except urllib.error.HTTPError as error:
@@ -296,13 +292,6 @@ data:
         return base64.b64decode(secret["data"][key]).decode()
     
     
-    def log_in(node: Server, password: str) -> None:
-        """Begin a session at *node*.  Raises OSError or Refused while it takes no changes."""
-        node.ask("GET", "/health/write")
-        me = node.ask("POST", "/v1/session", {"name": "admin", "password": password})
-        node.headers["X-Session-Key"] = me["key"]
-    
-    
     def remaining_clients(node: Server, withdrawn: Any) -> list[str] | None:
         """Return the value of `access.recursion` without the *withdrawn* networks that a Job has set.
         Networks that people have added stay, and so does a list that they have narrowed."""
@@ -341,7 +330,7 @@ data:
     def read_applied(node: Server, notes: dict[str, str], cluster: str) -> dict[str, Any]:
         """Return the settings that an earlier Job, which left *notes*, has applied to *cluster*."""
         applied: dict[str, Any] = json.loads(notes.get(SETTINGS_NOTE, "{}"))
-        if notes.get(CLUSTER_NOTE, "") == cluster:
+        if notes.get(CLUSTER_NOTE) == cluster:
             return applied
         if notes.get(CLUSTER_NOTE):
             return {}
@@ -364,7 +353,6 @@ data:
     
         def __init__(self, kept: Secrets, name: str, url: str, wanted: dict[str, Any]):
             self._kept, self._name, self._url, self._wanted = kept, name, url, wanted
-            self._rejections = 0
             self._upgrading_until_s = 0.0
     
         def run(self) -> None:
@@ -384,20 +372,14 @@ data:
             founding, authority = self._make_secrets()
             token = value_of(founding, "token")
             node = Server(self._url, authority, {"Authorization": f"Bearer {token}"})
-            try:
-                found = node.ask("GET", "/v1/members")
-            except Refused as error:
-                if error.status == 401:
-                    self._request_token(authority, value_of(founding, "password"))
-                raise
+            found = node.ask("GET", "/v1/members")
             notes = founding["metadata"].get("annotations", {})
-            known = notes.get(CLUSTER_NOTE, "")
-            cluster = found.get("cluster", known)  # Nodes of release 1.0 don't say.
+            cluster = found["cluster"]
             self._apply_settings(node, read_applied(node, notes, cluster), found["members"])
             join = f"{self._name}-join"
             if self._kept.find(join) is None:
                 self._kept.make(join, make_join_tokens(node, self._name))
-            elif cluster != known:
+            elif cluster != notes.get(CLUSTER_NOTE):
                 self._kept.patch(join, stringData=make_join_tokens(node, self._name))
             notes = {SETTINGS_NOTE: json.dumps(self._wanted), CLUSTER_NOTE: cluster}
             self._kept.patch(f"{self._name}-founding", metadata={"annotations": notes})
@@ -414,18 +396,6 @@ data:
             founding = self._kept.make(f"{self._name}-founding", values)
             https = self._kept.make(f"{self._name}-https", make_certificate(names), "kubernetes.io/tls")
             return founding, value_of(https, "tls.crt")
-    
-        def _request_token(self, authority: str, password: str) -> None:
-            """Get a token from voters that don't read it from the Secret, as those of release 1.0.
-            The *password* may have been changed, so it is tried only a few times."""
-            self._rejections += 1
-            if self._rejections not in LOGIN_AT:
-                return
-            node = Server(self._url, authority, {})
-            log_in(node, password)
-            account = {"rules": ["allow all"], "token": True}
-            made = node.ask("PUT", f"/v1/accounts/{AUTOMATION}", account)
-            self._kept.patch(f"{self._name}-founding", stringData={"token": made["token"]})
     
         def _apply_settings(self, node: Server, before: dict[str, Any], members: list[Any]) -> None:
             try:
@@ -704,19 +674,8 @@ spec:
               export DNS_NODE_ID=${HOSTNAME##*-}
               # Some storage drivers apply fsGroup to all files at every mount.
               chmod -R go= "node-$DNS_NODE_ID" 2>/dev/null || true
-              options=$(dns-node --help)
-              case $options in *--found-or-join*)
-                export DNS_NODE_AUTOMATION_TOKEN_FILE=/run/dns-node/founding/token
-                exec dns-node --found-or-join /run/dns-node/founding/secret /run/dns-node/join/voter
-              esac
-              # The image is still that of release 1.0, which can't decide this itself.
-              if [ ! -e "node-$DNS_NODE_ID" ] && [ -s /run/dns-node/join/voter ]; then
-                export DNS_NODE_JOIN_FILE=/run/dns-node/join/voter
-              elif [ ! -e "node-$DNS_NODE_ID" ]; then
-                umask 077
-                cat /run/dns-node/founding/secret >founding-secret
-              fi
-              exec dns-node
+              export DNS_NODE_AUTOMATION_TOKEN_FILE=/run/dns-node/founding/token
+              exec dns-node --found-or-join /run/dns-node/founding/secret /run/dns-node/join/voter
           env:
             - {name: DNS_NODE_CONFIG, value: /etc/dns-node/dns-config.json}
             - {name: DNS_NODE_ADMIN_PASSWORD_FILE, value: /run/dns-node/founding/password}
@@ -771,7 +730,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-3f81d9d9
+  name: dns-node-setup-ab137797
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node

@@ -10,7 +10,7 @@ from typing import Any
 from tests.chaos.cleanup import Cleanup
 from tests.deploy.api_server import ApiServer
 from tests.deploy.machine import NAME, Machine
-from tests.deploy.pods import SCRIPT, load_script
+from tests.deploy.pods import SCRIPT, load_script, log_in
 from tests.end_to_end.dns_client import NOT_YET
 from tests.end_to_end.waiting import eventually
 
@@ -73,10 +73,9 @@ class Installation:
 
     def log_in(self, password: str = "") -> None:
         """Log in as the administrator, by default with the first password."""
-        url = f"https://localhost:{self.machine.http_port}"
-        self._session = script.Server(url, self.secret("https", "tls.crt"), {})
+        place = f"https://localhost:{self.machine.http_port}", self.secret("https", "tls.crt")
         password = password or self.secret("founding", "password")
-        _retry(script.log_in, self._session, password)
+        self._session = script.Server(*place, _retry(log_in, *place, password))
 
     def change_password(self, new: str) -> None:
         """Replace the administrator's first password."""

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.deploy.api_server import start_server
-from tests.deploy.pods import load_script
+from tests.deploy.pods import load_script, log_in
 from tests.end_to_end.cluster import ROOT
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.processes import NodeProcess
@@ -100,11 +100,9 @@ class Operated:
 
     def log_in(self) -> Any:
         """Return a connection to the node's HTTP interface."""
-        script = load_script()
-        node = script.Server(f"https://localhost:{self.https}", self._certificate["tls.crt"], {})
-        eventually(lambda: script.log_in(node, PASSWORD) or True, 60, "the node", 0.2,
-                   ignore=(OSError, script.Refused))  # fmt: skip
-        return node
+        place = f"https://localhost:{self.https}", self._certificate["tls.crt"]
+        headers = eventually(lambda: log_in(*place, PASSWORD), 60, "the node", 0.2, (OSError,))
+        return load_script().Server(*place, headers)
 
     def apply(self, kind: str, name: str, namespace: str | None = "default", **more: Any) -> Any:
         """Create or change an object of Kubernetes."""

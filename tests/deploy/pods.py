@@ -1,8 +1,11 @@
 """Reads Kubernetes manifests, and the script of their Job."""
 
 import importlib.util
+import json
+import ssl
 from pathlib import Path
 from typing import Any
+from urllib.request import Request, urlopen
 
 from ruamel.yaml import YAML
 
@@ -19,6 +22,18 @@ def load_script() -> Any:
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
+
+
+def log_in(url: str, authority: str, password: str) -> dict[str, str]:
+    """Return the headers of a new session of `admin`. Raises OSError while the node at *url*, with
+    the certificate *authority*, takes no changes."""
+    context = ssl.create_default_context(cadata=authority)
+    urlopen(f"{url}/health/write", timeout=30, context=context).close()
+    body = json.dumps({"name": "admin", "password": password}).encode()
+    request = Request(f"{url}/v1/session", body, {"Content-Type": "application/json"})
+    with urlopen(request, timeout=30, context=context) as reply:
+        cookie = reply.headers["Set-Cookie"].partition(";")[0]
+        return {"Cookie": cookie, "X-Session-Key": json.load(reply)["key"]}
 
 
 def read_manifests(path: Path) -> dict[tuple[str, str], dict[str, Any]]:

@@ -166,29 +166,18 @@ def test_a_single_voter_without_its_volume_founds_no_cluster_beside_its_worker(s
 
 @pytest.mark.soak
 @pytest.mark.needs("git")
-def test_release_1_0_with_a_changed_password_is_upgraded(site, old_chart):
+def test_the_secrets_and_volumes_of_release_1_0_work_after_a_stop_of_all_voters(site, old_chart):
     assert site.helm("install", "image.tag=old", clients(FIRST), chart=old_chart) == ""
     fill(site, 4)
     site.change_password(PASSWORD)
     site.ask("PUT", "/v1/settings/access.recursion", {"value": [SECOND]})
+    site.kubectl("scale", "statefulset", "--all", "--replicas=0")
+    eventually(lambda: not site.kubectl("get", "pods", "--ignore-not-found", *VOTERS), DEADLINE_S)
     added = r"settings.members\.edge_absence_s_max=600"
     assert site.helm("upgrade --wait", clients(FIRST), added) == ""
     assert site.setting("members.edge_absence_s_max") == 600
     assert site.setting("access.recursion") == [SECOND]
     site.wait_for_record(4)
-
-
-@pytest.mark.soak
-@pytest.mark.needs("git")
-@pytest.mark.usefixtures("old_chart")
-def test_the_chart_runs_the_image_of_release_1_0(site):
-    """An operator is upgraded before the images of its clusters are."""
-    values = "image.tag=old", "voters.replicas=1"
-    assert site.helm("install", *values) == ""
-    fill(site, 2)
-    site.change_password(PASSWORD)
-    assert site.helm("upgrade", *values, clients(FIRST)) == ""
-    assert site.setting("access.recursion") == [FIRST]
 
 
 @pytest.mark.soak

@@ -144,12 +144,6 @@ def test_a_resource_can_be_deleted_after_its_cluster(operated, operator, tenant)
     operated.delete(SET, "a", tenant.name)
 
 
-def test_the_operator_logs_in_if_the_chart_has_made_no_token(operated, operator, tenant):
-    operated.make_secret("dns-founding", tenant.name, {"password": PASSWORD})
-    tenant.put("a", "www", ONE)
-    tenant.serves("www", ONE)
-
-
 def test_the_operator_needs_only_its_token_and_follows_a_new_one(operated, operator, tenant):
     change = {"current": PASSWORD, "new": f"{PASSWORD}-new"}
     operated.log_in().ask("PUT", "/v1/session/password", change)

@@ -39,7 +39,7 @@ def run_cluster(body: kopf.Body, patch: kopf.Patch, **_: Any) -> None:
     try:
         _apply(body, patch)
         members = node(namespace, name).ask("GET", "/v1/members")
-        _configure(body, patch, members.get("cluster", ""))
+        _configure(body, patch, members["cluster"])
         zones = [zone for zone in spec.get("zones", ()) if zone.get("type") != "secondary"]
         for zone in zones:
             put_zone(node(namespace, name), zone)
@@ -83,7 +83,7 @@ def apply_settings(
     cluster that was founded again.  Return the new state, with the settings that are not in force.
     Raises NotThere, Refused."""
     known_id = state.get("clusterId", "")
-    is_new = cluster_id and known_id and cluster_id != known_id  # Release 1.0.0 has no ids.
+    is_new = known_id and cluster_id != known_id
     fixed = {each["name"]: each["overridden"] for each in to.ask("GET", "/v1/settings")["settings"]}
     # The node would refuse the whole change for a key that the pods set themselves.
     applied, before = (
@@ -94,7 +94,7 @@ def apply_settings(
     found = to.ask("GET", "/v1/settings")["settings"]
     there = {each["name"]: each["value"] for each in found}
     differences = settings.find_differences(wanted, there, fixed)
-    return {"clusterId": cluster_id or known_id, "settings": applied, "differences": differences}
+    return {"clusterId": cluster_id, "settings": applied, "differences": differences}
 
 
 def _apply(body: kopf.Body, patch: kopf.Patch) -> None:

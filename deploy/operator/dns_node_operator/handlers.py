@@ -83,7 +83,7 @@ def _configure_one(
     """Apply the *spec* of a DNSConfig to a cluster; return its state, which was *before*."""
     to = node(namespace, name)
     found = to.ask("GET", "/v1/members")
-    state = apply_settings(to, found.get("cluster", ""), settings.read_settings(spec), before)
+    state = apply_settings(to, found["cluster"], settings.read_settings(spec), before)
     if (port := settings.read_port(spec)) is not None:
         state["differences"] += _set_port(namespace, name, port)
     members = found["members"]

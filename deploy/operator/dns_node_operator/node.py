@@ -9,7 +9,7 @@ from typing import Any
 from lightkube import Client
 from lightkube.resources.core_v1 import Secret, Service
 
-from dns_node_operator.cluster_secrets import Refused, Server, log_in, value_of
+from dns_node_operator.cluster_secrets import Refused, Server, value_of
 
 URL = os.environ.get("DNS_NODE_URL", "https://{name}-http.{namespace}.svc")
 
@@ -98,17 +98,10 @@ class Node:
         founding, https = self._read_secret("founding"), self._read_secret("https")
         url = URL.format(name=self._name, namespace=self._namespace)
         try:
-            server = Server(url, value_of(https, "tls.crt"), {})
-            if "token" in founding["data"]:
-                server.headers["Authorization"] = f"Bearer {value_of(founding, 'token').strip()}"
-            else:  # The chart of release 1.0 makes no token.
-                log_in(server, value_of(founding, "password"))
+            token = value_of(founding, "token").strip()
+            return Server(url, value_of(https, "tls.crt"), {"Authorization": f"Bearer {token}"})
         except KeyError as key:
             raise NotThere(f"the Secrets of the cluster {self._name} have no {key} yet") from None
-        except Refused as error:
-            what = f"the Secret {self._name}-founding has no token, and its password failed"
-            raise NotThere(f"{what}: {error}") from None
-        return server
 
     def _read_secret(self, part: str) -> dict[str, Any]:
         name = f"{self._name}-{part}"

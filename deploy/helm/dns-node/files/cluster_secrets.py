@@ -33,8 +33,6 @@ YEARS = 30
 SETTINGS_NOTE, CLUSTER_NOTE = "dns-node/settings", "dns-node/cluster"
 RECURSION = "access.recursion"
 AUTOMATION = "dns-node-automation"
-LOGIN_AT = (6, 14, 60, 300)
-"""After so many rejections of the token, a second apart, the password is tried."""
 EXIT_REFUSED = 78
 SCHEMA_S = 15
 """How long after the upgrade of its last node a cluster may still refuse new settings."""
@@ -76,8 +74,6 @@ class Server:
         request = urllib.request.Request(self._url + path, data, headers, method=method)
         try:
             with self._opener.open(request, timeout=30) as reply:
-                if cookie := reply.headers["Set-Cookie"]:
-                    self.headers["Cookie"] = cookie.partition(";")[0]
                 is_json = reply.headers.get_content_subtype() == "json"
                 return json.loads(reply.read(REPLY_MAX)) if is_json else None
         except urllib.error.HTTPError as error:
@@ -146,13 +142,6 @@ def value_of(secret: dict[str, Any], key: str) -> str:
     return base64.b64decode(secret["data"][key]).decode()
 
 
-def log_in(node: Server, password: str) -> None:
-    """Begin a session at *node*.  Raises OSError or Refused while it takes no changes."""
-    node.ask("GET", "/health/write")
-    me = node.ask("POST", "/v1/session", {"name": "admin", "password": password})
-    node.headers["X-Session-Key"] = me["key"]
-
-
 def remaining_clients(node: Server, withdrawn: Any) -> list[str] | None:
     """Return the value of `access.recursion` without the *withdrawn* networks that a Job has set.
     Networks that people have added stay, and so does a list that they have narrowed."""
@@ -191,7 +180,7 @@ def make_join_tokens(node: Server, name: str) -> dict[str, str]:
 def read_applied(node: Server, notes: dict[str, str], cluster: str) -> dict[str, Any]:
     """Return the settings that an earlier Job, which left *notes*, has applied to *cluster*."""
     applied: dict[str, Any] = json.loads(notes.get(SETTINGS_NOTE, "{}"))
-    if notes.get(CLUSTER_NOTE, "") == cluster:
+    if notes.get(CLUSTER_NOTE) == cluster:
         return applied
     if notes.get(CLUSTER_NOTE):
         return {}
@@ -214,7 +203,6 @@ class Setup:
 
     def __init__(self, kept: Secrets, name: str, url: str, wanted: dict[str, Any]):
         self._kept, self._name, self._url, self._wanted = kept, name, url, wanted
-        self._rejections = 0
         self._upgrading_until_s = 0.0
 
     def run(self) -> None:
@@ -234,20 +222,14 @@ class Setup:
         founding, authority = self._make_secrets()
         token = value_of(founding, "token")
         node = Server(self._url, authority, {"Authorization": f"Bearer {token}"})
-        try:
-            found = node.ask("GET", "/v1/members")
-        except Refused as error:
-            if error.status == 401:
-                self._request_token(authority, value_of(founding, "password"))
-            raise
+        found = node.ask("GET", "/v1/members")
         notes = founding["metadata"].get("annotations", {})
-        known = notes.get(CLUSTER_NOTE, "")
-        cluster = found.get("cluster", known)  # Nodes of release 1.0 don't say.
+        cluster = found["cluster"]
         self._apply_settings(node, read_applied(node, notes, cluster), found["members"])
         join = f"{self._name}-join"
         if self._kept.find(join) is None:
             self._kept.make(join, make_join_tokens(node, self._name))
-        elif cluster != known:
+        elif cluster != notes.get(CLUSTER_NOTE):
             self._kept.patch(join, stringData=make_join_tokens(node, self._name))
         notes = {SETTINGS_NOTE: json.dumps(self._wanted), CLUSTER_NOTE: cluster}
         self._kept.patch(f"{self._name}-founding", metadata={"annotations": notes})
@@ -264,18 +246,6 @@ class Setup:
         founding = self._kept.make(f"{self._name}-founding", values)
         https = self._kept.make(f"{self._name}-https", make_certificate(names), "kubernetes.io/tls")
         return founding, value_of(https, "tls.crt")
-
-    def _request_token(self, authority: str, password: str) -> None:
-        """Get a token from voters that don't read it from the Secret, as those of release 1.0.
-        The *password* may have been changed, so it is tried only a few times."""
-        self._rejections += 1
-        if self._rejections not in LOGIN_AT:
-            return
-        node = Server(self._url, authority, {})
-        log_in(node, password)
-        account = {"rules": ["allow all"], "token": True}
-        made = node.ask("PUT", f"/v1/accounts/{AUTOMATION}", account)
-        self._kept.patch(f"{self._name}-founding", stringData={"token": made["token"]})
 
     def _apply_settings(self, node: Server, before: dict[str, Any], members: list[Any]) -> None:
         try:

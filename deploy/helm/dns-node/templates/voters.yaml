@@ -37,19 +37,8 @@ spec:
               export DNS_NODE_ID=${HOSTNAME##*-}
               # Some storage drivers apply fsGroup to all files at every mount.
               chmod -R go= "node-$DNS_NODE_ID" 2>/dev/null || true
-              options=$(dns-node --help)
-              case $options in *--found-or-join*)
-                export DNS_NODE_AUTOMATION_TOKEN_FILE=/run/dns-node/founding/token
-                exec dns-node --found-or-join /run/dns-node/founding/secret /run/dns-node/join/voter
-              esac
-              # The image is still that of release 1.0, which can't decide this itself.
-              if [ ! -e "node-$DNS_NODE_ID" ] && [ -s /run/dns-node/join/voter ]; then
-                export DNS_NODE_JOIN_FILE=/run/dns-node/join/voter
-              elif [ ! -e "node-$DNS_NODE_ID" ]; then
-                umask 077
-                cat /run/dns-node/founding/secret >founding-secret
-              fi
-              exec dns-node
+              export DNS_NODE_AUTOMATION_TOKEN_FILE=/run/dns-node/founding/token
+              exec dns-node --found-or-join /run/dns-node/founding/secret /run/dns-node/join/voter
           env:
             - {name: DNS_NODE_CONFIG, value: /etc/dns-node/dns-config.json}
             - {name: DNS_NODE_ADMIN_PASSWORD_FILE, value: /run/dns-node/founding/password}
