@@ -8,7 +8,7 @@ misspelt access restriction would leave the server open to everybody.
 
 import dataclasses
 import re
-from collections.abc import Iterator, Mapping, MutableMapping
+from collections.abc import Iterator, Mapping
 from functools import cache
 from typing import Any, Final
 
@@ -82,16 +82,6 @@ def _is_unknown(name: str, text: str) -> bool:
     if plain in variables() or plain in _OTHER_VARIABLES or name in _OTHER_VARIABLES:
         return False
     return not (_KUBERNETES_VARIABLE.fullmatch(name) or _SERVICE_PORT.fullmatch(f"{name}={text}"))
-
-
-def drop_unknown(environment: MutableMapping[str, str]) -> InputError | None:
-    """Remove unknown ``DNS_NODE_*`` variables from *environment*. Return the error that
-    `read_environment` would have raised for them, or None if there were none."""
-    reading = ParseContext("")
-    for name in [name for name, text in environment.items() if _is_unknown(name, text)]:
-        _refuse(name, reading)
-        del environment[name]
-    return InputError(reading.problems) if reading.problems else None
 
 
 def _refuse(name: str, reading: ParseContext) -> None:

@@ -1,7 +1,6 @@
 """Reads the command line that starts a node, and the configuration that it names."""
 
 import os
-import sys
 from argparse import ArgumentParser
 from dataclasses import replace
 from random import Random
@@ -16,7 +15,6 @@ from dns_node.cluster.members.join_options import (
 )
 from dns_node.config.address import places
 from dns_node.config.child_arguments import private_parts
-from dns_node.config.environment import drop_unknown
 from dns_node.config.launch import (
     JOINER_QUERY_LOC,
     JOINER_RAFT_LOC,
@@ -26,7 +24,6 @@ from dns_node.config.launch import (
 from dns_node.config.node_options import node_arguments
 from dns_node.config.option_parser import SUBCOMMANDS, add_node_options, new_parser
 from dns_node.config.worker_count import slot_count, worker_count
-from dns_node.diagnostics.printable import say
 from dns_node.processes.supervisor.private_files import PrivateFiles
 from dns_node.system.launch import SupervisedNode
 from dns_node.system.sockets import without_unavailable_ipv6
@@ -119,9 +116,6 @@ def describe_node(words: list[str], files: PrivateFiles, rng: Random) -> Supervi
     """Read the configuration for the command line *words*. Return what the supervisor may know, and
     write the rest into *files*. Raises InputError."""
     environment = dict(os.environ)
-    if "DNS_NODE_INHERITED" in environment and (unknown := drop_unknown(os.environ)):
-        # The previous release accepted these variables; don't stop a serving node over them.
-        say(f"{unknown}\nThis is ignored now, but the next start will fail.", sys.stderr)
     launch = read_launch(words, rng)
     files.fill(words, environment, private_parts(launch))
     node, settings = launch.node, launch.settings

@@ -26,13 +26,6 @@ def hold_across_exec(wake: int) -> None:
     signal.pthread_sigmask(signal.SIG_BLOCK, held)
     for number in held.intersection(read_signals(wake)):
         signal.raise_signal(number)
-    if not _is_supported_by_installed_release():
-        # Ignoring these loses nothing: a release reads its code and its files while it starts.
-        for number in RELOADING:
-            signal.signal(number, signal.SIG_IGN)
-        for number in STOPPING:
-            signal.signal(number, signal.SIG_DFL)
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, held)
 
 
 def read_signals(wake: int) -> bytes:
@@ -41,14 +34,3 @@ def read_signals(wake: int) -> bytes:
         return os.read(wake, 65536)
     except BlockingIOError:
         return b""
-
-
-def _is_supported_by_installed_release() -> bool:
-    """Return whether the program that is now on disk imports this module. Releases up to 1.2.0
-    never unblock signals, so nobody could stop them."""
-    package = os.path.dirname(os.path.dirname(__file__))
-    try:
-        with open(os.path.join(package, "__main__.py"), "rb") as program:
-            return __name__.encode() in program.read()
-    except OSError:
-        return False

@@ -43,12 +43,11 @@ WORKER_COMMAND = module_command("dns_node.processes.worker.worker_start")
 """The command line that starts a worker."""
 
 _UPGRADE_CHECK = """
-import importlib.util
 import dns_node.__main__
-if importlib.util.find_spec("dns_node.processes.self_check"):
-    importlib.import_module("dns_node.processes.self_check").check()
+from dns_node.processes.self_check import check
+check()
 """
-"""Fails if the installed release can't take over. Releases before 1.1.0 have no `self_check`."""
+"""Fails if the installed release can't take over."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,7 +18,7 @@ from typing import Any, Final
 from dns_node.config.cgroups import Cgroups
 
 REPORT: Final = signal.SIGURG
-"""A parent that does not expect this signal, such as an older supervisor, ignores it."""
+"""A parent that does not expect this signal ignores it."""
 
 SAMPLE_S: Final = 10.0
 

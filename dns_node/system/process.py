@@ -128,7 +128,7 @@ def init_helper(title: str) -> dict[str, Any]:
     start = read_start(os.environ)  # type: ignore[arg-type]
     if user := start.get("user"):
         act_as(*user)
-    die_with(start["parent"])  # During an upgrade, an older parent may not use `helper_start`.
+    die_with(start["parent"])  # A change of user cancels the call in `helper_start`.
     set_title(title)
     return start
 

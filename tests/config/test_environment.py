@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.config.environment import drop_unknown, own_variables, read_environment, variables
+from dns_node.config.environment import own_variables, read_environment, variables
 from dns_node.config.launch import Arguments, prepare
 from dns_node.diagnostics.errors import InputError
 
@@ -53,13 +53,6 @@ def test_a_value_can_come_from_a_file_and_every_problem_is_named(tmp_path):
     with pytest.raises(InputError) as error:
         read_environment(wrong, "/")
     assert "DNS_NODE_WORKERS" in str(error.value) and "DNS_NODE_USER_FILE" in str(error.value)
-
-
-def test_a_running_node_can_drop_what_a_start_would_refuse():
-    environment = {**CONTAINER, "DNS_NODE_ACCESS_QUERIES": "127.0.0.1", "HOME": "/"}
-    assert "DNS_NODE_ACCESS_QUERY" in str(drop_unknown(environment))
-    assert environment == {**CONTAINER, "HOME": "/"}
-    assert drop_unknown(environment) is None
 
 
 def test_variables_of_others_are_left_alone():

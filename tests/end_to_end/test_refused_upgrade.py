@@ -1,15 +1,19 @@
 """A node keeps working if the installed release or the configuration file could not run it."""
 
 import json
+import shutil
 import signal
+import subprocess
 
 import pytest
 
 from dns_node.__main__ import main
 from tests.end_to_end.cluster import READY, ROOT, Cluster
+from tests.end_to_end.upgrade.cluster import old_variables
 from tests.end_to_end.waiting import eventually
 
 DEADLINE_S = 90
+RELEASE_1_3 = "a2eb4ca5"
 MISTYPED = {"rules": ["allow transfer from 192.0.2.300"]}
 IN_WORKERS = "import sys, os\nif 'worker_start' in sys.orig_argv[-1]:\n    "
 
@@ -93,19 +97,25 @@ def test_the_alarm_outlasts_the_node_process_and_ends_with_an_upgrade(one):
     assert "loging" not in one.say(0, "STATUS", "full").out
 
 
-def test_check_names_the_upgrade_steps_that_apply(one, capsys):
-    def check():
-        assert main(["check", "-n", "0", "-c", str(one.config_file)]) == 0
-        return capsys.readouterr().out
+@pytest.mark.slow
+@pytest.mark.needs("previous-release")
+def test_release_1_3_keeps_running_and_the_new_release_starts_after_a_stop(cluster_of, tmp_path):
+    installed = tmp_path / "installed"
+    installed.mkdir()
+    archive = subprocess.check_output(["git", "archive", RELEASE_1_3, "dns_node"], cwd=ROOT)
+    subprocess.run(["tar", "-x"], input=archive, cwd=installed, check=True)
+    one = cluster_of(nodes=1)
+    one.releases[0], one.variables[0] = installed, old_variables(installed)
+    process = one.start_all(DEADLINE_S).processes[0]
+    worker = process.pid_of("worker")
 
-    one.done(0, "ADD: laptop.example.com A 10.0.0.1 force")
-    one.done(0, "ZONE add office.internal force")
-    one.done(0, "ADD: shop.example.com ALIAS www.office.internal. force")
-    assert "example.com" not in check()
-    one.done_with_keys(0, "ACCOUNT add dhcp tsig allow update on example.com")
-    one.config["views"] = [
-        {"name": "lan", "networks": ["10.0.0.0/8"], "zones": ["office.internal"]}
-    ]
-    one.write_config()
-    steps = check()
-    assert "laptop.example.com" in steps and "shop.example.com" in steps
+    shutil.rmtree(installed / "dns_node")
+    (installed / "dns_node").symlink_to(ROOT / "dns_node")
+    process.signal(signal.SIGUSR2)
+    process.err.wait_for("refused.*before 1.4", deadline_s=DEADLINE_S)
+    assert process.pid_of("worker") == worker
+    assert one.values(0, "example.com", "SOA", timeout_s=10)
+
+    one.kill(0, signal.SIGTERM)
+    one.restart(0, DEADLINE_S)
+    one.done(0, "ADD: new.example.com A 192.0.2.1")

@@ -193,14 +193,15 @@ def test_an_upgraded_cluster_keeps_its_data_and_admits_no_new_client(images, lan
     ctl(first, "ADD: www.example.com A 192.0.2.7")
     ctl(first, "SETTINGS access.recursion 192.168.1.0/24,192.0.2.0/24")
 
-    for host, command in commands.items():
+    for host in hosts:
         assert_only_private_clients_may_resolve(lan, host)
         host.load(images.from_wheel())
-        recreate(host, command)
-        assert_only_private_clients_may_resolve(lan, host)
+        host.shell("docker stop dns && docker rm dns")
+    for host, command in commands.items():
+        host.shell(command)
+    for host in hosts:
         wait_for_members(host, ["voter"] * 3)
         assert_a_change_reaches_all(lan, host, hosts)
-    for host in hosts:
         assert VERSION in host.shell("docker exec dns dns-node --version")
         assert_only_private_clients_may_resolve(lan, host)
 

@@ -68,7 +68,6 @@ class WorkerManager:
 
     def _tell_supervisor(self, launch: Launch, workers: int) -> None:
         for child, part in private_parts(launch).items():
-            # Older supervisors read the attachment as a message, with the same effect.
             self._supervisor.send({"keep_for": child}, part)
         logs = launch.settings.logging
         self._supervisor.send({"workers": workers, "log": [logs.level, logs.time_zone]})

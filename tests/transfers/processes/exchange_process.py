@@ -25,7 +25,6 @@ class ExchangeProcess:
         self._requests = NodeRequests(
             self._send, lambda call: self._clock.callLater(0, call), WORLD.clock
         )
-        self._requests.may_batch = True
         self._forwarded = ForwardedUpdates(self._clock, node, self._take_results)
         self._responder = UpdateResponder(
             node.store, CurrentViews(folder), negotiator, self._requests, WORLD

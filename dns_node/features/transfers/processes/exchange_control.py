@@ -120,8 +120,6 @@ class ForwardedUpdate(msgspec.Struct, frozen=True):
     principal: str
     grantors: tuple[str, ...]
     reads: bytes
-    is_last: bool = msgspec.field(name="last", default=True)
-    """Release 1.2 requires this field."""
     may_be_retry: bool = True
 
 

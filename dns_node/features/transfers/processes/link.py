@@ -121,8 +121,7 @@ class _SharedStream(Protocol):
         return _NumberedReply(lambda: self._end(number, b""), lambda: self._report_gone(asked))
 
     def _report_gone(self, asked: RelayedRequest) -> None:
-        # The process of an older release only verifies the signature, because of the empty reply.
-        report = msgspec.structs.replace(asked, reply=b"", is_client_gone=True)
+        report = msgspec.structs.replace(asked, is_client_gone=True)
         self.ask(report, lambda octets: None, lambda is_whole: None)
 
     def connectionMade(self) -> None:  # noqa: N802
@@ -200,7 +199,7 @@ class ExchangeLink:
         try:
             self._connect(_Reply(self._reactor, b"", lambda _: None, done), CATCH_UP_SOCKET)
         except FileNotFoundError:
-            done(True)  # The node process runs an older release, so the store has to do.
+            done(True)  # No node process is listening, so the store has to do.
         except OSError:
             done(False)
 

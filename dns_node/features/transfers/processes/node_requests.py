@@ -40,8 +40,6 @@ class NodeRequests:
         self._numbers = count(clock.monotonic_ns())
         self._pending: dict[int, tuple[TakeResult, float]] = {}
         self._unsent: list[ForwardedUpdate] = []
-        self.may_batch = False
-        """Whether the node takes batches. During an upgrade, it may still run release 1.2."""
 
     def forward(
         self, octets: bytes, admitted: Admitted, take: TakeResult, *, may_be_retry: bool
@@ -87,9 +85,6 @@ class NodeRequests:
 
     def _send_updates(self) -> None:
         updates, self._unsent = self._unsent, []
-        if self.may_batch:
-            dropped = [] if self._send(UpdateBatch(updates)) else updates
-        else:
-            dropped = [each for each in updates if not self._send(each)]
-        for each in dropped:
-            self.take(UpdateResult(each.number, SERVFAIL, _BUSY))
+        if not self._send(UpdateBatch(updates)):
+            for each in updates:
+                self.take(UpdateResult(each.number, SERVFAIL, _BUSY))

@@ -52,7 +52,6 @@ from dns_node.features.transfers.processes.messages import (
     BACKLOG,
     END,
     REQUEST_OCTETS_MAX,
-    SOCKET,
     FramedPart,
     RelayedRequest,
     take_requests,
@@ -66,7 +65,6 @@ from dns_node.store.shared_store import SharedStore
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
-from dns_node.system.unix_socket import bind_privately
 from dns_node.system.world import World
 from dns_node.transfers.secondary_state import SecondaryState
 from dns_node.transports.framing import frame
@@ -234,7 +232,6 @@ class Exchange:
                     self._notifier.obey(orders)
                     self._is_configured.set()
                 case Resume(counts):
-                    self._node.may_batch = True
                     self._responder.counts.update(counts)
                 case AskSerials() as asked:
                     self._notifier.start(self._report_serials(asked))
@@ -276,11 +273,7 @@ def main(world: World) -> int:
 
     async def serve() -> None:
         channel = socket.socket(fileno=start["channel"])
-        if "socket" in start:
-            listening = socket.socket(fileno=start["socket"])
-        else:  # The parent still runs release 1.2.
-            listening = bind_privately(start["data_dir"], SOCKET, socket.SOCK_STREAM)
-            listening.listen(BACKLOG)
+        listening = socket.socket(fileno=start["socket"])
         await Exchange(start["data_dir"], start["node"], channel, world).run(listening)
 
     try:
