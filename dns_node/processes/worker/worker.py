@@ -28,6 +28,7 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.cluster.replication.ticker import until_next
+from dns_node.config.budget import FILES_WANTED
 from dns_node.config.live_changes import with_changes
 from dns_node.config.local_names import with_renamed_views
 from dns_node.config.typed_values import for_node
@@ -62,6 +63,7 @@ from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.geo_copy import GeoCopy
 from dns_node.store.lmdb_snapshot import DamageReport, LmdbSnapshot
 from dns_node.store.reader import LmdbReader
+from dns_node.system.process import allow_descriptors
 from dns_node.system.running_nodes import REMOVED_FILE
 from dns_node.system.typed_messages import parse_message
 from dns_node.system.unused_memory import MemoryReclaimer
@@ -588,5 +590,6 @@ class Worker:
 
 def run_worker(world: World, reactor: Any, start: dict[str, Any]) -> None:
     """Run a worker until it stops."""
+    allow_descriptors(FILES_WANTED)
     logs.redirect_twisted()
     Worker(world, reactor, start).run()
