@@ -10,13 +10,13 @@ from dataclasses import replace
 from typing import Any, Final
 
 from dns_node.config.device_rules import DEVICE_RULES
-from dns_node.config.devices_section import DEVICES, UNCOUNTED_CLIENTS, hash_id, is_hashed_id
+from dns_node.config.devices_section import DEVICES, hash_id, is_hashed_id
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.setting_secrets import WITH_DEVICE_IDS, Spelling
 from dns_node.config.shared_settings import find_setting
-from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.printable import counted, to_copy
 from dns_node.dns.answer.closest_zone import may_be_public_copy
 from dns_node.integrations.importing.import_run import ImportRun
@@ -42,7 +42,6 @@ from dns_node.integrations.importing.resolvers.nested_zones import (
     with_private_zones,
 )
 from dns_node.integrations.importing.resolvers.other_resolver import (
-    RESOLVE_SHORT_NAMES,
     OtherResolver,
     shown_url,
 )
@@ -106,8 +105,6 @@ class ResolverImport:
         self.domain_sets = plan.domain_sets
         for name, value in self._wanted_settings(plan.settings).items():
             self._plan_setting(name, value)
-        for name in (UNCOUNTED_CLIENTS, RESOLVE_SHORT_NAMES):
-            self._skip_if_refused(name)
         if found.serves_clients:
             self._plan_setting(RECURSION, own)
         zones = (*plan.configuration.zones, *self._nested)
@@ -193,19 +190,6 @@ class ResolverImport:
             if is_candidate and (apex == ROOT or self._node.signer(apex) != "no"):
                 zones.remove(name_text(apex))
         return zones
-
-    def _skip_if_refused(self, name: str) -> None:
-        """Report and skip the setting *name* if the cluster refuses it, as it does while a member
-        runs an older release."""
-        default = find_setting(name).default
-        if (value := self._changes.get(name, default)) == default:
-            return
-        try:
-            replace(self._node, is_dry_run=True).put_setting(name, value)
-        except InputError as error:
-            del self._changes[name], self._last.settings[name]
-            for problem in error.problems:
-                self._found.leave(name, str(problem.what), str(problem.hint))
 
     def _submit(self, node: RunningNode) -> Change:
         return node.put_settings(self._changes, is_awaited=QUERY in self._changes)
