@@ -9,7 +9,7 @@ import os
 import pwd
 import stat
 from contextlib import suppress
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from dns_node.config.image import IMAGE_UID, image_name
 from dns_node.system.unix_socket import NAME
@@ -23,7 +23,7 @@ SOCKET_TABLE: Final = "/proc/net/unix"
 
 
 class RunningNode(NamedTuple):
-    """A node, and the options that it was started with. Release 1.0.0 does not record them."""
+    """A node, and the options that it was started with."""
 
     data_dir: str
     id: str
@@ -62,7 +62,7 @@ def running_nodes(socket_table: str = SOCKET_TABLE) -> list[RunningNode]:
             with suppress(OSError):
                 directories.add(os.path.realpath(f"/{directory}", strict=True))
     nodes = (_read_node(each) for each in sorted(directories) if is_trusted(f"{each}/{NAME}"))
-    return [node for node in nodes if node.id]
+    return [node for node in nodes if node]
 
 
 def is_trusted(path: str) -> bool:
@@ -101,21 +101,13 @@ def _has_private_group(status: os.stat_result) -> bool:
     return {group.gr_name, *group.gr_mem} == {owner.pw_name}
 
 
-def _read_node(data_dir: str) -> RunningNode:
-    note = _read_object(os.path.join(data_dir, NOTE_NAME))
-    if "id" not in note:
-        note = {"id": _read_object(os.path.join(data_dir, "node.json")).get("node", "")}
-    return RunningNode(
-        data_dir, **{name: note[name] for name in RunningNode._fields[1:] if name in note}
-    )
-
-
-def _read_object(path: str) -> dict[str, Any]:
-    if is_trusted(path):
+def _read_node(data_dir: str) -> RunningNode | None:
+    if is_trusted(path := os.path.join(data_dir, NOTE_NAME)):
         with suppress(OSError, ValueError), open(path, "rb") as file:
-            if isinstance(found := json.load(file), dict):
-                return found
-    return {}
+            if isinstance(note := json.load(file), dict) and note.get("id"):
+                fields = {name: note[name] for name in RunningNode._fields[1:] if name in note}
+                return RunningNode(data_dir, **fields)
+    return None
 
 
 def listening(data_dir: str) -> tuple[tuple[str, int], ...]:

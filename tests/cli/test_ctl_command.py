@@ -3,10 +3,8 @@
 import contextlib
 import io
 import json
-import socket
 import subprocess
 import sys
-import threading
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +13,6 @@ from twisted.internet import reactor
 
 from dns_node.__main__ import main
 from dns_node.interfaces.console.ctl_listener import ControlListener
-from dns_node.system.unix_socket import NAME, bind_privately
 from tests.interfaces.fake_node import features_of
 from tests.interfaces.test_listeners import InterfaceTest, in_thread
 from tests.interfaces.test_scripts import keys
@@ -121,35 +118,6 @@ def test_help_needs_no_node(
 ) -> None:
     assert main(["ctl", "--data-dir", str(tmp_path), *line.split()]) == status
     assert "KV" in capsys.readouterr().out
-
-
-@pytest.mark.parametrize(
-    ("words", "sent"),
-    [
-        (["ADD:", "a", "TXT", "x y", "-all", "-o", "json"], ['ADD: a TXT "x y" -all']),
-        (["ADD:", "a", "TXT", "--", "--force"], ["ADD: a TXT --force"]),
-        (["ADD:", "a", "TXT", "x", "--dry-run"], []),
-        (["ADD:", "a", "TXT", "x", "--view", "kids"], []),
-        (["ADD: a TXT x --force"], []),
-    ],
-)
-def test_release_1_0_0_gets_one_line_and_never_a_flag(
-    tmp_path: Path, words: list[str], sent: list[str]
-) -> None:
-    requests = []
-
-    def serve() -> None:
-        with listener.accept()[0] as link, link.makefile() as lines:
-            for line in lines:
-                requests.append(json.loads(line))
-                link.sendall(b'{"exit": 0}\n')
-
-    with bind_privately(str(tmp_path), NAME, socket.SOCK_STREAM) as listener:
-        listener.listen()
-        (thread := threading.Thread(target=serve, daemon=True)).start()
-        assert main(["ctl", "--data-dir", str(tmp_path), *words]) == (0 if sent else 1)
-        thread.join()
-    assert [request["line"] for request in requests if "line" in request] == sent
 
 
 def test_ctl_and_health_import_nothing_that_is_slow() -> None:

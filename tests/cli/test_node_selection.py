@@ -75,12 +75,9 @@ def test_another_process_finds_a_node_with_a_long_path(machine: Machine) -> None
         )
 
 
-def test_a_node_of_release_1_0_0_is_found_but_no_other_program(machine: Machine) -> None:
-    withdraw(folder := machine.start("a"))
+def test_the_socket_of_another_program_is_not_taken_for_a_node(machine: Machine) -> None:
+    withdraw(machine.start("a"))
     assert machine.select() == machine.default
-    Path(folder, "node.json").touch(0o600)
-    Path(folder, "node.json").write_text('{"node": "a"}')
-    assert machine.select() == folder
 
 
 def test_several_nodes_are_listed_and_an_id_selects_one(machine: Machine) -> None:

@@ -23,7 +23,6 @@ from dns_node.features.zone_files.report import LoadReport
 from dns_node.interfaces.console.console import Console
 from dns_node.interfaces.console.ctl import NO_NODE, completions, run_ctl
 from dns_node.interfaces.console.ctl_listener import REQUEST_OCTETS_MAX, ControlListener
-from dns_node.interfaces.console.ctl_words import join_words
 from dns_node.interfaces.kv import KvListener
 from dns_node.interfaces.listening import Ports
 from dns_node.system.unix_socket import NAME, path_to_bind
@@ -182,13 +181,6 @@ class ControlInterfaceTest(InterfaceTest):
         status, out, err = await in_thread(ctl, self.folder, "BEGIN")
         assert (status, out) == (1, "") and "- <FILE" in err
 
-    async def test_words_that_the_shell_unquoted_are_quoted_again(self) -> None:
-        assert join_words(["ADD:", "a.", "TXT", "two words"]) == 'ADD: a. TXT "two words"'
-        assert join_words(["KV", "SET", "k", "two words"]) == "KV SET k two words"
-        assert join_words(["ADD: a.example A 192.0.2.1"]) == "ADD: a.example A 192.0.2.1"
-        assert join_words(["DROP", "a", "reason=no use"]) == 'DROP a reason="no use"'
-        assert join_words(["ADD:", "a", "MX", '["mx.", 5]']) == 'ADD: a MX ["mx.", 5]'
-
     async def test_requests_that_are_none_are_refused_and_those_after_them_answered(self) -> None:
         def talk() -> list[dict[str, Any]]:
             with socket.socket(socket.AF_UNIX) as link:
@@ -203,6 +195,7 @@ class ControlInterfaceTest(InterfaceTest):
 
         items = await in_thread(talk)
         assert [item["exit"] for item in items if "exit" in item] == [1, 1, 1, 0]
+        assert items[-1]["protocol"] == 2, "the ctl of release 1.4 needs this"
 
     async def test_a_client_that_asks_hears_how_far_a_long_line_is(self) -> None:
         self.listener.progress_every_s = 0.01

@@ -12,8 +12,6 @@ The protocol is one JSON object per line. Requests:
   ``"asks_first": true``, the node may refuse a risky line with a warning and
   ``"needs_confirmation": true``. If the user agrees, the line is sent again without that field.
   ``"interactive": true`` marks a line that is not from a script (`final_semicolon`).
-- ``{"protocol": …}`` does nothing. Its reply shows whether the node is of release 1.0.0, which
-  ignores ``arguments`` and takes options with dashes for data.
 - ``{"complete": …}`` completes an unfinished line.
 - ``{"account": …}`` sets up an account with a password.
 - ``{"zone": …, "disabled": […]}`` adds disabled records to a zone.
@@ -21,8 +19,8 @@ The protocol is one JSON object per line. Requests:
 - ``"end": true`` marks the end of a script inside a transaction, and returns the resulting error.
 
 The node replies with ``{"text": …}`` for each output line, then ``{"exit": 0|1|2}``, which includes
-``"protocol"``, and ``"transaction": true`` while a transaction is open, with ``"failed": true``
-once it has failed. If requested, ``{"progress": …}`` is sent every few seconds until then.
+``"transaction": true`` while a transaction is open, with ``"failed": true`` once it has failed.
+If requested, ``{"progress": …}`` is sent every few seconds until then.
 
 This module imports nothing heavy, so that it starts quickly.
 """
@@ -41,7 +39,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 from dns_node.config.image import image_name
 from dns_node.diagnostics.printable import fit_to_terminal, say
 from dns_node.interfaces.console.ctl_output import Output
-from dns_node.interfaces.console.ctl_words import find_flag, join_words, with_options
+from dns_node.interfaces.console.ctl_words import with_options
 from dns_node.interfaces.console.failed_lines import FailedLines
 from dns_node.interfaces.console.script_position import INTERRUPTED, Position
 from dns_node.interfaces.console.script_reader import ScriptReader
@@ -53,7 +51,6 @@ if TYPE_CHECKING:
     from dns_node.interfaces.console.line_reader import LineReader
 
 DONE, REFUSED, UNKNOWN, NO_NODE = 0, 1, 2, 3
-PROTOCOL = 2
 HISTORY_FILE = "~/.dns-node-history"
 REPLY_TIMEOUT_S = 120.0
 """Timeout for any message from the node. A working node reports progress every few seconds."""
@@ -71,7 +68,6 @@ class _Outcome(NamedTuple):
     exit_status: int
     is_in_transaction: bool = False
     is_answered: bool = True
-    protocol: int = 1
     has_failed_transaction: bool = False
     needs_confirmation: bool = False
 
@@ -174,15 +170,9 @@ class _Client:
                 self._output.notify(f"{INTERRUPTED} {position.describe()}")
 
     def _run_lines(self, script: Iterator[_Line], arguments: Sequence[str]) -> int:
-        # Release 1.0.0 takes this for a request to complete a comment, and finds nothing.
-        if (worst := self.ask({"protocol": PROTOCOL, "complete": "#"})) != DONE:
-            return worst
+        worst = DONE
         for line in script:
-            request = self._request_for(line, arguments)
-            if request is None:
-                return max(worst, REFUSED)
-            request |= {"typed": line.is_typed, "interactive": line.confirm is not None}
-            worst = max(worst, self._run_from(line, request))
+            worst = max(worst, self._run_from(line, self._request_for(line, arguments)))
             if not self.last.is_answered:
                 break
         if self.last.is_in_transaction:
@@ -233,22 +223,16 @@ class _Client:
         if not self._position.is_in_transaction:
             self._position = Position()
 
-    def _request_for(self, line: _Line, arguments: Sequence[str]) -> dict[str, Any] | None:
-        """Return the request for a line, or print why the node would misread it and return None."""
+    def _request_for(self, line: _Line, arguments: Sequence[str]) -> dict[str, Any]:
         text = line.text.rstrip("\r\n")[:SENT_CHARACTERS_MAX]
-        if self.last.protocol >= PROTOCOL:
-            options = () if self.last.is_in_transaction else self.options
-            is_interactive = line.confirm is not None and not arguments
-            text = with_options(text, options, is_interactive=is_interactive)
-            return {"line": text, "arguments": list(arguments)}
-        if flag := find_flag(text, (*self.options, *arguments)):
-            self._output.notify(
-                f"The running node is of an older release, which would take {flag} for data, so "
-                "ctl stops here. Upgrade the node, or write the option as its HELP shows: without "
-                "dashes, at the end of the line."
-            )
-            return None
-        return {"line": join_words([text, *arguments])}
+        options = () if self.last.is_in_transaction else self.options
+        is_interactive = line.confirm is not None
+        return {
+            "line": with_options(text, options, is_interactive=is_interactive and not arguments),
+            "arguments": list(arguments),
+            "typed": line.is_typed,
+            "interactive": is_interactive,
+        }
 
     def _run(self, request: dict[str, Any]) -> int:
         session = {"cwd": os.getcwd(), "progress": True, "sends_files": True}
@@ -262,11 +246,9 @@ class _Client:
         try:
             for reply in messages:
                 if "exit" in reply:
-                    is_open, protocol = bool(reply.get("transaction")), reply.get("protocol", 1)
                     self.last = _Outcome(
                         int(reply["exit"]),
-                        is_open,
-                        protocol=protocol,
+                        is_in_transaction=bool(reply.get("transaction")),
                         has_failed_transaction=bool(reply.get("failed")),
                         needs_confirmation=bool(reply.get("needs_confirmation")),
                     )

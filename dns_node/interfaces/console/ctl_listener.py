@@ -25,7 +25,6 @@ from dns_node.features.records.imported_notes import plan_notes
 from dns_node.interfaces.console.completion import complete
 from dns_node.interfaces.console.continued_lines import first_whole_lines
 from dns_node.interfaces.console.conversation import Conversation
-from dns_node.interfaces.console.ctl import PROTOCOL
 from dns_node.interfaces.console.file_requests import fetch_unreadable
 from dns_node.interfaces.console.final_semicolon import without_final_semicolon
 from dns_node.interfaces.console.json_session import JsonSession
@@ -43,6 +42,8 @@ from dns_node.system.running_nodes import RunningNode, announce, withdraw
 from dns_node.system.unix_socket import NAME, path_to_bind
 from dns_node.wire.names import ParseError, parse_name
 
+PROTOCOL = 2
+"""The `ctl` of release 1.4 first asks for this number, and needs it in every reply."""
 QUEUE_MAX = 1024
 """Maximum number of pipelined lines per client; reading pauses at this limit."""
 CONNECTIONS_MAX = 256
@@ -125,7 +126,7 @@ class ControlProtocol(LineOnlyReceiver):
             return
         if request.get("typed"):
             talk.failed_line = None
-        wants_progress = request.get("progress")  # Earlier releases of `ctl` would print it.
+        wants_progress = request.get("progress")
         with self._reporting_progress(session) if wants_progress else contextlib.nullcontext():
             await self._run_lines(session, request["lines"], request["cwd"], request["arguments"])
 

@@ -1,4 +1,4 @@
-"""Turns the shell arguments of ``ctl`` into requests, for current nodes and for release 1.0.0."""
+"""Finds the options and the text among the shell arguments of ``ctl``."""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -6,10 +6,6 @@ from typing import Final
 
 END_OF_OPTIONS: Final = "--"
 _VERB: Final = re.compile(r"[\s\ufeff\u200b\u2060]*+[^\s:]++(?:[ \t]*:)?+(?!\s*\?\s*$)")
-_FLAG: Final = re.compile(
-    r"(?:--|[\u2010-\u2015\u2212]+)[a-z][\w-]{0,39}(?:=.*)?|-(?:dry.?run|force|help)",
-    re.IGNORECASE | re.DOTALL,
-)
 _LINE_OPTION: Final = re.compile(
     r"--?(?:view|zone|ttl|reason|wait|if[-_]revision|operation)(?P<needs_value>)"
     r"|-{0,2}(?:(?:view|zone|ttl|reason|wait|if[-_]revision|operation)=.*"
@@ -66,36 +62,3 @@ def split_at_end_of_options(words: Sequence[str]) -> tuple[list[str], list[str]]
     """Return the words before the first ``--``, and the rest, which begins with it."""
     end = words.index(END_OF_OPTIONS) if END_OF_OPTIONS in words else len(words)
     return list(words[:end]), list(words[end:])
-
-
-def find_flag(line: str, arguments: Sequence[str]) -> str | None:
-    """Return the first option with dashes, which release 1.0.0 would take for data."""
-    unquoted = re.sub(r'"(?:\\.|[^"\\])*+"', '""', line).split()
-    if unquoted and unquoted[0].startswith("#"):
-        return None
-    words = (*unquoted, *split_at_end_of_options(arguments)[0])
-    return next((word.partition("=")[0] for word in words if _FLAG.fullmatch(word)), None)
-
-
-def join_words(words: Sequence[str]) -> str:
-    """Join the shell arguments *words* into a console line for release 1.0.0.
-
-    The shell strips the quotes from ``TXT "two words"``, so arguments that contain spaces are
-    quoted again. Arguments that already contain quotes are left unchanged, as are the values of KV
-    SET, which extend to the end of the line.
-    """
-    before, rest = split_at_end_of_options(words[1:])
-    if not text_so_far([words[0], *before]):
-        rest = rest[1:]
-    is_kv = words[0].upper().rstrip(":") == "KV"
-    return " ".join([words[0], *(word if is_kv else quote_again(word) for word in before + rest)])
-
-
-def quote_again(word: str) -> str:
-    """Return a shell argument with the quotes that keep it together in a line."""
-    if word and ('"' in word or not re.search(r"\s", word)):
-        return word
-    head, equals, value = word.partition("=")
-    if equals and head.lower() == "reason":
-        return f'{head}="{value}"'
-    return f'"{word}"'

@@ -10,11 +10,11 @@ from typing import Any, Final, NamedTuple
 from msgspec import structs
 
 from dns_node.diagnostics.errors import InputError
-from dns_node.interfaces.console.ctl_words import END_OF_OPTIONS, quote_again
+from dns_node.interfaces.console.ctl_words import END_OF_OPTIONS
 from dns_node.service.actions.arguments import TextRemainder
 from dns_node.service.actions.grammar import Argument, Form, Pattern, Remainder, leaves
 from dns_node.service.actions.options import DRY_RUN, FLAGS, VIEW, bad_line, read_option
-from dns_node.service.actions.tokens import Word, shell_words, split_line
+from dns_node.service.actions.tokens import Word
 from dns_node.service.requests.request import FORCE
 
 HELP: Final = "help"
@@ -304,11 +304,3 @@ def _take_trailing(found: Separated, remainder: Remainder | None, start: int) ->
         if word.is_from_shell and option.name != "reason" and len(word.raw.split()) > 1:
             return  # The shell has removed the quotes around this text.
         found.add(option, found.positional.pop())
-
-
-def reread_arguments(verb: str, arguments: Sequence[str]) -> list[Word]:
-    """Return the shell *arguments* of *verb* as release 1.0.0 read them: joined into a line, which
-    is split again. This is the fallback for arguments that are invalid as one word each."""
-    if verb == "KV":  # The value and the options stay whole.
-        return [*split_line(" ".join(arguments[:2])), *shell_words(arguments[2:])]
-    return split_line(" " + " ".join(map(quote_again, arguments)).removeprefix(": "))

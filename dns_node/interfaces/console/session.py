@@ -497,15 +497,13 @@ class Session:
         return VerbReply(tuple(self.table.help_lines(name or None, *words, columns=columns)))
 
     def _echo(self, change: Change) -> tuple[str, ...]:
-        """Return the legacy line printed before a record change, for compatibility with early
-        releases."""
+        """Return the line that the console prints before a record change."""
         if self.talk.is_silent or not change.legacy:
             return ()
         return (f"Read line into resource record {change.legacy}",)
 
     def _confirm(self, changes: Iterable[Change], answer: Answer, request: Request) -> list[str]:
-        """Return the legacy lines printed after record changes, for compatibility with early
-        releases."""
+        """Return the lines that the console prints after record changes."""
         is_made = isinstance(answer, Done) and answer.has_changed and not request.options.is_dry_run
         if self.talk.is_silent or not is_made:
             return []

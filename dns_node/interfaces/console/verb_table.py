@@ -14,7 +14,6 @@ from dns_node.diagnostics.suggestions import mistyped_keyword
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
 from dns_node.interfaces.console import help, session_verbs, synonyms
 from dns_node.interfaces.console.layout import wrap
-from dns_node.interfaces.console.line_options import reread_arguments
 from dns_node.interfaces.console.matching import attempts, usage_error
 from dns_node.interfaces.console.other_habits import explain_habit, explain_noun, topic_hint
 from dns_node.service.actions import foreign_terms
@@ -153,10 +152,6 @@ class VerbTable:
             return self._parse_words(words)
         except InputError as raised:
             error = raised
-        if arguments and (verb := self._lookup(words[0].raw)):
-            with suppress(InputError):
-                older = [*_split(line), *reread_arguments(verb.name, arguments)]
-                return self._parse_words(older)
         try:
             request = self._parse_synonyms(words)
         except InputError as raised:

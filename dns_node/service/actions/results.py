@@ -48,8 +48,8 @@ class Change(msgspec.Struct, frozen=True):
     edit: Operation
     subject: str
     legacy: str = ""
-    """The resource record as text, for console replies in the legacy format, such as "Read line
-    into resource record ..."; '' if the operation has no such reply."""
+    """The resource record as text, for console replies such as "Read line into resource
+    record ..."; '' if the operation has no such reply."""
 
 
 async def submit(call: Call, request: Request) -> Answer:
