@@ -142,7 +142,7 @@ def test_settings_are_listed_with_default_and_meaning_changed_and_undone(console
         < …The maximum number of records of one type at one name. …
         < …Expected: a whole number from 1 to 5000. Default: 5000.
         < SETTINGS limits.records_per_type 5000
-        > SETTINGS limits.records_per_type=300 reason="a test"
+        > SETTINGS limits.records_per_type 300 reason="a test"
         < OK revision #
         > SETTINGS limits.records_per_type
         < …

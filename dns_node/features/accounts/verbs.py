@@ -153,42 +153,10 @@ def list_accounts() -> Invocation:
     "show NAME",
     "show an account's rules and kinds of credentials",
     example="ACCOUNT show anna",
+    also=("NAME",),
 )
 def show_account(name: Account) -> Invocation:
     return Invocation(actions.show_account, {"name": name}, render=_render_one, explain=_explain)
-
-
-def _read_older_change(words: Sequence[Word]) -> Callable[[str], Invocation]:
-    """Return the change in *words*, as a function of the account's name. Raises InputError if they
-    could also be a name and its rules."""
-    first, rest = words[0].text.lower(), words[1:]
-    if first == "token" and not rest:
-        return set_token
-    if first == "delete" and not rest:
-        return remove_account
-    if first == "tsig":
-        if rest and ":" in rest[0].text and " " not in rest[0].text:
-            return partial(put_key, secret=rest[0].text, rules=_join_rules(rest[1:]))
-        return partial(put_key, rules=_join_rules(rest))
-    is_name = first in TEMPLATES and _first_word(_join_rules(rest)) in _FIRST_WORDS
-    if is_name or _first_word(first) not in _FIRST_WORDS:
-        raise bad_line(f'"{words[0].text[:40]}" is unexpected.')
-    return partial(put_rules, rules=_join_rules(words))
-
-
-OlderChange = Annotated[Callable[[str], Invocation], Remainder(_read_older_change)]
-
-
-# Release 1.0.0 took these keywords for names. This form must precede "new NAME RULES".
-@form(ACCOUNT, "list CHANGE", also=("ls CHANGE", "show CHANGE", "new CHANGE"), writes=_KEY_OPTIONS)
-def change_keyword_account(
-    change: OlderChange, ls: bool = False, show: bool = False, new: bool = False
-) -> Invocation:
-    keywords = {"ls": ls, "show": show, "new": new}
-    invocation = change(next((name for name, is_given in keywords.items() if is_given), "list"))
-    if new and isinstance(invocation.body, actions.NewAccount) and invocation.body.tsig is not None:
-        raise bad_line('the name of the account is missing before "tsig".')
-    return invocation
 
 
 @form(
@@ -274,11 +242,6 @@ def set_token(name: Account) -> Invocation:
 )
 def set_key(name: Account, secret: Secret = "", rules: Rules = "") -> Invocation:
     return _save(AccountActions.set_account, name, rules, secret)
-
-
-@form(ACCOUNT, "NAME")
-def find_account(name: Account) -> Invocation:
-    return Invocation(actions.list_accounts, {"name": name}, render=_render_list)
 
 
 @form(ACCOUNT, "NAME RULES", writes=NAMES)
@@ -374,9 +337,7 @@ def _render_list(found: actions.Accounts, call: Call) -> Iterator[str]:
         made_by = " ".join(map(display_name, each.made_by.split()))
         yield f"{_shown(each.name)}  {'; '.join(each.rules)}  (made by {made_by})"
     if not found.accounts:
-        name = display_name(call.path.get("name", ""))
-        missing = f"there is no such account: {name}; see HELP ACCOUNT"
-        yield missing if call.path else "no accounts yet"
+        yield "no accounts yet"
     for each in found.accounts:
         yield from (warning_line(one) for one in find_rule_warnings(each.rules, each.display_name))
 

@@ -11,7 +11,7 @@ from dns_node.diagnostics.printable import counted
 from dns_node.features.blocking import arguments, controls, requests
 from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.overview import BlockingGroup, BlockingOverview
-from dns_node.features.blocking.verbs import BLOCKING, change, groups_for
+from dns_node.features.blocking.verbs import change, groups_for
 from dns_node.features.resolver.actions import PolicyReport, show_policy, update_lists
 from dns_node.features.resolver.verbs import explain_workers
 from dns_node.service.actions.arguments import View
@@ -45,7 +45,7 @@ POLICY: Final = Verb(
 )
 
 
-@form(LIST, "list", "list the subscriptions", example="LIST list", also=("", "ls"))
+@form(LIST, "list", "list the subscriptions", example="LIST list", also=("",))
 def list_lists(*, view: View | None = None, device: arguments.Device | None = None) -> Invocation:
     return Invocation(
         controls.show_blocking,
@@ -76,7 +76,6 @@ def show_list(list_: arguments.UsedList) -> Invocation:
         "LIST add hagezi-normal",
         "LIST add https://example.com/good.txt allow device=Tablet",
     ),
-    also=("create|new LIST...",),
     writes=NAMES,
 )
 def add_lists(
@@ -102,7 +101,6 @@ def add_lists(
     "remove LIST...",
     "stop using lists",
     example="LIST remove hagezi-normal",
-    also=("delete|del|rm LIST...",),
     writes=NAMES,
 )
 def remove_lists(
@@ -117,34 +115,9 @@ def remove_lists(
     return change("LIST remove", controls.change_lists, view, device, alone, wanted)
 
 
-@form(BLOCKING, "add [allow-list] LIST...", also=("remove [allow-list] LIST...",), writes=NAMES)
-def change_lists(
-    list_: Sequence[arguments.NewList],
-    add: bool = False,
-    allow_list: bool = False,
-    *,
-    view: View | None = None,
-    device: arguments.Device | None = None,
-    alone: bool = False,
-) -> Invocation:
-    added, removed = ([*list_], []) if add else ([], [*list_])
-    wanted = requests.ListChange(added, removed, allow_list)
-    return change(
-        f"BLOCKING {'add' if add else 'remove'}", controls.change_lists, view, device, alone, wanted
-    )
-
-
 @form(LIST, "catalog", "list well-known block lists, with their ids", example="LIST catalog")
 def show_catalog() -> Invocation:
     return Invocation(controls.show_catalog, render=_render_catalog)
-
-
-@form(BLOCKING, "catalog")
-def show_catalog_for(
-    *, view: View | None = None, device: arguments.Device | None = None
-) -> Invocation:
-    """Every form of BLOCKING takes a view, but the catalog is the same for all."""
-    return show_catalog()
 
 
 @form(

@@ -99,7 +99,7 @@ SERVICE: Final = Verb(
 )
 
 
-@form(SERVICE, "list", "list the blocked services", example="SERVICE list", also=("", "ls"))
+@form(SERVICE, "list", "list the blocked services", example="SERVICE list", also=("",))
 def list_services(
     *, view: View | None = None, device: arguments.Device | None = None
 ) -> Invocation:
@@ -122,7 +122,7 @@ def show_service(
     "add ID...",
     "block services",
     example="SERVICE add tiktok device=Tablet",
-    also=("block|create|new ID...",),
+    also=("block ID...",),
     writes=NAMES,
 )
 def block_services(
@@ -140,7 +140,7 @@ def block_services(
     "remove ID...",
     "stop blocking services, or exempt a view or a device",
     example="SERVICE remove tiktok device=Tablet",
-    also=("unblock|delete|del|rm ID...",),
+    also=("unblock ID...",),
     writes=NAMES,
 )
 def unblock_services(

@@ -48,7 +48,7 @@ DEVICE: Final = Verb(
 )
 
 
-@form(DEVICE, "list", "list the devices", example="DEVICE list", also=("", "ls"))
+@form(DEVICE, "list", "list the devices", example="DEVICE list", also=("",))
 def list_devices() -> Invocation:
     return Invocation(actions.show_devices, render=lambda found, call: device_table(found.devices))
 
@@ -56,7 +56,7 @@ def list_devices() -> Invocation:
 @form(
     DEVICE, "add NAME [ADDRESS...]", "name a device",
     example="DEVICE add Tablet 192.0.2.20 view=kids",
-    also=("create|new NAME [ADDRESS...]",), writes=NAMES,
+    writes=NAMES,
 )  # fmt: skip
 def add_device(
     name: NewName, address: Sequence[Address] = (), *,
@@ -74,7 +74,7 @@ def add_device(
 
 @form(
     DEVICE, "remove NAME", "remove a device, also from its view", example="DEVICE remove Tablet",
-    also=("delete|del|rm NAME",), writes=NAMES,
+    writes=NAMES,
 )  # fmt: skip
 def remove_device(name: DeviceName) -> Invocation:
     return Invocation(actions.delete_device, {"device": name})

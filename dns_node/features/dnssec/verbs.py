@@ -143,7 +143,6 @@ def sign(zone: Zone, choice: Sequence[KeyChoice] = ()) -> Invocation:
     "ZONE resign",
     "sign a zone afresh with its stored keys, from any state",
     example="DNSSEC example.com resign",
-    also=("ZONE re-sign",),
     writes=_OPTIONS,
 )
 def resign(zone: Zone) -> Invocation:
@@ -252,7 +251,6 @@ def add_digest(zone: Zone) -> Invocation:
     "ZONE zonemd off",
     "remove the digest",
     example="DNSSEC example.com zonemd off",
-    also=("ZONE no-zonemd",),
     writes=_OPTIONS,
 )
 def remove_digest(zone: Zone) -> Invocation:

@@ -71,7 +71,7 @@ LOCAL: Final = Verb(
 )
 
 
-@form(LOCAL, "list", "list the local names", example="LOCAL list", also=("", "ls"))
+@form(LOCAL, "list", "list the local names", example="LOCAL list", also=("",))
 def list_names(*, view: View | None = None) -> Invocation:
     query = actions.LocalNameFilter(view=view)
     return Invocation(actions.list_local_names, query=query, render=_lines)
@@ -86,7 +86,7 @@ def show_name(name: Owner, *, view: View | None = None) -> Invocation:
 @form(
     LOCAL, "add NAME RECORD", "add an address, an alias or another record",
     example=("LOCAL add nas.lan 192.168.1.9", "LOCAL add *.apps.lan CNAME nas.lan"),
-    also=("create|new NAME RECORD",), writes=(*NAMES, FORCE),
+    writes=(*NAMES, FORCE),
 )  # fmt: skip
 def add_name(
     name: Owner, record: Record, *,
@@ -110,7 +110,7 @@ def set_name(
 
 @form(
     LOCAL, "remove NAME [RECORD]", "remove a name, or one of its types or values",
-    example="LOCAL remove nas.lan", also=("delete|del|rm NAME [RECORD]",), writes=NAMES,
+    example="LOCAL remove nas.lan", writes=NAMES,
 )  # fmt: skip
 def remove_name(
     name: Owner, record: Record = (None, None), *, view: View | None = None

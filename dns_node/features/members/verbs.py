@@ -112,7 +112,7 @@ Lifetime = Annotated[int, Kind("TIME", read_seconds, lambda _: ("15m", "1h", "1d
 Network = Annotated[str, Kind("NETWORK")]
 
 
-@form(MEMBER, "list", "list the members", example="MEMBER list", also=("", "ls"))
+@form(MEMBER, "list", "list the members", example="MEMBER list", also=("",))
 @form(MEMBERS, "[list]")
 def list_members() -> Invocation:
     return Invocation(actions.show_members, render=_render_members)
@@ -133,10 +133,7 @@ def show_member(id_: Id) -> Invocation:
     "add [ID] [for TIME] [from NETWORK...]",
     "print a join token, and the command that starts the new node",
     example=("MEMBER add ns2", "MEMBER add many edge for 7d from 192.0.2.0/24"),
-    also=(
-        "create|new [ID] [for TIME] [from NETWORK...]",
-        "add|create|new [ID] [from NETWORK...] [for TIME]",
-    ),
+    also=("add [ID] [from NETWORK...] [for TIME]",),
     writes=_TOKEN_OPTIONS,
 )
 def add_member(
@@ -181,7 +178,6 @@ def make_token(
     "remove ID",
     "take a node out of the cluster",
     example="MEMBER remove 1",
-    also=("delete|del|rm ID",),
     writes=(DRY_RUN,),
 )
 def remove_member(id_: Id) -> Invocation:

@@ -116,7 +116,7 @@ def put_pool(
     timeout: arguments.Timeout | None = None,
     ttl: arguments.Seconds | None = None,
 ) -> Invocation:
-    """The older spellings, which begin with the name, create the pool if it is missing."""
+    """The spellings that begin with the name create the pool if it is missing."""
     fields = _check_fields(check, status=status, text=text, interval_s=interval, timeout_s=timeout)
     change = PoolChange(arguments.group_members(member or added), fields, ttl)
     if change == PoolChange({}, {}, None):

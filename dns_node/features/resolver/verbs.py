@@ -193,7 +193,7 @@ CACHE: Final = Verb(
 _explain_cache: Final = partial(explain_workers, "CACHE")
 
 
-@form(CACHE, "", "show the sizes and counters of the caches", example="CACHE", also=("show",))
+@form(CACHE, "", "show the sizes and counters of the caches", example="CACHE")
 def show_cache() -> Invocation:
     return Invocation(actions.show_cache, render=_render_cache, explain=_explain_cache)
 
@@ -233,7 +233,7 @@ NTA: Final = Verb(
 _explain_nta: Final = partial(explain_workers, "NTA")
 
 
-@form(NTA, "list", "list the negative trust anchors", example="NTA list", also=("", "ls"))
+@form(NTA, "list", "list the negative trust anchors", example="NTA list", also=("",))
 def list_anchors() -> Invocation:
     return Invocation(actions.list_anchors, render=_render_anchors, explain=_explain_nta)
 
@@ -253,7 +253,7 @@ def show_anchor(name: AnchorName) -> Invocation:
     "add NAME [for TIME]",
     "stop validating a domain",
     example="NTA add example.com for 2h",
-    also=("add|create|new NAME [[for] TIME]",),
+    also=("add NAME TIME",),
     writes=(DRY_RUN,),
 )
 def add_anchor(name: Name, time_: Validity = actions.NTA_TTL_S) -> Invocation:
@@ -270,7 +270,6 @@ def add_anchor(name: Name, time_: Validity = actions.NTA_TTL_S) -> Invocation:
     "remove NAME",
     "validate a domain again",
     example="NTA remove example.com",
-    also=("delete|del|rm NAME",),
     writes=(DRY_RUN,),
 )
 def remove_anchor(name: AnchorName) -> Invocation:

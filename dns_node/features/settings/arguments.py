@@ -53,6 +53,8 @@ def is_within(name: str, section: str) -> bool:
 
 def read_key(text: str) -> str:
     """Return the setting, section or file key that *text* names, or lies in. Raises InputError."""
+    if "=" in text:
+        raise bad_line('"=" is unexpected.', "Write: SETTINGS NAME VALUE")
     name = re.sub(r"^nodes\.[^.]+", "nodes.ID", text[:_KEY_MAX].lower().removesuffix("."))
     if name in ALL:
         return name

@@ -100,7 +100,7 @@ ROUTE: Final = Verb(
 )
 
 
-@form(ROUTE, "list", "list the routes", example="ROUTE list", also=("", "ls"))
+@form(ROUTE, "list", "list the routes", example="ROUTE list", also=("",))
 def list_routes(*, view: View = "") -> Invocation:
     return Invocation(show_routes, query=RouteQuery(view), render=_render)
 
@@ -113,7 +113,7 @@ def show_route(domain: Domain, *, view: View = "") -> Invocation:
 @form(
     ROUTE, "add DOMAIN [SERVER...]", "send the questions for a domain to these servers",
     example=("ROUTE add corp.internal 192.0.2.53", "ROUTE add 192.168.1.0/24 192.168.1.1"),
-    also=("create|new DOMAIN [SERVER...]",), writes=GUARDED,
+    writes=GUARDED,
 )  # fmt: skip
 def add_route(
     domain: NewDomain, server: Sequence[Servers] = (), *,
@@ -131,7 +131,7 @@ def add_route(
 
 @form(
     ROUTE, "remove DOMAIN", "remove a route", example="ROUTE remove corp.internal",
-    also=("delete|del|rm DOMAIN",), writes=GUARDED,
+    writes=GUARDED,
 )  # fmt: skip
 def remove_route(domain: Domain, *, view: View = "") -> Invocation:
     return _change(domain, view, RouteEdit("remove"))

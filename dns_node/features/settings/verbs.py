@@ -37,13 +37,11 @@ from dns_node.features.settings.arguments import (
 )
 from dns_node.features.settings.export import export_settings, setting_line
 from dns_node.features.settings.list_edits import EditList, EditView
-from dns_node.service.actions.arguments import TextRemainder
 from dns_node.service.actions.endpoint import Call
-from dns_node.service.actions.grammar import Kind, Remainder, form
+from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.replies import VerbReply, reply_to
 from dns_node.service.actions.results import Change, options_of
-from dns_node.service.actions.tokens import Word, raw_text
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.reading import SettingState
 from dns_node.service.reports.answer import Answer
@@ -51,16 +49,10 @@ from dns_node.service.requests.request import FORCE
 
 GUARDED: Final = (*NAMES, FORCE)
 """The options of a change of a setting whose value can't end with the word ``force``."""
-_ASSIGNMENT: Final = re.compile(r"([^\s=]+)=\s*(.+)", re.DOTALL)
 _LIST_EDIT: Final = re.compile(r"(add|remove)(?:\s+(.+))?", re.DOTALL | re.IGNORECASE)
 NO_VIEW: Final = "none"
 """The value of `within` for a view that inherits nothing."""
 _ECHO_CHARACTERS_MAX: Final = 200
-
-
-def _read_any_name(text: str) -> str:
-    read_key(text)  # The handler says why a section or a key of the file can't be changed.
-    return text
 
 
 def _read_name_before_keyword(text: str) -> str:
@@ -69,7 +61,8 @@ def _read_name_before_keyword(text: str) -> str:
         shape = read_target(text).shape
         read_as(shape, "list")
     except InputError:
-        return _read_any_name(text)
+        read_key(text)  # The handler says why a section or a key of the file can't be changed.
+        return text
     if not shape.is_list:
         raise bad_line(f"{text[:80]} is not a list.", f"Give only its value: {shape.expected}.")
     return text
@@ -92,23 +85,10 @@ def _read_name(text: str, *, is_guarded: bool = False) -> str:
     return text
 
 
-def _read_assignment(words: Sequence[Word], *, is_guarded: bool = False) -> tuple[str, str]:
-    match = _ASSIGNMENT.fullmatch(raw_text(words))
-    name = match[1].lower() if match else ""
-    if match is None or _is_guarded(name) != is_guarded:
-        raise bad_line(f'"{words[0].text[:80]}" is not a setting.', "SETTINGS all lists them.")
-    return match[1], match[2]
-
-
 Key = Annotated[str, Kind("NAME", read_key, key_names)]
-AnyName = Annotated[str, Kind("NAME", _read_any_name, target_names)]
 BeforeKeyword = Annotated[str, Kind("NAME", _read_name_before_keyword, target_names)]
 Unguarded = Annotated[str, Kind("NAME", _read_name, target_names)]
 Guarded = Annotated[str, Kind("NAME", partial(_read_name, is_guarded=True))]
-Assignment = Annotated[tuple[str, str], TextRemainder(_read_assignment)]
-GuardedAssignment = Annotated[
-    tuple[str, str], Remainder(partial(_read_assignment, is_guarded=True))
-]
 
 SETTINGS: Final = Verb(
     "SETTINGS",
@@ -131,7 +111,7 @@ SETTINGS: Final = Verb(
     "list",
     "list the settings that were changed",
     example="SETTINGS list",
-    also=("", "ls"),
+    also=("",),
 )
 def list_changed() -> Invocation:
     wanted = actions.Selection(is_changed_only=True)
@@ -140,7 +120,7 @@ def list_changed() -> Invocation:
     )
 
 
-@form(SETTINGS, "all", "list all settings", example="SETTINGS all", also=("list|ls|show all",))
+@form(SETTINGS, "all", "list all settings", example="SETTINGS all", also=("list|show all",))
 def list_all() -> Invocation:
     return Invocation(export_settings, query=True, for_json=Invocation(actions.show_settings))
 
@@ -148,7 +128,7 @@ def list_all() -> Invocation:
 @form(
     SETTINGS, "NAME", "explain a setting, or all settings of a section",
     example=("SETTINGS recursion.mode", "SETTINGS access"),
-    also=("show|get|list NAME",),
+    also=("show|list NAME",),
 )  # fmt: skip
 def show_key(name: Key) -> Invocation:
     return Invocation(
@@ -173,7 +153,7 @@ def set_value(name: Guarded, value: Value) -> Invocation:
     target, value = read_target(name), value.strip().removeprefix("=").lstrip()
     if not value:
         raise bad_line("the value is missing.", f"Expected {target.shape.expected}.")
-    if target.shape.is_list and (edit := _LIST_EDIT.fullmatch(value)):  # As in NAME=add ITEMS.
+    if target.shape.is_list and (edit := _LIST_EDIT.fullmatch(value)):  # As in set NAME add ITEMS.
         if edit[2] is None:
             raise bad_line(f"{edit[1]} needs an item.", f"Expected {target.shape.expected}.")
         return _edit(target, read_list_edit(target, edit[2], is_added=edit[1].lower() == "add"))
@@ -191,21 +171,6 @@ def set_text(name: Unguarded, value: Value) -> Invocation:
     return set_value(name, value)
 
 
-@form(SETTINGS, "ASSIGNMENT", writes=NAMES)
-def assign_value(assignment: Assignment) -> Invocation:
-    return set_value(*assignment)
-
-
-@form(SETTINGS, "ASSIGNMENT", writes=GUARDED)
-def assign_guarded(assignment: GuardedAssignment) -> Invocation:
-    return assign_value(assignment)
-
-
-@form(SETTINGS, "reset|unset NAME", writes=GUARDED)
-def reset_value(name: AnyName) -> Invocation:
-    return set_value(name, DEFAULT)
-
-
 @form(
     SETTINGS, "NAME add ITEMS", "add to a setting that is a list",
     example="SETTINGS access.recursion add 192.0.2.0/24", also=("add NAME ITEMS",), writes=GUARDED,
@@ -218,7 +183,7 @@ def add_items(name: BeforeKeyword, items: NewItems) -> Invocation:
 @form(
     SETTINGS, "NAME remove ITEMS", "remove from a setting that is a list",
     example="SETTINGS access.recursion remove 192.0.2.0/24",
-    also=("NAME delete|del|rm ITEMS", "remove|delete|del|rm NAME ITEMS"), writes=GUARDED,
+    also=("NAME delete|del|rm ITEMS", "remove NAME ITEMS"), writes=GUARDED,
 )  # fmt: skip
 def remove_items(name: BeforeKeyword, items: PresentItems) -> Invocation:
     target = read_target(name)

@@ -173,7 +173,7 @@ VIEW: Final = Verb(
 
 
 @form(Verb("VIEWS", "list the views", rank=121), "")
-@form(VIEW, "list", "list the views and their clients", example="VIEW list", also=("", "ls"))
+@form(VIEW, "list", "list the views and their clients", example="VIEW list", also=("",))
 def list_views() -> Invocation:
     return Invocation(show_views, render=_render_views)
 
@@ -185,7 +185,7 @@ def show_one(name: View) -> Invocation:
 
 @form(
     VIEW, "add NAME [NETWORK...]", "create a view", example="VIEW add kids 192.0.2.0/24",
-    also=("create|new NAME [NETWORK...]",), writes=GUARDED,
+    writes=GUARDED,
 )  # fmt: skip
 def add_view(
     name: NewName, network: Sequence[Networks] = (), *,
@@ -213,7 +213,7 @@ def add_view(
 
 @form(
     VIEW, "remove NAME", "remove a view, but keep its records",
-    example="VIEW remove kids", also=("delete|del|rm NAME",), writes=GUARDED,
+    example="VIEW remove kids", writes=GUARDED,
 )  # fmt: skip
 def remove_view(name: View) -> Invocation:
     return Invocation(change_view, {"view": name}, body=EditList(VIEWS, (name,), is_added=False))

@@ -102,7 +102,7 @@ ZONES: Final = Verb("ZONES", "the same as ZONE list", rank=111)
 DROP: Final = Verb("DROP", "the same as ZONE remove", rank=150, is_collected=True)
 
 
-@form(ZONE, "list", "list the zones", example="ZONE list", also=("", "ls"))
+@form(ZONE, "list", "list the zones", example="ZONE list", also=("",))
 @form(ZONES, "[list]")
 def list_all() -> Invocation:
     for_json = Invocation(ZoneListing.list_zones, query=ZoneQuery(limit=NO_LIMIT))
@@ -119,7 +119,6 @@ def show_zone(zone: Zone) -> Invocation:
     "add ZONE",
     "create a zone",
     example="ZONE add example.com ns=ns1.example.net",
-    also=("create|new ZONE",),
     writes=_OPTIONS,
 )
 def add_zone(
@@ -150,7 +149,6 @@ def add_zone(
     "remove [ZONE]",
     "delete a zone with all its records",
     example="ZONE remove example.com",
-    also=("delete|del|rm|drop [ZONE]",),
     writes=_OPTIONS,
 )
 @form(DROP, "[ZONE]", writes=_OPTIONS)

@@ -15,7 +15,7 @@ _LINE_OPTION: Final = re.compile(
 """The options of the verbs that take text."""
 _BEFORE_TEXT: Final = re.compile(
     r"(?:kv[ :]+set (?:-- )?+\S+|comment[ :]+\S+ \S+|settings[ :]+(?:set )?identity\.\w+"
-    r"|[a-z]+[ :]+(?:\S+ ){1,3}?(?:txt|spf))(?![^ =])",
+    r"|[a-z]+[ :]+(?:\S+ ){1,3}?(?:txt|spf))(?![^ ])",
     re.IGNORECASE,
 )
 """The words before a text. Importing the verbs' own grammar would slow down every call."""

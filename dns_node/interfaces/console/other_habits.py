@@ -45,6 +45,11 @@ def explain_habit(verb_name: str, words: Sequence[Word]) -> InputError | None:
         return bad_line("spaces must separate the name, the type and the data.", hint)
     if "|" in texts and not is_record:
         return bad_line("the console has no pipes.", "Use SEARCH, or dns-node ctl in a shell.")
+    if verb_name == "BLOCKING" and texts[:1] in (["add"], ["remove"], ["catalog"]):
+        return bad_line(f'"{texts[0]}" is unexpected.', f"See HELP LIST {texts[0]}.")
+    if verb_name == "ACCOUNT" and texts[1:] and texts[0] in ("list", "ls"):
+        hint = "Write ACCOUNT show NAME, or to change an account, ACCOUNT set NAME RULES."
+        return bad_line(f'"{texts[1][:40]}" is unexpected.', hint)
     for name, pattern, hint in _HINTS:
         if name == verb_name and (found := [text for text in texts if re.fullmatch(pattern, text)]):
             return bad_line(f'"{found[0][:40]}" is unexpected.', hint)

@@ -188,6 +188,7 @@ _GUESSES: Final = {
     "BLOCK add NAME": ("blocklist|disallow|ban|-b NAME",),
     "ALLOW add NAME": ("permit|-w NAME",),
     "ALLOW remove NAME": ("disallow NAME",),
+    "SETTINGS WORD default": ("settings reset|unset WORD",),
     "KV set": ("put",),
     "QUERIES": ("log|logs $", "show log|logs $"),
     "HISTORY": ("log|logs $", "show log|logs $"),
@@ -228,6 +229,8 @@ def readings(words: Sequence[Word], keywords: Mapping[str, Collection[str]]) -> 
         return
     head, options = _take_options(words)
     first = head[0].raw.lower()
+    if first == "account" and head[2:] and head[1].raw.lower() in ("list", "ls"):
+        return  # The line may be meant as a change of the account named "list".
     is_record = any(word.raw.upper() in TYPE_NAMES for word in head[2:5])
     is_record |= any(reverse_name(word.raw) for word in head[2:3])
     # In "ADD client 192.0.2.1", the second word is the name of a record with a mistake.

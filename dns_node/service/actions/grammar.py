@@ -222,8 +222,9 @@ def form(
     """Declare a function as a form of *verb*. It returns the `Invocation`, or raises InputError.
 
     *also* has other patterns that are accepted, but not taught by help and completion. Neither is
-    a form without a *summary*. A form that changes anything lists in *writes* the options of
-    changes that it honours; its action finds them in `Call.options`. *aliases* maps older
+    a form without a *summary*. Common synonyms, such as ``delete``, need a pattern only where they
+    could be read as a name or as data. A form that changes anything lists in *writes* the options
+    of changes that it honours; its action finds them in `Call.options`. *aliases* maps other
     names of options to the regular ones.
     """
     examples = (example,) if isinstance(example, str) else example

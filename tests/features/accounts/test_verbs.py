@@ -22,14 +22,20 @@ from tests.interfaces.fake_node import ask
         ("ci allow read; allow update on a.example", ("allow read", "allow update on a.example")),
         ('ci "allow read" "allow keys"', ("allow read", "allow keys")),
         ("ci delete", ()),
-        ("ci", ()),
         ("", ()),
     ],
 )
 def test_rules_are_read(console, text, rules):
     found = console.table.parse(f"ACCOUNT {text}").invocation
     assert (tuple(found.body.rules) if found.body else ()) == rules
-    assert (found.action is not list_accounts) == (len(text) > 2)
+    assert (found.action is not list_accounts) == bool(text)
+
+
+@pytest.mark.parametrize("change", ["viewer", "token", "delete"])
+def test_an_account_that_is_named_like_a_keyword_needs_a_final_dot(console, change):
+    assert console.table.parse(f"ACCOUNT list. {change}").invocation.path == {"name": "list"}
+    with pytest.raises(InputError):
+        console.table.parse(f"ACCOUNT list {change}")
 
 
 @pytest.mark.parametrize("text", ["ci zone", "ci viewer example.com"])

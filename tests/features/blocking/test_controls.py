@@ -119,19 +119,19 @@ def test_thousands_of_names_are_accepted(home: Home) -> None:
 
 
 def test_the_lists_of_a_view_are_additional_and_its_own_stay_its_own(home: Home) -> None:
-    home.do("BLOCKING add stevenblack", "BLOCKING add adult view=kids", "BLOCKING add stevenblack")
+    home.do("LIST add stevenblack", "LIST add adult view=kids")
     assert home.group()["block_lists"] == [URLS["stevenblack"]]
     kids = home.group("kids")
     assert (kids["block_lists"], kids["follows_lists"]) == ([URLS["adult"]], True)
-    home.do("BLOCKING remove Guests.rpz. view=guests")
+    home.do("LIST remove Guests.rpz. view=guests")
     guests = home.group("guests")
     assert (guests["block_lists"], guests["follows_lists"]) == ([], False)
-    home.do("BLOCKING add allow-list https://lists.example/OK.txt view=kids")
+    home.do("LIST add https://lists.example/OK.txt allow view=kids")
     assert home.group("kids")["allow_lists"] == ["https://lists.example/OK.txt"]
 
 
 def test_every_known_list_is_accepted(home: Home) -> None:
-    assert not home.do(f"BLOCKING add {' '.join(URLS)}", "BLOCKING catalog", "BLOCKING")
+    assert not home.do(f"LIST add {' '.join(URLS)}", "LIST catalog", "BLOCKING")
     assert home.group()["block_lists"] == [known.url for known in CATALOG]
 
 
@@ -165,7 +165,7 @@ def test_an_item_is_added_once_listed_and_removed(home: Home, verb: str, item: s
     home.do(f"{verb} add {item} view=kids --dry-run", f"{verb} add {item} view=kids")
     assert ask(home.console, f"{verb} add {item} view=kids").exit_status == 1
     assert is_listed("kids") and not is_listed("guests")
-    home.do(f"{verb} delete {item} view=kids")
+    home.do(f"{verb} remove {item} view=kids")
     assert not is_listed("kids")
 
 
@@ -184,12 +184,12 @@ REFUSED = (
     "LIST add ftp://me:sesame@a.example/", "LIST remove adult", "BLOCK list view=nobody",
     "ALLOW a.example veiw=kids", "BLOCK a.example view=nobody", "BLOCK remove a.example",
     "BLOCKING pause 0m", "BLOCKING pause 9999w", "BLOCKING stop", "BLOCKING view=nobody",
-    "BLOCKING add unknown", "BLOCKING remove adult view=kids", "BLOCKING add allow-list a.rpz",
+    "LIST add unknown", "LIST remove adult view=kids", "LIST add a.rpz allow",
     "BLOCKING schedule add 21:00-07:00 all", "BLOCKING schedule add 21:00-07:00 view=kids",
     "BLOCKING schedule add 21:00-25:00 all view=kids", "BLOCKING safe-search maybe",
     "BLOCKING schedule add 21:00-07:00 monday all view=kids",
     "BLOCKING schedule remove 21:00-07:00 view=kids",
-    "BLOCKING remove https://me:sesame@lists.example/", "BLOCKING add ftp://me:sesame@a.example/",
+    "LIST remove https://me:sesame@lists.example/", "BLOCKING add https://me:sesame@a.example/",
 )  # fmt: skip
 
 

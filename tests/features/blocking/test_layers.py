@@ -28,6 +28,7 @@ def _family(home):
     """The tablet and the phone are in the view `young` by their network; the laptop is in none."""
     home.do("VIEW add young 10.7.0.0/16", "DEVICE add Tablet 10.7.0.1", "DEVICE add Phone 10.7.0.2")
     home.do("DEVICE add Laptop 10.8.0.1", "SERVICE subscribe file:///lists/services.json")
+    home.do("ZONE add ads.rpz", "ZONE add games.rpz")
 
 
 def policy_of(home, name, later_s=0):
@@ -90,7 +91,7 @@ def test_an_exception_of_a_view_keeps_the_own_rules_of_the_views_within(home, ru
 
 
 def test_temporary_entries_end_one_after_the_other(home):
-    home.do("BLOCKING add ads.rpz", "ALLOW add ads.example", "BLOCK add ads.example for 2h")
+    home.do("LIST add ads.rpz", "ALLOW add ads.example", "BLOCK add ads.example for 2h")
     home.do("ALLOW add ads.example for 10m")
     assert [blocked_for(home, "ads.example", s) for s in (0, 3600, 9000)] == [[], EVERYBODY, []]
     home.do("ALLOW add ads.example")
@@ -101,8 +102,8 @@ def test_temporary_entries_end_one_after_the_other(home):
     ("name", "common", "exempt", "again"),
     [
         ("video.example", "SERVICE add video", "SERVICE remove video", "SERVICE add video"),
-        ("ads.example", "BLOCKING add ads.rpz", "LIST disable ads.rpz", "LIST enable ads.rpz"),
-        ("ads.example", "BLOCKING add ads.rpz", "LIST remove ads.rpz", "LIST add ads.rpz"),
+        ("ads.example", "LIST add ads.rpz", "LIST disable ads.rpz", "LIST enable ads.rpz"),
+        ("ads.example", "LIST add ads.rpz", "LIST remove ads.rpz", "LIST add ads.rpz"),
     ],
 )
 def test_a_device_can_be_exempted_from_a_common_rule(home, name, common, exempt, again):
@@ -148,9 +149,7 @@ def test_http_and_plain_settings_keep_own_rules_too(home, request_):
 
 @pytest.mark.parametrize("kind", ["allow", ""])
 def test_an_exception_in_a_list_for_everybody_keeps_the_lists_of_a_view(home, kind):
-    home.do(
-        f"LIST add file:///good {kind}", "BLOCKING add ads.rpz", "BLOCKING add games.rpz view=young"
-    )
+    home.do(f"LIST add file:///good {kind}", "LIST add ads.rpz", "LIST add games.rpz view=young")
     policy = policy_of(home, "Tablet")
     [good] = (each for each in policy.zones if name_text(each.apex).endswith("list."))
     rules = (f"{each}.example 60 CNAME rpz-passthru." for each in ("ads", "games"))
@@ -159,7 +158,7 @@ def test_an_exception_in_a_list_for_everybody_keeps_the_lists_of_a_view(home, ki
 
 
 def test_a_list_that_is_switched_off_for_everybody_stays_on_for_its_subscribers(home):
-    home.do("BLOCKING add ads.rpz", "BLOCKING add ads.rpz view=young", "LIST disable ads.rpz")
+    home.do("LIST add ads.rpz", "LIST add ads.rpz view=young", "LIST disable ads.rpz")
     assert blocked_for(home, "ads.example") == ["Tablet", "Phone"]
     home.do("LIST remove ads.rpz")
     assert blocked_for(home, "ads.example") == ["Tablet", "Phone"]
@@ -227,7 +226,7 @@ def types_in_answer(home, device, target, rrtype="A"):
 
 
 def test_lists_match_the_targets_of_aliases_and_services_do_not(home):
-    home.do("SERVICE add video", "BLOCKING add ads.rpz", "BLOCKING add games.rpz device=Tablet")
+    home.do("SERVICE add video", "LIST add ads.rpz", "LIST add games.rpz device=Tablet")
     assert types_in_answer(home, "Tablet", "video.example") == [5, 1]
     assert types_in_answer(home, "Tablet", "ads.example") == [5]
     home.do("ALLOW www.example keep-own-rules")

@@ -84,7 +84,7 @@ def test_mistakes_and_dry_runs_change_nothing(node):
         "SETTINGS recursion.policy.blocked_names delete a.example", "SETTINGS recursion on",
     ):  # fmt: skip
         assert ask(session_at(node), line).exit_status == 1, line
-    do(node, "VIEW add a --dry-run", "ROUTE rm lan dry-run", "SETTINGS workers=2 --dry-run")
+    do(node, "VIEW add a --dry-run", "ROUTE rm lan dry-run", "SETTINGS workers 2 --dry-run")
     assert revision(node) == before
 
 
