@@ -13,6 +13,7 @@ from dns_node.config.typed_values import (
     Shape,
     shown_json,
 )
+from dns_node.diagnostics.suggestions import nearest
 
 
 def read_section(section: type, value: Any, path: str, reading: ParseContext) -> Any:
@@ -61,10 +62,8 @@ def refuse_unknown_key(
         hint = f"Remove it here, and run this on the console of any node: SETTINGS {here} VALUE."
         reading.refuse(here, "is a setting of the whole cluster, not of one node.", hint)
         return
-    import difflib  # slow to import, and only needed for errors
-
-    nearest = difflib.get_close_matches(name[:80], known, n=1, cutoff=0.5)
-    hint = f'Did you mean "{nearest[0]}"?' if nearest else f"Valid keys: {', '.join(known)}."
+    near = nearest(name, known, 0.5)
+    hint = f'Did you mean "{near}"?' if near else f"Valid keys: {', '.join(known)}."
     reading.refuse(here, "is not a configuration key.", hint)
 
 

@@ -28,6 +28,7 @@ from dns_node.config.typed_values import UNREADABLE, ParseContext, refuse_invali
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.suggestions import nearest
 
 _NODE_LOCAL_KEYS = (
     "zone_files", "zone_dir", "cluster", "http", "recursion.root_hints",
@@ -81,10 +82,8 @@ def find_setting(name: str) -> ClusterSetting:
     setting = ALL.get(name.lower())
     if setting is not None:
         return setting
-    import difflib
-
-    nearest = difflib.get_close_matches(name[:80].lower(), ALL, 1)
-    hint = f"Did you mean {nearest[0]}?" if nearest else Hint("SETTINGS all lists them.")
+    near = nearest(name, ALL, 0.5)
+    hint = f"Did you mean {near}?" if near else Hint("SETTINGS all lists them.")
     raise InputError([Problem(name[:80], "is not a cluster setting.", hint)])
 
 

@@ -6,7 +6,6 @@ it, so equal records have equal octets.  The ``spell_…`` functions preserve ca
 `spelling`).
 """
 
-import difflib
 import json
 import re
 import struct
@@ -21,6 +20,7 @@ import dns.rdatatype
 import dns.rdtypes.ANY.LOC
 import dns.tokenizer
 
+from dns_node.diagnostics.suggestions import nearest
 from dns_node.diagnostics.utf8 import describe_invalid_utf8, escape_octets
 from dns_node.wire.names import ROOT, NameParseError, ParseError, dnspython_name, spell_name
 from dns_node.wire.own_types import REPLACED_BY_MX
@@ -101,10 +101,10 @@ def parse_type(text: str) -> int:
         return _known_type(text.upper())
     except (dns.exception.DNSException, ValueError):
         pass
-    near = difflib.get_close_matches(text.upper(), dns.rdatatype.RdataType.__members__, 1, 0.75)
     letters = sorted(text.upper())
-    near += [each.name for each in TYPES.values() if sorted(each.name) == letters]
-    hint = f"; did you mean {near[0]}?" if near else " like A, MX or TYPE65534"
+    swapped = (each.name for each in TYPES.values() if sorted(each.name) == letters)
+    near = nearest(text, dns.rdatatype.RdataType.__members__) or next(swapped, "")
+    hint = f"; did you mean {near}?" if near else " like A, MX or TYPE65534"
     raise TypeParseError(f'"{text[:40]}" is not a record type{hint}')
 
 

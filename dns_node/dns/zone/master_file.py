@@ -4,13 +4,13 @@ dnspython's own zone reader stops at the first bad line.  This one continues, re
 reports all of them; dnspython still reads the data of each record.
 """
 
-import difflib
 import os
 import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, TypeVar
 
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.suggestions import nearest
 from dns_node.diagnostics.utf8 import escape_octets
 from dns_node.dns.zone.check import DEFAULT_LIMITS, ZoneLimits
 from dns_node.dns.zone.chunks import clear_in_steps
@@ -327,8 +327,8 @@ class MasterFileReader:
             case "$GENERATE":
                 self.generate(rest, place)
             case other:
-                near = difflib.get_close_matches(other, _DIRECTIVES, n=1)
-                known = f"did you mean {near[0]}?" if near else f"known: {', '.join(_DIRECTIVES)}"
+                near = nearest(other, _DIRECTIVES, 0.6)
+                known = f"did you mean {near}?" if near else f"known: {', '.join(_DIRECTIVES)}"
                 raise ParseError(f"{word} is not a directive; {known}")
 
     def generate(self, rest: str, place: int) -> None:

@@ -4,7 +4,6 @@ login link for the web page."""
 import re
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from difflib import get_close_matches
 from functools import partial
 from typing import Annotated, Final
 
@@ -17,7 +16,7 @@ from dns_node.config.nodes import NodeSettings
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.printable import counted
-from dns_node.diagnostics.suggestions import did_you_mean
+from dns_node.diagnostics.suggestions import did_you_mean, nearest
 from dns_node.features.accounts import accounts, actions
 from dns_node.features.accounts.accounts import ADMINISTRATOR, NewAccount
 from dns_node.features.accounts.actions import AccountActions
@@ -246,8 +245,8 @@ def set_key(name: Account, secret: Secret = "", rules: Rules = "") -> Invocation
 
 @form(ACCOUNT, "NAME RULES", writes=NAMES)
 def put_rules(name: Account, rules: Rules) -> Invocation:
-    near = get_close_matches(name, _SUBCOMMANDS, 1, 0.8)
-    hint = f"Did you mean ACCOUNT {near[0]}?" if near else _MISPLACED.get(name)
+    near = nearest(name, _SUBCOMMANDS, 0.8)
+    hint = f"Did you mean ACCOUNT {near}?" if near else _MISPLACED.get(name)
     if hint and _first_word(rules) not in _FIRST_WORDS:
         raise bad_line(f'"{name}" is not a form of ACCOUNT.', hint)
     invocation = _save(AccountActions.put_account, name, rules)
@@ -288,7 +287,7 @@ def _expand(rules: str) -> tuple[str, ...]:
         raise bad_line("a TSIG secret goes between the word tsig and the rules.", hint)
     near = [each for each in _FIRST_WORDS if each.startswith(first)]
     near += [f"allow {first}"] if first in ("all", *VERBS) else []
-    near += get_close_matches(first[:40], _FIRST_WORDS, 1, 0.7)
+    near += filter(None, [nearest(first, _FIRST_WORDS)])
     hint = "HELP ACCOUNT shows the forms, roles and rules."
     raise bad_line(
         f'"{first[:40]}" is neither a role nor the start of a rule.',
@@ -455,8 +454,7 @@ class LoginLinks:
         if row is None and (name != ADMINISTRATOR or is_reset):
             with call.api.store.snapshot() as snapshot:
                 names = [_shown(each) for each, _ in snapshot.accounts()]
-            near = get_close_matches(shown, names, 1, 0.7)
-            hint = f"Did you mean {near[0]}?" if near else f"ACCOUNT add {shown} ROLE creates it."
+            hint = did_you_mean(shown, names) or f"ACCOUNT add {shown} ROLE creates it."
             return refused("LOGIN", f"There is no account {shown}. {hint}")
         if options_of(call).is_dry_run:
             accounts.require_local(name, row)

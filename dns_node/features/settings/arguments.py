@@ -5,7 +5,6 @@ import re
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
-from difflib import get_close_matches
 from typing import Annotated, Any, Final
 
 from dns_node.config.cluster_settings import DEFAULT, PRIVATE, VIEWS
@@ -13,6 +12,7 @@ from dns_node.config.nodes import NodeEntry
 from dns_node.config.shared_settings import ALL, find_setting, node_local_keys
 from dns_node.config.typed_values import UNREADABLE, ParseContext, Shape
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.suggestions import did_you_mean, nearest
 from dns_node.features.devices.verbs import device_names
 from dns_node.features.settings.list_edits import VIEW_KEYS, find_view, item_name
 from dns_node.service.actions import foreign_terms
@@ -67,12 +67,12 @@ def read_key(text: str) -> str:
         raise bad_line(f'"{name}" is not a setting.', f"Did you mean {' or '.join(meant[:3])}?")
     if hint := foreign_terms.HINTS.get(text.lower()):
         raise bad_line(f'"{text}" is not a setting.', hint)
-    near = get_close_matches(name[:80], known, 1, 0.7)
+    near = nearest(name, known)
     if not near and "." not in name:
         hint = "SETTINGS all lists them. For the key-value store, see HELP KV."
         raise bad_line(f'"{name[:80]}" is not a setting.', hint)
-    if near and near[0] in FILE_KEYS:
-        raise bad_line(f'"{name[:80]}" is not a setting.', f"Did you mean {near[0]}?")
+    if near in FILE_KEYS:
+        raise bad_line(f'"{name[:80]}" is not a setting.', f"Did you mean {near}?")
     return find_setting(text).name
 
 
@@ -96,8 +96,7 @@ def read_view_key(text: str) -> str:
     """Return the key of a view in *text*. Raises InputError."""
     key = text.lower().replace("-", "_")
     if key not in VIEW_KEYS:
-        near = get_close_matches(key[:80], VIEW_KEYS, 1, 0.7)
-        hint = f"Did you mean {near[0]}?" if near else f"The keys are: {', '.join(VIEW_KEYS)}."
+        hint = did_you_mean(key, VIEW_KEYS) or f"The keys are: {', '.join(VIEW_KEYS)}."
         raise bad_line(f'"{text[:80]}" is not a key of a view.', hint)
     return key
 

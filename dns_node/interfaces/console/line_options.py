@@ -3,13 +3,13 @@
 import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
-from difflib import get_close_matches
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from msgspec import structs
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.suggestions import nearest
 from dns_node.interfaces.console.ctl_words import END_OF_OPTIONS
 from dns_node.service.actions.arguments import TextRemainder
 from dns_node.service.actions.grammar import Argument, Form, Pattern, Remainder, leaves
@@ -147,7 +147,7 @@ def unknown_option(form: Form, word: Word) -> InputError:
 
 @lru_cache(maxsize=256)
 def _similar_option(form: Form, name: str) -> str:
-    return "".join(get_close_matches(name, (*form.options, *form.change_options), 1, _LIKENESS))
+    return nearest(name, (*form.options, *form.change_options), _LIKENESS)
 
 
 def separate(

@@ -3,10 +3,10 @@
 import re
 import unicodedata
 from contextlib import suppress
-from difflib import get_close_matches
 from typing import Final
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.suggestions import nearest
 from dns_node.interfaces.console.verb_table import Request, VerbTable
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.results import Change
@@ -80,10 +80,10 @@ def _resembles_begin(text: str) -> bool:
     words = [word for word in letters if word]
     if not words:
         return False
-    if words[0] in _OTHER_OPENERS or get_close_matches(words[0], _OPENERS, 1, _FIRST_WORD_LIKENESS):
+    if words[0] in _OTHER_OPENERS or nearest(words[0], _OPENERS, _FIRST_WORD_LIKENESS):
         return True
     return any(
-        "BEGIN" in word or get_close_matches(word, (*_OPENERS, "START"), 1, _LATER_WORD_LIKENESS)
+        "BEGIN" in word or nearest(word, (*_OPENERS, "START"), _LATER_WORD_LIKENESS)
         for word in words
         if not word.startswith(("STAT", "RESTART"))  # These only look like START.
     )

@@ -106,7 +106,9 @@ def read_text(words: Sequence[Word]) -> str:
 def suggest_zone(snapshot: StoreSnapshot, name: str) -> str:
     """Return a question that names the zone that *name* resembles, or ''. The caller must be
     allowed to see all zones."""
-    return did_you_mean(name, (name_text(apex) for apex, _ in islice(snapshot.zones(), ROWS_MAX)))
+    zones = (name_text(apex) for apex, _ in islice(snapshot.zones(), ROWS_MAX))
+    # Comparing names is slow, so most are ruled out by their length.
+    return did_you_mean(name, (each for each in zones if abs(len(each) - len(name)) <= 3))
 
 
 def find_similar_zone(snapshot: StoreSnapshot, name: str) -> str:
