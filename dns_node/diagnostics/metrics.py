@@ -155,7 +155,7 @@ COUNTERS: Final = {counter.name: counter for counter in (
     Counter(5, "dropped", "messages that get no answer (responses, fewer than 12 octets, port 0)",
             "queries_ignored_total", "worker: dropped", is_native=True),
     Counter(35, "native_punts", "queries that the native core passed to Python",
-            "native_punts_total", "worker: punts", is_native=True),
+            "native_punts_total", "worker: passed to Python", is_native=True),
     Counter(36, "native_panics", "queries at which the native core failed; Python answered them",
             "native_panics_total", is_native=True),
     Counter(24, "log_dropped", "query log and dnstap events dropped because the buffer was full",

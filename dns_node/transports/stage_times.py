@@ -86,7 +86,7 @@ def stage_rows(found: Mapping[str, int]) -> dict[str, dict[str, Any]]:
     rows = {}
     for stage in STAGES:
         own = {part: found[f"stage_{stage}_{part}"] for part in _PARTS}
-        rows[stage.replace("_", " ")] = {
+        rows["cache cleanup" if stage == "janitor" else stage.replace("_", " ")] = {
             "in flight": in_flight.get(stage, own["in_flight"]),
             "done": done.get(stage, own["done"]),
             "failed": failed.get(stage, own["failed"]),

@@ -98,8 +98,7 @@ def test_only_a_word_that_is_wider_than_the_terminal_overflows(node, console, co
         rows = ask(terminal, line).lines
         for row in (each for each in rows if len(each) > columns):
             assert len(row.split()[-1]) > columns, line
-        if line != "STATUS":
-            assert " ".join(rows).split() == said(console, line).split()
+        assert " ".join(rows).split() == said(console, line).split()
 
 
 @pytest.mark.parametrize("line", ["EXPORT example.com", "KV get a"])
@@ -110,8 +109,8 @@ def test_stored_data_is_not_wrapped(node, console, line):
     assert said(session_at(node, terminal=Terminal(36, False)), line) == said(console, line)
 
 
-def status_at_terminal(node, line="STATUS"):
-    first, *rows = ask(session_at(node, terminal=Terminal(500, False)), line).lines
+def status_of(console, line="STATUS"):
+    first, *rows = ask(console, line).lines
     return first, dict(row.split(": ", 1) for row in rows)
 
 
@@ -124,29 +123,19 @@ def test_status_begins_with_addresses_zones_and_blocking(node, console):
     ask(console, "ADD: www.example.com A 192.0.2.1")
     ask(console, "BLOCK add a.example b.example c.example")
     take_over_settings(node)
-    first, found = status_at_terminal(node)
+    first, found = status_of(console)
     assert first == "healthy"
     assert list(found)[:3] == ["DNS", "web page", "zones"]
     assert found["DNS"] == ", ".join(map(str, node.launch.node.query_loc))
     assert "3" in found["blocking"]
     assert not {"term", "digest"} & found.keys()
-    assert {"term", "digest"} <= status_at_terminal(node, "STATUS full")[1].keys()
+    assert {"term", "digest"} <= status_of(console, "STATUS full")[1].keys()
 
 
 def test_status_shows_that_blocking_is_paused(node, console):
     ask(console, "BLOCK add a.example")
     take_over_settings(node)
-    before = status_at_terminal(node)[1]["blocking"]
+    before = status_of(console)[1]["blocking"]
     ask(console, "SETTINGS recursion.policy.paused_until 2099-01-31T20:30:00Z")
     take_over_settings(node)
-    assert status_at_terminal(node)[1]["blocking"] != before
-
-
-def test_scripts_get_the_released_keys_of_status(node, console):
-    keys = [row.split(": ")[0] for row in ask(console, "STATUS").lines[1:]]
-    assert keys[:10] == [
-        "node", "version", "role", "leader", "term", "uptime seconds", "revision", "digest",
-        "zones", "records",
-    ]  # fmt: skip
-    assert "punts" in said(console, "STATUS full")
-    assert "punts" not in str(status_at_terminal(node, "STATUS full"))
+    assert status_of(console)[1]["blocking"] != before

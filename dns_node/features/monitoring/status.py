@@ -7,8 +7,7 @@ from typing import Final
 from msgspec import Struct
 from msgspec.structs import asdict
 
-from dns_node.features.monitoring.status_lines import status_lines
-from dns_node.features.monitoring.status_summary import summarize
+from dns_node.features.monitoring.status_lines import detail_lines, status_lines
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -16,7 +15,6 @@ from dns_node.service.actions.grammar import form
 from dns_node.service.actions.replies import DONE, REFUSED, VerbReply
 from dns_node.service.actions.results import Result
 from dns_node.service.actions.verb import Invocation, Topic, Verb
-from dns_node.service.missing_addresses import missing_addresses
 from dns_node.service.status import NodeStatus, WorkerStatus
 
 
@@ -91,10 +89,9 @@ class StatusReport(Result):
 def _render_status(report: StatusReport, call: Call) -> VerbReply:
     now_ms = call.api.clock.time_ns() // 1_000_000
     state, node, settings = report.state, call.api.launch.node, call.api.settings
-    summary = summarize(state, node, settings, now_ms / 1000) if call.is_for_terminal else {}
-    lines = list(status_lines(state, settings, now_ms, summary, is_full=report.is_full))
-    if missing := ", ".join(map(str, missing_addresses(node))):
-        lines.append(f"waiting for addresses that this machine does not have now: {missing}")
+    lines = list(status_lines(state, node, settings, now_ms))
+    if report.is_full:
+        lines += detail_lines(state, settings)
     return VerbReply(tuple(lines), REFUSED if report.state.alarms else DONE)
 
 

@@ -1,172 +1,166 @@
 """Formats the output of the console command STATUS."""
 
 from collections.abc import Iterator, Mapping
+from datetime import timedelta
 from typing import Any
 
 from dns_node.config.consistency import advise_sites
+from dns_node.config.nodes import NodeSettings
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.metrics import latency_quantile_us, status_row
-from dns_node.service.status import MemberStatus, NodeStatus, StoreStatus, WorkerStatus
+from dns_node.diagnostics.printable import counted
+from dns_node.resolver.feeds.layers import Layers, RuleState
+from dns_node.resolver.feeds.name_entries import current_entries
+from dns_node.service.missing_addresses import missing_addresses
+from dns_node.service.status import MemberStatus, NodeStatus, WorkerStatus
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.transfers.backend_state import BackendState
 from dns_node.transfers.secondary_state import SecondaryState
 from dns_node.transports.stage_times import recursion_row, stage_rows
 
-BRIEF = (
-    "node", "version", "role", "leader", "term", "uptime seconds", "store", "revision", "digest",
-    "zones", "records", "reminder", "name servers", "members", "advice", "backends",
-    "secondary zones", "secondaries",
-    "data path", "web page", "memory", "limited",
-)  # fmt: skip
-"""The keys that STATUS shows without ``full``; with three members they fit on one screen."""
-
-_SUMMARIZED = ("uptime seconds", "records")
-"""The keys whose values the summary has under another key."""
-_FULL_ONLY_AT_TERMINAL = ("term", "digest")
-_PLAIN_WORDS = {"punts": "passed to Python", "janitor": "cache cleanup"}
-"""The terms that a person gets in place of those that scripts read."""
-
 KEY_REMINDER = (
     "the cluster key is not exported; keep a copy of it apart from the backups: "
     "dns-node key export FILE"
 )
-_SINGULAR = {
-    "members": "member", "workers": "worker", "stages": "stage", "backends": "backend",
-    "secondaries": "secondary",
-}  # fmt: skip
 
 
 def status_lines(
-    state: NodeStatus,
-    settings: Settings,
-    now_ms: int,
-    summary: Mapping[str, str],
-    *,
-    is_full: bool,
+    state: NodeStatus, node: NodeSettings, settings: Settings, now_ms: int
 ) -> Iterator[str]:
-    """Yield the output of STATUS: ``healthy`` or the alarms, then ``key: value`` lines. A table,
-    such as the members, is printed as its row count followed by one line per row. A person gets
-    the *summary* first; for a script it is empty."""
+    """Yield the output of STATUS: ``healthy`` or the alarms, then ``key: value`` lines. With three
+    members, it fits on one screen."""
     first, *others = state.alarms or ("healthy",)
     yield first
     yield from (f"alarm: {text}" for text in others)
     if state.refused_clients:
         yield warning_line(state.refused_clients)
-    yield from (f"{key}: {text}" for key, text in summary.items())
-    found = _describe(state, settings, now_ms)
-    if summary:
-        hidden = (*summary, *_SUMMARIZED, *(() if is_full else _FULL_ONLY_AT_TERMINAL))
-        found = _in_plain_words({key: found[key] for key in found if key not in hidden})
-    for key, value in found.items():
-        if not is_full and key not in BRIEF:
-            continue
-        if not isinstance(value, Mapping):
-            yield f"{key}: {_plain(value)}"
-            continue
-        rows = {name: row for name, row in value.items() if isinstance(row, Mapping)}
-        yield f"{key}: {len(rows) if rows or not value else _pairs(value)}"
-        for name, row in rows.items():
-            yield f"{_SINGULAR.get(key, key)} {name}: {_pairs(row)}"
+    yield from _service_lines(state, node, settings, now_ms / 1000)
+    yield from _cluster_lines(state, settings)
+    yield from _transfer_lines(state, now_ms)
+    resources = state.resources
+    used_mib, limit_mib = resources.memory_octets >> 20, resources.memory_limit_octets >> 20
+    yield f"memory: {used_mib} MiB of {limit_mib} MiB"
+    if resources.limited:
+        yield f"limited: {'; '.join(resources.limited)}"
+    yield f"data path: {state.data_path or 'none'}"
+    if missing := ", ".join(map(str, missing_addresses(node))):
+        yield f"waiting for addresses that this machine does not have now: {missing}"
 
 
-def _in_plain_words(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Return *values* with `_PLAIN_WORDS` in the keys of the workers' and the stages' tables."""
-    found = dict(values)
-    for key in found.keys() & {"workers", "stages"}:
-        found[key] = {
-            _PLAIN_WORDS.get(name, name): {_PLAIN_WORDS.get(each, each): row[each] for each in row}
-            for name, row in found[key].items()
-        }
-    return found
+def detail_lines(state: NodeStatus, settings: Settings) -> Iterator[str]:
+    """Yield the lines that STATUS full adds."""
+    replica, store, counters = state.replica, state.store, state.counters
+    yield f"term: {replica.term}"
+    yield f"commit: {replica.commit_index}"
+    yield f"applied: {replica.applied_index}"
+    yield f"durable: {replica.durable_applied_index}"
+    yield f"log entries: {replica.log_entries}"
+    yield f"log octets: {replica.log_octets}"
+    if replica.why:
+        yield f"problem: {replica.why}"
+    if store is not None:
+        pending = f" ({STORE_SCHEMA} once every member runs a release that reads it)"
+        yield f"schema: {store.schema}{pending if store.schema < STORE_SCHEMA else ''}"
+    yield f"digest: {store.digest if store else ''}"
+    if state.kept_out:
+        yield f"kept out: {_pairs(state.kept_out)}"
+    mode = settings.rate_limit.mode
+    yield f"rate limit: mode {mode}, {_pairs(status_row('rate limit', counters))}"
+    yield f"tcp: {_pairs(status_row('tcp', counters))}"
+    yield f"cookies: {_pairs(status_row('cookies', counters))}"
+    if state.pauses:
+        yield f"reactor: {_pairs(state.pauses)}"
+    yield f"workers: {len(state.workers)}"
+    yield from (f"worker {each.number}: {_pairs(_worker_row(each))}" for each in state.workers)
+    if settings.is_resolving:
+        yield f"recursion: {_pairs(recursion_row(counters))}"
+        stages = stage_rows(counters)
+        yield f"stages: {len(stages)}"
+        yield from (f"stage {name}: {_pairs(row)}" for name, row in stages.items())
 
 
 def describe_member(member: MemberStatus | None) -> str:
     """Return the replication state of a member as text, without its role; '' if unknown."""
-    return "" if member is None else _pairs(_member_row(member))
-
-
-def _describe(state: NodeStatus, settings: Settings, now_ms: int) -> dict[str, Any]:
-    """Return the status values by key, in display order. A mapping of mappings is a table."""
-    replica = state.replica
-    found: dict[str, Any] = {
-        "node": state.node,
-        "version": state.version,
-        "role": state.role,
-        "leader": replica.leader,
-        "term": replica.term,
-        "commit": replica.commit_index,
-        "applied": replica.applied_index,
-        "durable": replica.durable_applied_index,
-        "log entries": replica.log_entries,
-        "log octets": replica.log_octets,
-        "uptime seconds": state.uptime_s,
-    }
-    if replica.why:
-        found["problem"] = replica.why
-    found |= _store_rows(state.store, state.store_problem)
-    if state.server_reminder:
-        found["name servers"] = state.server_reminder
-    found["members"] = {
-        member.node: {"role": member.role, **_member_row(member)} for member in state.members
-    }
-    voters = [member.node for member in state.members if member.role == "voter"]
-    if advice := advise_sites(settings.members.sites, voters):
-        found["advice"] = advice
-    if state.backends:
-        found["backends"] = {
-            backend.name: _backend_row(backend, now_ms) for backend in state.backends
-        }
-    if state.copies:
-        found["secondary zones"] = state.copies
-    if state.secondaries:
-        found["secondaries"] = {
-            each.server: _secondary_row(each, now_ms) for each in state.secondaries
-        }
-    if state.kept_out:
-        found["kept out"] = state.kept_out
-    found |= _limit_rows(state.counters, settings.rate_limit.mode)
-    resources = state.resources
-    found["memory"] = (
-        f"{resources.memory_octets >> 20} MiB of {resources.memory_limit_octets >> 20} MiB"
+    if member is None:
+        return ""
+    return (
+        f"applied {member.applied_index}, lag {member.lag}, heard {member.silence_s:.1f} s ago, "
+        f"connected {'yes' if member.is_connected else 'no'}"
     )
-    if resources.limited:
-        found["limited"] = "; ".join(resources.limited)
-    found["data path"] = state.data_path or None
-    if state.page_problem:
-        found["web page"] = state.page_problem
-    if state.pauses:
-        found["reactor"] = state.pauses
-    found["workers"] = {str(worker.number): _worker_row(worker) for worker in state.workers}
+
+
+def _service_lines(
+    state: NodeStatus, node: NodeSettings, settings: Settings, now_s: float
+) -> Iterator[str]:
+    yield f"DNS: {', '.join(map(str, node.query_loc)) or 'off'}"
+    for transport, places in node.encrypted.items():
+        if places:
+            yield f"DNS over {transport.upper()}: {', '.join(map(str, places))}"
+    urls = ", ".join(place.base_url for place in node.http_loc)
+    yield f"web page: {state.page_problem or settings.http.public_origin or urls or 'off'}"
+    if (store := state.store) is None:
+        yield f"store: {state.store_problem}"
+    else:
+        records = f", with {counted(store.records, 'record')}" if store.zones else ""
+        yield f"zones: {store.zones}{records}"
+    yield f"resolver: {settings.recursion.mode if settings.is_resolving else 'off'}"
     if settings.is_resolving:
-        found["recursion"] = recursion_row(state.counters)
-        found["stages"] = stage_rows(state.counters)
-    return found
+        yield f"blocking: {_describe_blocking(settings, now_s)}"
+    queries = state.counters.get("queries_udp", 0) + state.counters.get("queries_tcp", 0)
+    blocked = state.counters.get("recursion_blocked", 0)
+    yield f"queries: {queries}, of which {blocked} blocked" if blocked else f"queries: {queries}"
+    yield f"uptime: {timedelta(seconds=state.uptime_s)}"
 
 
-def _store_rows(store: StoreStatus | None, problem: str) -> dict[str, Any]:
-    if store is None:
-        return {"revision": 0, "digest": "", "zones": 0, "store": problem}
-    schema = str(store.schema)
-    if store.schema < STORE_SCHEMA:
-        schema += f" ({STORE_SCHEMA} once every member runs a release that reads it)"
-    return {
-        "schema": schema,
-        "revision": store.revision,
-        "digest": store.digest,
-        "zones": store.zones,
-        "records": store.records,
-        **({} if store.is_key_saved else {"reminder": KEY_REMINDER}),
+def _describe_blocking(settings: Settings, now_s: float) -> str:
+    policy = settings.recursion.policy
+    common = Layers(policy, None, None, now_s)
+    counts = {
+        "block list": sum(each.state is not RuleState.OFF for each in common.block_lists),
+        "policy zone": len(policy.zones),
+        "name": len(current_entries(policy.blocked_names, now_s)),
+        "service": len(policy.blocked_services),
     }
+    rules = ", ".join(counted(number, noun) for noun, number in counts.items() if number)
+    text = f"{rules or 'nothing'} for all clients"
+    if common.pauses:
+        text += f", paused for {timedelta(seconds=int(max(common.pauses.values()) - now_s))}"
+    if settings.groups:
+        text += "; BLOCKING shows the rules of views and devices"
+    return text
 
 
-def _member_row(member: MemberStatus) -> dict[str, Any]:
-    return {
-        "applied": member.applied_index,
-        "lag": member.lag,
-        "heard": f"{member.silence_s:.1f} s ago",
-        "connected": member.is_connected,
-    }
+def _cluster_lines(state: NodeStatus, settings: Settings) -> Iterator[str]:
+    store, members = state.store, state.members
+    yield f"node: {state.node}"
+    yield f"version: {state.version}"
+    yield f"role: {state.role}"
+    yield f"leader: {state.replica.leader or 'none'}"
+    yield f"revision: {store.revision if store else 0}"
+    if store is not None and not store.is_key_saved:
+        yield f"reminder: {KEY_REMINDER}"
+    if state.server_reminder:
+        yield f"name servers: {state.server_reminder}"
+    yield f"members: {len(members)}"
+    for member in members:
+        yield f"member {member.node}: role {member.role}, {describe_member(member)}"
+    voters = [member.node for member in members if member.role == "voter"]
+    if advice := advise_sites(settings.members.sites, voters):
+        yield f"advice: {advice}"
+
+
+def _transfer_lines(state: NodeStatus, now_ms: int) -> Iterator[str]:
+    if state.backends:
+        yield f"backends: {len(state.backends)}"
+    for backend in state.backends:
+        yield f"backend {backend.name}: {_pairs(_backend_row(backend, now_ms))}"
+    if state.copies:
+        yield f"secondary zones: {state.copies}"
+    if state.secondaries:
+        yield f"secondaries: {len(state.secondaries)}"
+    for secondary in state.secondaries:
+        yield f"secondary {secondary.server}: {_pairs(_secondary_row(secondary, now_ms))}"
 
 
 def _backend_row(backend: BackendState, now_ms: int) -> dict[str, Any]:
@@ -200,30 +194,9 @@ def _worker_row(worker: WorkerStatus) -> dict[str, Any]:
     }
 
 
-def _limit_rows(totals: Mapping[str, int], mode: str) -> dict[str, dict[str, Any]]:
-    """Return the STATUS table of counters for rate limiting (in *mode*), TCP and cookies."""
-    return {
-        "rate limit": {"mode": mode, **status_row("rate limit", totals)},
-        "tcp": status_row("tcp", totals),
-        "cookies": status_row("cookies", totals),
-    }
-
-
 def _microseconds(number: int | None) -> str | None:
     return None if number is None else f"{number} us"
 
 
 def _pairs(row: Mapping[str, Any]) -> str:
-    return ", ".join(f"{key} {_plain(value)}" for key, value in row.items())
-
-
-def _plain(value: Any) -> str:
-    if value is None:
-        return "none"
-    if isinstance(value, bool):
-        return "yes" if value else "no"
-    if isinstance(value, float):
-        return f"{value:.3g}"
-    if isinstance(value, list | tuple):
-        return " ".join(map(_plain, value)) or "none"
-    return str(value)
+    return ", ".join(f"{key} {'none' if value is None else value}" for key, value in row.items())

@@ -46,16 +46,18 @@ def test_status_members_and_tokens(console: Session) -> None:
         f"""
         > STATUS
         < healthy
+        < DNS: …
+        < web page: …
+        < zones: 0
+        < resolver: …
+        < blocking: nothing for all clients
+        < queries: #
+        < uptime: …
         < node: 0
         < version: …
         < role: leader
         < leader: 0
-        < term: 0
-        < uptime seconds: #
         < revision: #
-        < digest: …
-        < zones: 0
-        < records: 0
         < reminder: the cluster key is not exported; …
         < members: 2
         < member 0: role voter, applied 9, lag 0, heard 0.0 s ago, connected yes
