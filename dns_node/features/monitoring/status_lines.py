@@ -11,7 +11,7 @@ from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.metrics import latency_quantile_us, status_row
 from dns_node.diagnostics.printable import counted
 from dns_node.resolver.feeds.layers import Layers, RuleState
-from dns_node.resolver.feeds.name_entries import current_entries
+from dns_node.resolver.feeds.name_entries import current_texts
 from dns_node.service.missing_addresses import missing_addresses
 from dns_node.service.status import MemberStatus, NodeStatus, WorkerStatus
 from dns_node.store.layout import STORE_SCHEMA
@@ -119,7 +119,7 @@ def _describe_blocking(settings: Settings, now_s: float) -> str:
     counts = {
         "block list": sum(each.state is not RuleState.OFF for each in common.block_lists),
         "policy zone": len(policy.zones),
-        "name": len(current_entries(policy.blocked_names, now_s)),
+        "name": len(current_texts(policy.blocked_names, now_s)),
         "service": len(policy.blocked_services),
     }
     rules = ", ".join(counted(number, noun) for noun, number in counts.items() if number)
