@@ -190,7 +190,7 @@ def parse_setting(setting: ClusterSetting, text: str) -> str | None:
 
 
 def _with_stored_forms(value: Any, path: str, reading: ParseContext) -> Any:
-    """Return the JSON *value* at *path* with its durations in the form that older members read."""
+    """Return the JSON *value* at *path* with its durations in their canonical form."""
     if isinstance(value, dict):
         return {key: _with_stored_forms(value[key], f"{path}.{key}", reading) for key in value}
     if isinstance(value, list):

@@ -54,11 +54,7 @@ class Server(msgspec.Struct, frozen=True, gc=False):
 
 class UrlServer(Server, frozen=True, gc=False, kw_only=True):
     """A server that was configured as *url*. It is only ever asked over the transport named
-    *scheme*, or over TCP in place of UDP. *path* is for HTTPS.
-
-    This is a separate class because the fields of a `Server` are hashed to identify saved and
-    shared caches, also by older releases.
-    """
+    *scheme*, or over TCP in place of UDP. *path* is for HTTPS."""
 
     url: str
     scheme: str

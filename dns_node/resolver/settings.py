@@ -2,7 +2,6 @@
 
 from dataclasses import dataclass
 from enum import Enum
-from typing import Any, Final
 
 import msgspec
 
@@ -11,7 +10,7 @@ from dns_node.resolver.question import Server
 from dns_node.wire.codes import NOERROR, NXDOMAIN
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import A
-from dns_node.wire.transport import TLS, UDP, Transport
+from dns_node.wire.transport import UDP, Transport
 
 
 class Mode(Enum):
@@ -125,40 +124,3 @@ class ResolverSettings(msgspec.Struct, frozen=True):
     cache: CacheSettings = CacheSettings()
     reserve_upstreams: tuple[Server, ...] = ()
     ignores_dates: bool = False
-
-
-_DIGEST_KEYS: Final = {"transport": "is_tls", "upstream_transport": "is_upstream_tls"}
-_NOT_IN_DIGEST: Final = (
-    "reserve_upstreams",
-    "ignores_dates",
-    "inception_skew_s",
-    "expiration_skew_s",
-    "queries_per_alias",
-)
-_IN_DIGEST_IF_SET: Final = ("skips_validation", "sets_version")
-_DIGEST_VALUES: Final = {UDP: False, TLS: True}
-_DIGEST_LIMITS: Final = {
-    "restarts_max": 11,
-    "aliases_max": 10,
-    "addresses_per_name_server_max": 6,
-    "failures_per_rrset_max": 2,
-    "signatures_per_rrset_max": 2,
-    "ds_max": 8,
-    "nsec3_hashes_max": 150,
-}
-"""The values under which fixed limits are hashed, whatever their current values are."""
-
-
-def digest_form(settings: ResolverSettings | Route | Limits) -> dict[str, Any]:
-    """Return *settings* in the form that is hashed to identify cache files and cache-sharing
-    groups. Transports and limits are encoded as in older releases, so that their cached data stays
-    usable."""
-    form: dict[str, Any] = {}
-    for name, value in msgspec.structs.asdict(settings).items():
-        if isinstance(value, Transport):
-            form[_DIGEST_KEYS[name]] = _DIGEST_VALUES.get(value, value.name)
-        elif isinstance(value, Limits):
-            form[name] = digest_form(value) | _DIGEST_LIMITS
-        elif name not in _NOT_IN_DIGEST and (value or name not in _IN_DIGEST_IF_SET):
-            form[name] = list(map(digest_form, value)) if name == "routes" else value
-    return form

@@ -87,11 +87,7 @@ def test_a_refresh_asks_the_servers():
     assert not world.recalled
 
 
-def test_the_group_of_resolvers_is_the_same_as_in_older_releases():
-    routes = [
-        {"suffix": "corp", "servers": ["192.0.2.3"], "tls": True},
-        {"suffix": "lab", "servers": ["192.0.2.4#a.b"]},
-    ]
-    upstreams = ["192.0.2.1", "192.0.2.2#a.b"]
-    section = {"mode": "forwarding", "upstreams": upstreams, "upstream_tls": True, "routes": routes}
-    assert group_of(resolver_settings(read(section))).hex() == "0f941f2babd3970b"
+def test_resolvers_with_different_routes_are_in_different_groups():
+    route = {"suffix": "corp", "servers": ["192.0.2.3"]}
+    routes = [route, route | {"tls": True}, route | {"servers": ["192.0.2.4"]}]
+    assert len({group_of(resolver_settings(read({"routes": [each]}))) for each in routes}) == 3

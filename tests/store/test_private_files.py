@@ -38,7 +38,7 @@ def test_no_file_of_a_node_is_for_others(tmp_path):
     make_node(node)
     JournalDisk(node / "other" / "journal", WORLD.rng).close()
     _begin_partial(node / "incoming", SnapshotManifest("s", 1, 1, "c", ("0",), 9, bytes(32)))
-    ResolverFiles(node, 0, None, None, world=WORLD).dump((), ResolverSettings())
+    ResolverFiles(node, None, None, world=WORLD).dump((), ResolverSettings())
     backup_of(node, node / "backup")
     restore(str(node / "backup"), place(node / "restored"), None)
     found = modes(node)

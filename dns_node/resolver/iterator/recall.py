@@ -13,7 +13,7 @@ from dns_node.resolver.cache.rrset_entry import RRsetEntry, RRsetKey, key_of
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.resolver_state import ResolverState
 from dns_node.resolver.question import Question, Recall, Security
-from dns_node.resolver.settings import ResolverSettings, digest_form
+from dns_node.resolver.settings import ResolverSettings
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import CNAME
 
@@ -66,9 +66,9 @@ def group_of(settings: ResolverSettings, partition: bytes = b"") -> bytes:
     Resolvers may share cache entries only if they query the same servers, use the same trust
     anchors and TTL limits, and see the same *partition* of our own zones.
     """
-    cache, routes = settings.cache, list(map(digest_form, settings.routes))
+    cache = settings.cache
     common = (
-        settings.mode, settings.upstreams, routes, settings.hints, settings.validates,
+        settings.mode, settings.upstreams, settings.routes, settings.hints, settings.validates,
         settings.trust_anchors, settings.accepts_sha1, settings.falls_back,
         cache.ttl_min_s, cache.ttl_max_s, cache.negative_ttl_max_s, *settings.reserve_upstreams,
     )  # fmt: skip

@@ -1,8 +1,7 @@
 """The files in which the RRset cache outlives a restart.
 
-They are in the data directory and belong to this node alone. Worker 0 saves the cache of all
-workers. Each worker loads the files with its number, which older releases wrote for all of them.
-The flushes since then are listed in another file, so that a crash does not undo them.
+They are in the data directory and belong to this node alone. Worker 0 saves and loads the cache of
+all workers. Later flushes are listed in another file, so that a crash does not undo them.
 """
 
 import contextlib
@@ -25,11 +24,12 @@ from dns_node.resolver.cache.invalidations import (
 )
 from dns_node.resolver.cache.rrset_entry import RRsetEntry
 from dns_node.resolver.iterator.resolver import Resolver
-from dns_node.resolver.settings import ResolverSettings, digest_form
+from dns_node.resolver.settings import ResolverSettings
 from dns_node.store.private_files import make_directory, new_file, open_private, sync_directory
 from dns_node.system.world import World
 
 FOLDER: Final = "resolver"
+_CACHE_FILE: Final = "cache-0"
 
 SLICE_ENTRIES: Final = 500
 """Number of entries loaded per reactor iteration, so that queries are served in between."""
@@ -41,21 +41,12 @@ Report = Callable[[str, BaseException], None]
 
 
 class ResolverFiles:
-    """Saves and loads one worker's cache files. *clock* is the reactor."""
+    """Saves and loads the cache files. *clock* is the reactor."""
 
-    def __init__(
-        self,
-        data_directory: Path,
-        worker: int,
-        clock: Any,
-        report: Report,
-        *,
-        world: World,
-    ):
+    def __init__(self, data_directory: Path, clock: Any, report: Report, *, world: World):
         self._world = world
         self._folder = data_directory / FOLDER
         self._flushes_file = self._folder / "cache-flushes"
-        self._cache_name = f"cache-{worker}"
         self._clock = clock
         self._report = report
 
@@ -69,7 +60,7 @@ class ResolverFiles:
         of *settings* and *partition*, so that only an equivalent resolver loads it.
         """
         blocks = compose_blocks(entries)
-        name = f"{self._cache_name}-{number}" if number else self._cache_name
+        name = f"{_CACHE_FILE}-{number}" if number else _CACHE_FILE
         return self._write(self._folder / name, chain((_digest_of(settings, partition),), blocks))
 
     def remove_cache_files(self) -> None:
@@ -126,15 +117,12 @@ class ResolverFiles:
         """
         digest = _digest_of(resolver.settings, partition)
         generation = resolver.invalidations.applied.generation
-        for path in (self._folder / self._cache_name, *self._view_files()):
+        for path in (self._folder / _CACHE_FILE, *self._folder.glob(f"{_CACHE_FILE}-*")):
             # The file may be missing or unreadable.
             with contextlib.suppress(OSError), path.open("rb") as file:
                 if file.read(len(digest)) == digest:
                     entries = parse_blocks(memoryview(file.read()))
                     self._load_batch(resolver, entries, flushes, generation)
-
-    def _view_files(self) -> list[Path]:
-        return list(self._folder.glob(f"{self._cache_name}-*"))
 
     def _load_batch(
         self,
@@ -175,4 +163,4 @@ class ResolverFiles:
 
 
 def _digest_of(settings: ResolverSettings, partition: bytes) -> bytes:
-    return blake2b(msgspec.json.encode(digest_form(settings)) + partition, digest_size=16).digest()
+    return blake2b(msgspec.json.encode(settings) + partition, digest_size=16).digest()

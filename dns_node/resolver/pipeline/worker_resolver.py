@@ -124,9 +124,7 @@ class Resolving:
         self._directory = data_directory
         self._files: ResolverFiles | None = None
         if data_directory is not None:
-            self._files = ResolverFiles(
-                data_directory, worker, clock, answering.report, world=world
-            )
+            self._files = ResolverFiles(data_directory, clock, answering.report, world=world)
         self.is_persistent = False
         self._prefetch = PREFETCH
         self._anchors = WorkerAnchors(data_directory, answering.report)
@@ -433,7 +431,7 @@ class Resolving:
 
     def load(self, *, restores_flushed: bool = False) -> None:
         """Load the saved RRset caches in the background."""
-        if self.pipelines is not None and self._files is not None:
+        if self.pipelines is not None and self._files is not None and self.others.is_first:
             flushes = Invalidations() if restores_flushed else self._files.read_flushes()
             for resolver, partition in self.pipelines.partitions.items():
                 self._files.load(resolver, _tag(resolver, partition), flushes)

@@ -8,12 +8,9 @@ from hypothesis import strategies as st
 
 from dns_node.resolver.cache.cache_file import MAGIC, compose_blocks, parse_blocks
 from dns_node.resolver.cache.credibility import Credibility
-from dns_node.resolver.from_config import read, resolver_settings
-from dns_node.resolver.pipeline.cache_persistence import ResolverFiles
 from dns_node.resolver.question import Security
 from tests.resolver.rrset_cache.caches import ADDRESS, WWW, filled, negative, secure
 from tests.resolver.wire import name, owned, question
-from tests.worlds import WORLD
 
 
 def test_a_cache_is_the_same_after_a_restart(cache_of):
@@ -74,9 +71,3 @@ def test_entries_of_any_octets_are_taken_or_refused(cache_of, key, packed, expir
     assert not kept or (
         key[:-2] == WWW and cache.find(WWW, key[-1], 99.0, credibility_min=Credibility.HINT)
     )
-
-
-def test_files_have_the_tag_of_release_1_1_0_so_that_its_files_are_loaded(tmp_path):
-    ResolverFiles(tmp_path, 0, None, None, world=WORLD).dump((), resolver_settings(read({})))
-    tag = (tmp_path / "resolver" / "cache-0").read_bytes()[:16]
-    assert tag.hex() == "e0966a72c22ada5725e7dfebaac1c08e"
