@@ -13,8 +13,6 @@ from query_load import LoadResult
 
 COLUMNS = 80
 _LABELS = {1: "first zone", 2: "second zone", 3: "each node"}
-_JSON_NAMES = {1: "own zone", 2: "another node's zone", 3: "each node"}
-"""The released values of the JSON field `what`."""
 
 
 @dataclass(frozen=True)
@@ -111,7 +109,6 @@ def as_json(
         "tests": [
             {
                 "test": test.number,
-                "what": _JSON_NAMES[test.number],
                 "label": test.label,
                 "node": test.node,
                 "question": test.question,

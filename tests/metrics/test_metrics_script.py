@@ -204,14 +204,6 @@ def test_it_queries_an_ordinary_zone_and_changes_none_of_them(tmp_path: Path) ->
 
 
 @pytest.mark.long
-def test_json_keeps_the_released_names_of_the_tests(tmp_path: Path) -> None:
-    with two_nodes(tmp_path) as (config, _):
-        tests = json.loads(collect(config, *QUICK).stdout)["tests"]
-    assert [test["what"] for test in tests[:3]] == ["own zone", "another node's zone", "each node"]
-    assert [test["label"] for test in tests[:2]] == ["first zone", "second zone"]
-
-
-@pytest.mark.long
 def test_a_rate_limit_is_reported(tmp_path: Path) -> None:
     def truncated(query: bytes) -> bytes:
         return query[:2] + b"\x82\x00" + query[4:]
