@@ -34,6 +34,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of, submit
+from dns_node.service.keys.zone_keys import time_text
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Done, Refused, answer_to
 from dns_node.service.requests.operation_ids import resolve_id
@@ -201,7 +202,7 @@ async def renew_certificate(call: Call[ChangeOptions]) -> Answer:
         attempts = state.attempts_for(section)
         now_s = store.now_ms() / 1000
         if now_s < schedule.held_until(attempts, now_s) and not options.is_forced:
-            until = schedule.time_text(attempts.held_until_s)
+            until = time_text(attempts.held_until_s * 1000)
             what = f"the certificate authority has asked the cluster to wait until {until}."
             return Refused.because(Code.NEEDS_FORCE, what)
         attempts = structs.replace(attempts, order=None, problem="", retry_s=0.0, held_until_s=0.0)

@@ -39,6 +39,7 @@ from dns_node.features.certificates.state import (
     read_state,
     write_state,
 )
+from dns_node.service.keys.zone_keys import time_text
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Refused, Unknown
 from dns_node.service.requests.request import Actor, Edits
@@ -143,7 +144,7 @@ class Renewal:
         chain = await self._await_chain(authority, order)
         issued = _accept(section, order, chain, self._now_s())
         await self._save(State(issued, challenges=self._state.challenges), "certificate issued")
-        _log.info("got a certificate, valid until %s", schedule.time_text(issued.expires_s))
+        _log.info("got a certificate, valid until %s", time_text(issued.expires_s * 1000))
 
     def _replaced_certificate(self) -> x509.Certificate | None:
         """Return the certificate that the next one replaces, as RFC 9773 section 5 defines it."""
@@ -241,7 +242,7 @@ class Renewal:
             share = self._api.rng.random()
             renew_s = schedule.renewal_time(issued.obtained_s, issued.expires_s, window, share)
             state = replace(self._state, issued=replace(issued, window=window, renew_s=renew_s))
-            await self._save(state, f"certificate renewal at {schedule.time_text(renew_s)}")
+            await self._save(state, f"certificate renewal at {time_text(renew_s * 1000)}")
         self._window_check = issued.obtained_s, self._now_s(), wait_s
 
     async def _save(self, state: State, reason: str, *, must_lead: bool = True) -> None:

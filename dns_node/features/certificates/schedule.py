@@ -1,6 +1,5 @@
 """Decides when to renew the certificate, when to try again, and when to raise an alarm."""
 
-from datetime import UTC, datetime
 from typing import Final
 
 from msgspec.structs import replace
@@ -88,11 +87,6 @@ def after_failure(state: State, section: AcmeSection, error: OrderError, now_s: 
 def is_expiring(issued: Issued, now_s: float) -> bool:
     """Return whether *issued* should have been replaced by now."""
     return now_s >= issued.obtained_s + issued.lifetime_s * ALARM_SHARE
-
-
-def time_text(time_s: float) -> str:
-    """Return the Unix time *time_s* for messages."""
-    return f"{datetime.fromtimestamp(time_s, UTC):%Y-%m-%d %H:%M} UTC"
 
 
 def _pause_s(earlier_failures: int) -> float:

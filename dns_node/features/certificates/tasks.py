@@ -17,6 +17,7 @@ from dns_node.features.certificates.state import (
     read_state,
 )
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, Urgency, alarm_check
+from dns_node.service.keys.zone_keys import time_text
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.store import write_behind
@@ -116,7 +117,7 @@ class CertificateTasks:
             return ""
         if attempts.problem and self._is_leading():
             retry_s = schedule.order_time(state, section, now_s)
-            retry = f"The next attempt is at {schedule.time_text(retry_s)}."
+            retry = f"The next attempt is at {time_text(retry_s * 1000)}."
             if retry_s <= now_s:
                 retry = "The cluster is still trying."
             return AlarmText.with_hints(
@@ -140,6 +141,6 @@ class CertificateTasks:
         verb = "expires" if now_s < issued.expires_s else "has expired"
         return AlarmText.with_hints(
             f"the certificate for {issued.request.names[0]} {verb} at "
-            f"{schedule.time_text(issued.expires_s)}, and has not been renewed.",
+            f"{time_text(issued.expires_s * 1000)}, and has not been renewed.",
             console="CERTIFICATE shows why.",
         )

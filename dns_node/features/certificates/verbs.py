@@ -5,12 +5,12 @@ from typing import Annotated, Final
 
 from dns_node.diagnostics.messages import warning_line
 from dns_node.features.certificates import actions
-from dns_node.features.certificates.schedule import time_text
 from dns_node.service.actions.arguments import owner_names
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, form
 from dns_node.service.actions.options import NAMES, bad_line
 from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.keys.zone_keys import time_text
 from dns_node.service.requests.request import FORCE
 
 CERTIFICATE: Final = Verb(
@@ -114,7 +114,7 @@ def _render(status: actions.CertificateStatus, call: Call) -> Iterator[str]:
         yield "no certificate is set up; use CERTIFICATE set NAME directory=URL"
         return
     issued, account = status.certificate, settings.external_account
-    next_order = status.next_order_at_ms and time_text(status.next_order_at_ms / 1000)
+    next_order = status.next_order_at_ms and time_text(status.next_order_at_ms)
     lines = {
         "state": status.state,
         "names": " ".join(settings.names),
@@ -127,7 +127,7 @@ def _render(status: actions.CertificateStatus, call: Call) -> Iterator[str]:
         and set(issued.names) != set(settings.names)
         and " ".join(issued.names),
         "issuer": issued and issued.issuer,
-        "expires": issued and time_text(issued.expires_at_ms / 1000),
+        "expires": issued and time_text(issued.expires_at_ms),
         "problem": status.problem,
         "renewal" if status.state == "valid" else "next attempt": next_order,
     }

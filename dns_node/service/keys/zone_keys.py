@@ -472,7 +472,7 @@ def advise_rollover(apex: WireName) -> str:
     )
 
 
-def time_text(time_ms: int) -> str:
+def time_text(time_ms: float) -> str:
     """Format a Unix time in ms as UTC, to the minute."""
     return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(time_ms / 1000))
 
