@@ -7,6 +7,8 @@ later.
 
 from collections.abc import Iterable
 
+from cachetools import FIFOCache
+
 from dns_node.diagnostics.alarm_text import AlarmText
 
 REMEMBERED = 4096
@@ -23,7 +25,7 @@ class Digests:
         self.alarms: dict[str, str] = {}
         """Member -> description of the difference."""
         self.newest: Digest = (0, b"")
-        self._own: dict[int, bytes] = {}
+        self._own: FIFOCache[int, bytes] = FIFOCache(REMEMBERED)
         self._ahead: dict[str, Digest] = {}
 
     def restart(self, own: Iterable[Digest]) -> None:
@@ -40,8 +42,6 @@ class Digests:
         for index, digest in own:
             self._own[index] = digest
             self.newest = index, digest
-        while len(self._own) > REMEMBERED:
-            del self._own[next(iter(self._own))]
         for node in [node for node, (index, _) in self._ahead.items() if index <= self.newest[0]]:
             self._compare(node, *self._ahead.pop(node))
 

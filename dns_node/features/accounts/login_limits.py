@@ -1,8 +1,9 @@
 """Exponential backoff after failed logins."""
 
-from collections import OrderedDict
 from ipaddress import IPv6Address, ip_address
 from typing import Final
+
+from cachetools import FIFOCache
 
 from dns_node.service.access.local_user import THIS_MACHINE
 
@@ -40,9 +41,9 @@ class LoginLimits:
     failure doubles the delay."""
 
     def __init__(self) -> None:
-        self._failures: OrderedDict[str, tuple[int, float]] = OrderedDict()
+        self._failures: FIFOCache[str, tuple[int, float]] = FIFOCache(ENTRIES_MAX)
         """The number of failures and the time of the last one, by counter key."""
-        self._known: OrderedDict[str, None] = OrderedDict()
+        self._known: FIFOCache[str, None] = FIFOCache(ENTRIES_MAX)
         """The (account, network) pairs that have had a successful login. A pair is delayed only by
         its own failures, so that clients elsewhere can't lock the account's owner out."""
 
@@ -77,8 +78,6 @@ class LoginLimits:
         for key in _keys(address, account):
             count, last_s = self._failures.pop(key, (0, now_s))
             self._failures[key] = (1 if now_s - last_s > FORGOTTEN_S else count + 1, now_s)
-        while len(self._failures) > ENTRIES_MAX:
-            self._failures.popitem(last=False)
 
     def forgive(self, address: str, account: str) -> None:
         """Subtract one failure from the counters for *address* and *account*."""
@@ -93,11 +92,7 @@ class LoginLimits:
         """Record a successful login, and subtract the failure that was counted for it in advance.
         Earlier failures are kept, because they may be from another client in the network."""
         self.forgive(address, account)
-        known = _pair_key(network_of(address), account)
-        self._known[known] = None
-        self._known.move_to_end(known)
-        while len(self._known) > ENTRIES_MAX:
-            self._known.popitem(last=False)
+        self._known[_pair_key(network_of(address), account)] = None
 
 
 def _keys(address: str, account: str) -> tuple[str, str, str]:

@@ -9,6 +9,8 @@ from contextlib import suppress
 from math import inf
 from typing import Final
 
+from cachetools import FIFOCache
+
 from dns_node.config.devices_section import Devices, Sender
 from dns_node.system.lan import Neighbour, read_neighbours
 
@@ -34,7 +36,7 @@ class SeenAddresses:
     ):
         self._read = read
         self._seconds = seconds
-        self._macs: dict[str, str] = {}
+        self._macs: FIFOCache[str, str] = FIFOCache(ADDRESSES_MAX)
         self._due_s = -inf
 
     def macs_of(self, devices: Devices) -> dict[str, str]:
@@ -50,7 +52,5 @@ class SeenAddresses:
         }
 
     def _refresh(self) -> None:
-        if len(self._macs) > ADDRESSES_MAX:
-            self._macs.clear()
         self._macs.update(current_macs(self._read))
         self._due_s = self._seconds() + REFRESH_S

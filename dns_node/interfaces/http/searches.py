@@ -1,8 +1,8 @@
 """Limits the concurrency of expensive requests, which may also hold a store snapshot for long."""
 
-from collections import OrderedDict
 from collections.abc import Awaitable, Callable
 from typing import Any, Final
+from weakref import WeakValueDictionary
 
 from twisted.internet.defer import DeferredSemaphore
 
@@ -11,19 +11,18 @@ from dns_node.service.actions.errors import ActionError
 
 AT_ONCE: Final = 4
 WAITING_MAX: Final = 40
-ACCOUNTS_KEPT: Final = 50
 
 
 class RequestLimiter:
     """Runs up to `AT_ONCE` expensive requests per account concurrently, and queues the rest."""
 
     def __init__(self) -> None:
-        self._semaphores: OrderedDict[str, DeferredSemaphore] = OrderedDict()
+        self._semaphores: WeakValueDictionary[str, DeferredSemaphore] = WeakValueDictionary()
+        """An account has an entry only while one of its requests runs or waits."""
 
     async def run(self, account: str, search: Callable[[], Awaitable[Any]]) -> Any:
         """Run *search* once a slot is free. Raises ActionError if *account* has too many queued."""
         semaphore = self._semaphores.setdefault(account, DeferredSemaphore(AT_ONCE))
-        self._semaphores.move_to_end(account)
         if len(semaphore.waiting) >= WAITING_MAX:
             what = "This account has too many expensive requests queued."
             raise ActionError.of(
@@ -34,6 +33,3 @@ class RequestLimiter:
             return await search()
         finally:
             semaphore.release()
-            for name, known in list(self._semaphores.items())[:-ACCOUNTS_KEPT]:
-                if known.tokens == known.limit and not known.waiting:
-                    del self._semaphores[name]

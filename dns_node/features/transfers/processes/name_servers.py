@@ -6,6 +6,8 @@ import socket
 from collections.abc import Callable
 from typing import Final
 
+from cachetools import FIFOCache
+
 from dns_node.cluster.event import Event
 from dns_node.dns.answer.visibility import ZoneVisibility
 from dns_node.dns.zone.snapshot import ZoneSnapshot
@@ -27,7 +29,7 @@ class NameServerAddresses:
     def __init__(self, on_found: Callable[[WireName], None], world: World):
         self._on_found, self._clock = on_found, world.clock
         self._threads = world.new_pool("lookup", LOOKUPS_AT_ONCE)
-        self.known: dict[WireName, tuple[float, tuple[str, ...]]] = {}
+        self.known: FIFOCache[WireName, tuple[float, tuple[str, ...]]] = FIFOCache(NAMES_MAX)
         """The results of lookups: their expiry on the monotonic clock, and the addresses."""
         self._sought: dict[WireName, asyncio.Task[None]] = {}
         self.unresolved: Event[[str]] = Event()
@@ -86,8 +88,6 @@ class NameServerAddresses:
 
     def take(self, name: WireName, found: tuple[str, ...]) -> None:
         """Remember the addresses *found* for *name*."""
-        if len(self.known) >= NAMES_MAX:
-            self.known.clear()
         self.known[name] = self._clock.monotonic() + (FOUND_S if found else UNKNOWN_S), found
         if found:
             self._on_found(name)

@@ -1,9 +1,10 @@
 """What the exchange process remembers in order to recognize the retry of an update."""
 
-from collections import OrderedDict
 from concurrent.futures import Future
 from hashlib import sha256
 from typing import Final
+
+from cachetools import FIFOCache
 
 from dns_node.features.transfers.processes.messages import RelayedRequest
 from dns_node.system.world import World
@@ -24,14 +25,12 @@ class SignedOriginals:
 
     def __init__(self, world: World):
         self._world = world
-        self._rcodes: OrderedDict[tuple[str, bytes], tuple[int, Future[int]]] = OrderedDict()
+        self._rcodes: FIFOCache[tuple[str, bytes], tuple[int, Future[int]]] = FIFOCache(UPDATES_MAX)
 
     def add(self, address: str, octets: bytes, now_s: int) -> Future[int]:
         """Note an update. The caller must set its rcode as the result of the returned future."""
         rcode: Future[int] = self._world.new_future()
         self._rcodes[address, sha256(octets).digest()] = now_s, rcode
-        if len(self._rcodes) > UPDATES_MAX:
-            self._rcodes.popitem(last=False)
         return rcode
 
     def find(self, address: str, octets: bytes, now_s: int) -> Future[int] | None:
@@ -45,7 +44,7 @@ class ReceivedReplies:
     have the reply, so they have no reason to retry."""
 
     def __init__(self) -> None:
-        self._is_received: OrderedDict[tuple[str, bytes], bool] = OrderedDict()
+        self._is_received: FIFOCache[tuple[str, bytes], bool] = FIFOCache(UPDATES_MAX)
 
     def begin(self, request: RelayedRequest) -> bool:
         """Note that *request* has arrived, and return whether it may be a retry."""
@@ -53,8 +52,6 @@ class ReceivedReplies:
         is_received = self._is_received.pop(key, False)
         if request.transport in (TCP.name, TLS.name):
             self._is_received[key] = False
-            if len(self._is_received) > UPDATES_MAX:
-                self._is_received.popitem(last=False)
         return not is_received
 
     def on_reply(self, request: RelayedRequest) -> None:
