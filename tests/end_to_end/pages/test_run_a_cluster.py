@@ -16,7 +16,6 @@ pytestmark = MARKS
         "guides/query-log.md",
         "guides/security.md",
         "guides/upgrading.md",
-        "reference/upgrading-before-1.0.md",
         "development/releasing.md",
         "development/mutation.md",
         "development/replication-simulation.md",
