@@ -59,6 +59,10 @@ ABBREVIATIONS = {
     r'a URL, or a zone like "blocked.rpz"': "a URL or policy zone",
     r'a domain name, or a network like "[^"]+"': "a domain or network",
     r'(?<=IP address) like "[^"]+"( or "[^"]+")?': "",
+    r'id of a service like "youtube"': "service",
+    r"name, (?:an )?id,? .*MAC address .*of a device$": "device",
+    r'a server like "192.0.2.1" or "\[2001[^"]+"': "`IP` or `IP:PORT`",
+    r'a time zone like "[^"]+"': "time zone",
     r", or a list of them": " or list",
     r"an object like \{.*\}": "an object",
     r"(^|[:,] | or )(?:an?|the|one of) ": r"\1",
@@ -68,30 +72,38 @@ ABBREVIATIONS = {
 
 def keys() -> Iterator[str]:
     """Yield the lines of the keys of the configuration: one table for each kind of object."""
-    yield from _section("`nodes`", "", "nodes.ID.", NodeEntry)
-    yield from _section("Top level", "", "", General)
+    described: dict[type, str] = {}
+    yield from _section("`nodes`", "", "nodes.ID.", NodeEntry, described)
+    yield from _section("Top level", "", "", General, described)
 
 
-def _section(title: str, text: str, path: str, section: type) -> Iterator[str]:
-    """Yield the table of *section*, then the tables of the objects in it."""
+def _section(
+    title: str, text: str, path: str, section: type, described: dict[type, str]
+) -> Iterator[str]:
+    """Yield the table of *section*, then the tables of the objects in it.
+
+    *described* has the path at which each kind of object got its table. A later object of that
+    kind only lists its keys.
+    """
     fields = _fields(section)
     rows = [_key(path + name, field) for name, field in fields.items() if not _is_section(field)]
-    head: tuple[str, ...] = ("key", "meaning", "value", "default", "change")
-    if len({row[-1] for row in rows}) == 1:
-        text = f"{text} Change: *{rows[0][-1]}*.".lstrip()
-        head, rows = head[:-1], [row[:-1] for row in rows]
     yield from (f"### {title}", "", *((text, "") if text else ()))
-    yield from table(head, rows)
+    if (first := described.setdefault(section, path)) == path:
+        yield from table(("key", "meaning", "value", "default"), rows)
+    else:
+        yield f"These keys work as in `{first.removesuffix('.N.')}`:"
+        yield ""
+        yield from (f"- {row[0]}" for row in rows)
     yield ""
     for name, field in fields.items():
         inner, is_list = _object_in(field.type)
         here = path + name
         if inner and is_list:
             title = f"`{here}`: one {ITEM_NAMES.get(here, 'item')}"
-            yield from _section(title, "", f"{here}.N.", inner)
+            yield from _section(title, "", f"{here}.N.", inner, described)
         elif inner:
             text = field.metadata["document"] if _is_section(field) else ""
-            yield from _section(f"`{here}`", text, f"{here}.", inner)
+            yield from _section(f"`{here}`", text, f"{here}.", inner, described)
 
 
 def _fields(section: type) -> Mapping[str, Field]:
@@ -122,11 +134,11 @@ def _key(name: str, field: Field) -> tuple[str, ...]:
     about = field.metadata
     default = "required" if about["default"] is REQUIRED else f"`{json.dumps(about['default'])}`"
     is_shared = any(f"{name}.".startswith(f"{each}.") for each in ALL)
-    change = "live" if is_shared else "reload" if about["is_live"] else "restart"
+    change = "" if is_shared else " (reload)" if about["is_live"] else " (restart)"
     value = _abbreviated(about["shape"].expected)
     if about["default"] is None:
         value = value.removesuffix(", or null")
-    return f"`{name}`", about["document"], value, default, change
+    return f"`{name}`{change}", about["document"], value, default
 
 
 def _abbreviated(expected: str) -> str:
@@ -147,7 +159,7 @@ def settings() -> Iterator[str]:
         for it in (*SETTINGS.values(), QUIET, REVERSE_RECORDS)
     ]
     for name, field in _fields(FollowedZone).items():
-        rows.append(_key(f"{REVERSE_RECORDS.name}.N.{name}", field)[:-1])
+        rows.append(_key(f"{REVERSE_RECORDS.name}.N.{name}", field))
     yield from table(("setting", "meaning", "value", "default"), rows)
 
 
@@ -179,13 +191,16 @@ def rights() -> Iterator[str]:
 
 def powerdns_api() -> Iterator[str]:
     """Yield the lines of the table of the PowerDNS API's requests and fields."""
-    rows = (
-        ("" if number else section, ", ".join(f"`{name}`" for name in row.names),
-         row.support.value + " unless " * bool(row.equivalent) + " or ".join(row.equivalent),
-         row.difference)
-        for section, listed in support.TABLE.items()
-        for number, row in enumerate(listed)
-    )  # fmt: skip
+    rows = []
+    for section, listed in support.TABLE.items():
+        alike: dict[tuple[str, str], list[str]] = {}
+        for row in listed:
+            unless = " unless " * bool(row.equivalent) + " or ".join(row.equivalent)
+            # A refusal states its reason itself.
+            difference = "" if row.support is support.REFUSED else row.difference
+            alike.setdefault((row.support.value + unless, difference), []).extend(row.names)
+        for number, (cells, names) in enumerate(alike.items()):
+            rows.append(("" if number else section, ", ".join(f"`{it}`" for it in names), *cells))
     yield from table(("part", "names", "treatment", "difference"), rows)
 
 

@@ -60,7 +60,7 @@ def test_the_reference_has_exactly_the_keys_that_are_accepted():
         *(key for name, each in ALL.items() for key in accepted_keys(each.shape, name)),
     }
     made = "\n".join((*reference.keys(), *reference.settings()))
-    rows = set(re.findall(r"^\| `([^`]+)` \| [^|]", made, re.MULTILINE))
+    rows = set(re.findall(r"^[|-] `([^`]+)`", made, re.MULTILINE))
     headings = set(re.findall(r"^### `([^`]+)`", made, re.MULTILINE)) - {"nodes"}
     assert accepted == rows | headings
 
