@@ -130,7 +130,7 @@ def _object_in(declared: Any) -> tuple[type | None, bool]:
     return None, False
 
 
-def _key(name: str, field: Field) -> tuple[str, ...]:
+def _key(name: str, field: Field) -> tuple[str, str, str, str]:
     about = field.metadata
     default = "required" if about["default"] is REQUIRED else f"`{json.dumps(about['default'])}`"
     is_shared = any(f"{name}.".startswith(f"{each}.") for each in ALL)
@@ -191,7 +191,7 @@ def rights() -> Iterator[str]:
 
 def powerdns_api() -> Iterator[str]:
     """Yield the lines of the table of the PowerDNS API's requests and fields."""
-    rows = []
+    rows: list[tuple[str, ...]] = []
     for section, listed in support.TABLE.items():
         alike: dict[tuple[str, str], list[str]] = {}
         for row in listed:
