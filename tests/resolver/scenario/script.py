@@ -37,8 +37,8 @@ class Limit:
 
 @dataclass
 class Script:
-    """A scenario: its first comment says what it shows; *attack* is the class that it stands for
-    (part of the table of limits), '' for everyday behaviour."""
+    """A scenario: its first comment says what it shows; *attack* is the class that it stands for,
+    '' for everyday behaviour."""
 
     name: str
     title: str
