@@ -57,14 +57,11 @@ PLANS = {
         needs=INTERNET,
         before={
             "$ ctl WHY github.com": "start_internet; configure 'del(.access)'; ctl RELOAD",
-            "$ ctl WHY www.bad.example": "ctl BLOCK add bad.example",
         },
         after={
             "ctl NTA add": "soon answers 192.0.2.1 www.badsig.example",
-            "ctl ALLOW add": "soon answers 192.0.2.1 www.bad.example",
         },
     ),
-    "reference/upgrading-before-1.0.md": Plan(),
     "guides/upgrading.md": Plan(
         before={"git pull": "go_to_a_checkout; expect_notice dns-node"},
         after={"systemctl kill": "soon is_ready_dns-node dns-node"},
@@ -136,8 +133,7 @@ PLANS = {
     "guides/backup.md": Plan(
         before={
             "$ dns-node key export": "type_passphrases",
-            "$ ctl HISTORY": "make_a_mistake",
-            "$ ctl UNDO example.com": "make_more_mistakes",
+            "$ ctl UNDO example.com": "make_mistakes",
             "$ dns-node restore": "lose_the_node",
             "ctl SETTINGS quiet": "systemctl start dns-node",
             "dns-node restore monday.backup --key cluster-key.json --as-of": "lose_the_node",
@@ -155,7 +151,6 @@ PLANS = {
         },
         files={'{"nodes"': "rehearsal.json"},
         own_words={
-            "UNDO 27": "UNDO $MISTAKE",
             "2026-12-22 18:00:00": "$(date -ud @$GOOD '+%F %T')",
             "2026-12-20T18:00:00Z": "$BACKED_UP",
             "# says what will be lost": "|| [ \\$? = 1 ]",
@@ -207,7 +202,7 @@ PLANS = {
     ),
     "development/replication-simulation.md": Plan(
         before={"scripts/simulate": "go_to_a_checkout"},
-        own_words={"--seeds 10000": "--seeds 2", "--seeds 1000": "--seeds 1"},
+        own_words={"--seeds 10000": "--seeds 2"},
         checked={
             "scripts/simulate --mutations": Check("it takes minutes", "check_options"),
         },

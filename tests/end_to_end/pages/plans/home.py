@@ -26,7 +26,7 @@ PLANS = {
     ),
     "guides/moving-resolvers.md": Plan(
         left_out=dict.fromkeys(
-            ("dns-node import", "ctl POLICY", "ctl SETTINGS"), "test_moving_resolvers.py has it"
+            ("dns-node import", "ctl POLICY"), "test_moving_resolvers.py has it"
         ),
     ),
     "guides/devices.md": Plan(

@@ -68,7 +68,6 @@ PLANS = {
         left_out={
             "export PDNS_API_URL": "test_certificates.py has it",
             "export PDNS_Url": "test_certificates.py has it",
-            "pip install": "the package index can't be reached",
             'provider "dns"': "test_terraform.py has it",
             "$ terraform init": "test_terraform.py has it",
             "kubectl": "test_external_dns.py has it",

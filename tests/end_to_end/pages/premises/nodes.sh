@@ -48,16 +48,9 @@ type_passphrases() {
     }
 }
 
-# The last change of example.com removes a CNAME; MISTAKE is its revision.
-make_a_mistake() {
-    ctl REMOVE: www.example.com A
-    ctl ADD: www.example.com CNAME example.com
-    MISTAKE=$(ctl REMOVE: www.example.com CNAME | sed -n 's/^OK.* revision //p')
-}
-
 # Two records have changed since the second GOOD.
-make_more_mistakes() {
-    ctl REMOVE: www.example.com CNAME
+make_mistakes() {
+    ctl REMOVE: www.example.com A
     ctl ADD: www.example.com A 192.0.2.80
     GOOD=$((EPOCHSECONDS + 1))
     soon is_after $GOOD
