@@ -106,17 +106,26 @@ def _is_own(word: str) -> bool:
 
 
 def _is_text(words: Sequence[str], unread: Sequence[str]) -> bool:
-    """Return whether the first of *unread*, which looks like an option of ``ctl``, is in the
-    middle of a text that begins in *words*."""
-    if not text_so_far(words) or unread[0] == "--help":
+    """Return whether the first of *unread*, which looks like an option of ``ctl``, belongs to a
+    text after *words*."""
+    text = text_so_far(words)
+    if text is None or unread[0] == "--help":
         return False
+    if not text:
+        return not _has_plausible_value(unread[0], "".join(unread[1:2]))
     following = without_options(unread)
     for word in following:
-        if not _is_own(word):
+        value = next(following, "") if word in OWN_OPTIONS else ""
+        if not _is_own(word) or not _has_plausible_value(word, value):
             return True
-        if word in OWN_OPTIONS:
-            next(following, None)
     return False
+
+
+def _has_plausible_value(option: str, value: str) -> bool:
+    """Return False if *value* can't be meant for ``ctl``, as in ``-c 3`` or ``-o wide``."""
+    if option in ("-o", "--output"):
+        return value in ("text", "json")
+    return option != "-c" or "/" in value or "." in value or os.path.exists(value)
 
 
 def _find_mistake(command: CommandLine) -> str | None:

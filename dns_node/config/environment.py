@@ -23,6 +23,7 @@ from dns_node.config.typed_values import (
     refuse_invalid_utf8,
 )
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.suggestions import nearest
 from dns_node.diagnostics.utf8 import decode_text_file
 
 PREFIX: Final = "DNS_NODE_"
@@ -91,10 +92,8 @@ def _refuse(name: str, reading: ParseContext) -> None:
             hint = f"Run this on the console of any node: SETTINGS {setting} VALUE."
             reading.refuse(name, "is a setting of the whole cluster, not of one node.", hint)
             return
-    import difflib  # slow to import, and only needed for errors
-
-    nearest = difflib.get_close_matches(plain, [*variables(), *_OTHER_VARIABLES], n=1, cutoff=0.5)
-    hint = f"Did you mean {nearest[0]}? " if nearest else ""
+    near = nearest(plain, [*variables(), *_OTHER_VARIABLES], 0.5)
+    hint = f"Did you mean {near}? " if near else ""
     reading.refuse(name, "is not a known variable.", f"{hint}Correct it, or remove it.")
 
 
@@ -148,7 +147,7 @@ def _read_value_file(file: str | None, name: str, reading: ParseContext) -> str:
         return ""
     try:
         with open(file, "rb") as opened:
-            return decode_text_file(opened.read(VALUE_CHARACTERS_MAX)).strip()
+            return decode_text_file(opened.read(VALUE_CHARACTERS_MAX), file).strip()
     except OSError as error:
         reading.refuse(f"{name}_FILE", f"{file} can't be read: {error}.")
         return ""

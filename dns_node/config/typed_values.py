@@ -53,7 +53,7 @@ class ParseContext:
     warnings: list[Problem] = dataclasses.field(default_factory=list)
     schema: int = 1
     stored_forms: dict[str, int | str] = dataclasses.field(default_factory=dict)
-    """The durations found so far, by JSON path, in the form that every release can read."""
+    """The durations found so far, by JSON path, in their canonical form."""
 
     def require_schema(self, schema: int) -> None:
         """Record a value that releases before the store *schema* would ignore. It can only be set
@@ -237,7 +237,7 @@ def password() -> Shape:
 
 
 _STORED_DURATION = re.compile("[1-9][0-9]{0,3}[mhdw]")
-"""The only form of a `duration` that releases up to 1.1.0 can read."""
+"""The canonical form of a `duration`."""
 
 
 def duration() -> Shape:

@@ -13,7 +13,8 @@ from dns_node.config.address import Address, canonical_host, is_host, lacks_inte
 from dns_node.config.list_passwords import hide_keys
 from dns_node.config.server_hints import server_hint, upstream_hint
 from dns_node.config.typed_values import ParseContext, Shape, file_path, shown_json
-from dns_node.diagnostics.utf8 import decode_text_file
+from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.utf8 import NOT_TEXT, decode_text_file
 from dns_node.wire.names import NAME_OCTETS_MAX, ROOT, name_text, parse_name
 from dns_node.wire.rrtypes import AAAA, DNSKEY, DS, A
 from dns_node.wire.transport import HTTPS, QUIC, TCP, TLS, UDP, Transport
@@ -297,10 +298,11 @@ def _records(path: str) -> list[tuple[str, int, Any]]:
     import dns.exception
     import dns.zonefile
 
-    with open(path, "rb") as file:
-        text = re.sub(r"\r\n?", "\n", decode_text_file(file.read()))
-    if "\0" in text:
-        raise ValueError("it is not text in UTF-8, or in UTF-16 with a byte order mark")
+    try:
+        with open(path, "rb") as file:
+            text = re.sub(r"\r\n?", "\n", decode_text_file(file.read(), path))
+    except InputError:
+        raise ValueError(NOT_TEXT) from None
     if re.search(r"^\s*(trust-anchors|managed-keys|trusted-keys|trust-anchor)\s*[{=:]", text, re.M):
         raise ValueError('write records as in a zone file, like ". IN DS 20326 8 2 E06D44B8..."')
     try:

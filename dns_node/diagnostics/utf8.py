@@ -22,7 +22,7 @@ _OCTET: Final = re.compile("[\udc80-\udcff]")
 _BEYOND_ASCII: Final = re.compile(rb"(\\[\x00-\x7f])|\\?([\x80-\xff])")
 
 
-def decode_text_file(octets: bytes, where: str = "") -> str:
+def decode_text_file(octets: bytes, where: str) -> str:
     """Return the text of the file *where*; octets that are not UTF-8 become lone surrogates.
     Raises InputError for damaged UTF-16 and for zeros, which UTF-16 without a mark is full of."""
     with suppress(UnicodeDecodeError):

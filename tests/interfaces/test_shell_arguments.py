@@ -35,7 +35,7 @@ def test_the_text_of_a_setting_may_begin_with_a_keyword(console: Session, text: 
 )
 @pytest.mark.parametrize(
     "text",
-    ["closed -- back soon", "a --", "ping -c 3 gateway", "df -h /",
+    ["closed -- back soon", "a --", "ping -c 3 gateway", "ping -c 3", "pods -o wide", "df -h /",
      "tail -n 5 log", "get -o json pods", "push --force origin", "a --reason b c", "use --verbose"],
 )  # fmt: skip
 def test_text_is_stored_whole(head: str, text: str) -> None:

@@ -17,8 +17,6 @@ Note = TypeVar("Note", bound=msgspec.Struct)
 
 COMMENTS_MAX: Final = 100
 """Maximum number of lines in a comment."""
-PAIRS_SINCE: Final = 9
-"""From this schema on, a comment can name its record."""
 _STRING: Final = re.compile(r'"(?:[^"\\]|\\.)*+"?')
 
 

@@ -51,7 +51,6 @@ def status_lines(
 def detail_lines(state: NodeStatus, settings: Settings) -> Iterator[str]:
     """Yield the lines that STATUS full adds."""
     replica, store, counters = state.replica, state.store, state.counters
-    yield f"term: {replica.term}"
     yield f"commit: {replica.commit_index}"
     yield f"applied: {replica.applied_index}"
     yield f"durable: {replica.durable_applied_index}"
@@ -137,6 +136,7 @@ def _cluster_lines(state: NodeStatus, settings: Settings) -> Iterator[str]:
     yield f"version: {state.version}"
     yield f"role: {state.role}"
     yield f"leader: {state.replica.leader or 'none'}"
+    yield f"term: {state.replica.term}"
     yield f"revision: {store.revision if store else 0}"
     if store is not None and not store.is_key_saved:
         yield f"reminder: {KEY_REMINDER}"

@@ -28,5 +28,4 @@ def put_switch(
 
 def switches_are(snapshot: StoreSnapshot) -> SettingIs:
     """Return the condition that all zones are switched as in *snapshot*."""
-    name = SETTING + MARK
-    return SettingIs(name, snapshot.setting(name))
+    return SettingIs(SETTING + MARK, snapshot.setting(SETTING + MARK))

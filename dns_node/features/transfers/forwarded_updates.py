@@ -99,4 +99,5 @@ class ForwardedUpdates:
         texts = settings.transfers.rules
         if not is_in_file(settings, RULES):
             texts = read_shared(RULES, read_set.watch(store.shared_snapshot()).setting(RULES))
+        # An unsigned update has no principal.
         return tuple(rule for rule in known_rules(texts) if not rule.principals)

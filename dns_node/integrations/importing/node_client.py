@@ -206,13 +206,10 @@ class RunningNode:
         """Store *value* as the cluster setting *name*; a dry run only checks it."""
         self.put_settings({name: value})
 
-    def put_settings(
-        self, values: Mapping[str, object], removed: Sequence[str] = (), *, is_awaited: bool = False
-    ) -> Change:
-        """Store the settings *values* and delete the zones *removed*, in one transaction. With
-        *is_awaited*, wait for all cluster members to confirm the change."""
-        lines = [f"ZONE remove {zone}" for zone in removed]
-        lines += (f"SETTINGS {name} {json.dumps(value)}" for name, value in values.items())
+    def put_settings(self, values: Mapping[str, object], *, is_awaited: bool = False) -> Change:
+        """Store the settings *values* in one transaction. With *is_awaited*, wait for all cluster
+        members to confirm the change."""
+        lines = [f"SETTINGS {name} {json.dumps(value)}" for name, value in values.items()]
         options = ["wait=all"] * is_awaited + self._options()
         if any(self.setting(name).overridden for name in values):
             options.append("force")  # The import reports that the file must give up the key.

@@ -174,7 +174,6 @@ class ResolverImport:
             and present.get(name, {}).get("block_lists") not in (None, view["block_lists"])
         ]
         return Destination(
-            has_layers=self._node.has_layers(),
             other_views=[present[name] for name in present.keys() - {*earlier, NOBODY["name"]}],
             earlier_views=earlier,
             edited_copies=() if self._node.is_replacing else edited,

@@ -204,7 +204,6 @@ class Session:
             options=request.options,
             working_dir=talk.working_dir,
             fetch_files=talk.fetch_files,
-            is_for_terminal=talk.terminal is not None,
             asks_first=talk.asks_first and wanted.may_ask and not request.options.is_dry_run,
         )
 

@@ -25,7 +25,7 @@ from dns_node.resolver.cache.invalidations import (
 from dns_node.resolver.cache.rrset_entry import RRsetEntry
 from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.settings import ResolverSettings
-from dns_node.store.private_files import make_directory, new_file, open_private, sync_directory
+from dns_node.store.private_files import atomic_write, make_directory, open_private, sync_directory
 from dns_node.system.world import World
 
 FOLDER: Final = "resolver"
@@ -146,20 +146,13 @@ class ResolverFiles:
 
     def _write(self, path: Path, parts: Iterable[bytes]) -> int:
         """Write a file atomically; return its size in octets, or 0 on failure."""
-        fresh = path.with_name(f"{path.name}.new")
-        octets = 0
         try:
             make_directory(self._folder)
-            with new_file(fresh) as file:
-                for part in parts:
-                    octets += file.write(part)
-            fresh.replace(path)
+            with atomic_write(path, sync="nothing") as file:
+                return sum(map(file.write, parts))
         except OSError as error:
-            with contextlib.suppress(OSError):
-                fresh.unlink()
             self._report(f"{path.name} can't be written", error)
             return 0
-        return octets
 
 
 def _digest_of(settings: ResolverSettings, partition: bytes) -> bytes:

@@ -110,8 +110,6 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
     """Set if the client can send files that the node can't open."""
     turn: Turn | None = None
     """Set if the change of this call is pipelined with others."""
-    is_for_terminal: bool = False
-    """Whether a person reads the reply. Otherwise it must keep its released form."""
     asks_first: bool = False
     """Whether a person at a terminal can be asked, and has not agreed yet. An action then raises
     `NeedsConfirmationError` instead of making a change that is probably unintended."""
