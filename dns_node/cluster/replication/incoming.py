@@ -176,6 +176,7 @@ class Incoming:
             case "roster":
                 self._permissions.take_roster(node, body, envelope.applied_term)
             case "memory":
+                parts.reports.resend(node, storage_health.KIND)
                 reminder = parse_reminder(body)
                 if parts.journal.gap is not None:  # The loss is known, and is not a rollback.
                     reminder = replace(reminder, term=0, index=0)

@@ -157,7 +157,9 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
         elif state.has_majority:
             effect = f"Changes go on: {state.count}."
             if not state.is_upgraded:
-                effect = "No changes are accepted until the store is upgraded, which needs it."
+                effect = (
+                    "No changes are accepted until the store is upgraded, which needs every member."
+                )
             text += f"{effect} Start it or repair the network; if it is gone"
             text = AlarmText.with_hints(
                 text, console=f"for good: MEMBER remove {node}", page="for good, remove it."

@@ -93,6 +93,7 @@ class TestUsurpers(MemberCase):
         last_term = member.replica.journal.term_at(last)
         append = AppendEntries(term, last + 1, last, last_term, ((entry, last + 1, term),))
         forward = msgspec.msgpack.encode(Forward(1, compose_command(command)))
+        linked = member.links.peers().get(node)
         hello = Hello(
             node=node,
             kind=kind,
@@ -101,6 +102,7 @@ class TestUsurpers(MemberCase):
             term=term,
             schema=member.log.schema(),
             reads=STORE_SCHEMA,
+            instance=linked.instance if linked else b"",
         )
         messages = (ALIVE, RequestVote(term, last + 9, term), append)
         frames = [("raft", compose_raft_frame(message)) for message in messages]
