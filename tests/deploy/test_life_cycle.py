@@ -172,7 +172,6 @@ def test_the_secrets_and_volumes_of_release_1_0_work_after_a_stop_of_all_pods(si
     site.change_password(PASSWORD)
     site.ask("PUT", "/v1/settings/access.recursion", {"value": [SECOND]})
     site.kubectl("scale", "deployment", "--all", "--replicas=0")
-    eventually(lambda: len(site.ask("GET", "/v1/members")["members"]) == 3, DEADLINE_S)
     site.kubectl("scale", "statefulset", "--all", "--replicas=0")
     eventually(lambda: not site.kubectl("get", "pods", "--ignore-not-found", *VOTERS), DEADLINE_S)
     added = r"settings.members\.edge_absence_s_max=600"

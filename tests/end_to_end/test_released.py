@@ -89,7 +89,7 @@ def shut_down(cluster, n):
 @pytest.mark.slow
 @pytest.mark.needs("previous-release")
 def test_a_cluster_of_1_0_whose_nodes_stopped_at_different_entries_opens(cluster_of, tmp_path):
-    old = unpack_previous_release(tmp_path)
+    old = unpack_previous_release(tmp_path, RELEASE_1_0)
     cluster = cluster_of()
     for n in range(3):
         cluster.releases[n], cluster.variables[n] = old, old_variables(old)
@@ -114,7 +114,7 @@ def test_a_cluster_of_1_0_whose_nodes_stopped_at_different_entries_opens(cluster
     cluster.done(2, "ADD:", "new.example.com", "A", "192.0.2.3")
     cluster.wait_equal()
     for n in range(3):
-        assert cluster.status(n)["schema"] == str(STORE_SCHEMA)
+        eventually(lambda n=n: cluster.status(n)["schema"] == str(STORE_SCHEMA), 30, "the schema")
         found = [cluster.values(n, f"{name}.example.com") for name in ("early", "late", "new")]
         assert found == [["192.0.2.1"], ["192.0.2.2"], ["192.0.2.3"]]
         assert cluster.values(n, "new.example.com", "RRSIG")

@@ -29,16 +29,9 @@ def test_a_change_waits_for_the_upgrade(node):
     assert isinstance(answers[0], Done)
 
 
-def test_a_change_is_refused_with_the_member_that_holds_up_the_upgrade(node):
+def test_a_change_is_refused_if_the_upgrade_does_not_come(node):
     before = len(node.replica.commands)
     answers = start(node.store.change(ME, add("www.example.com")))
     node.reactor.advance(STARTUP_WAIT_S)
     assert answers[0].is_temporary
-    assert "node 1" in answers[0].reasons[0]
     assert len(node.replica.commands) == before
-
-
-def test_a_node_still_catches_up_so_that_it_can_remove_a_member(node):
-    refusals = start(node.store.refuse_if_behind())
-    node.reactor.advance(STARTUP_WAIT_S)
-    assert refusals == [None]

@@ -31,6 +31,7 @@ from dns_node.cluster.members.authentication import is_reserved_for_founder
 from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.hello import Peer, id_order
 from dns_node.cluster.operations.members import LEAVING, VOTING
+from dns_node.store.layout import PREVIOUS_SCHEMA
 from dns_node.store.rows import Member
 
 FOLLOWING = ("learner", "edge")
@@ -56,8 +57,8 @@ class MembershipState:
     peers: Mapping[str, Peer]
     caught_up: frozenset[str] = frozenset()
     roles: Mapping[str, str] = field(default_factory=dict)
-    schema: int = 0
-    reads: int = 0
+    schema: int = PREVIOUS_SCHEMA
+    reads: int = PREVIOUS_SCHEMA
     raft_loc: str = ""
 
 
@@ -167,6 +168,9 @@ def find_step(situation: MembershipState) -> MembershipStep | None:
     """Return the next change that the leader should make, None when there is nothing to do."""
     if not situation.members:
         return _form(situation)
+    if situation.schema < PREVIOUS_SCHEMA:
+        # Absent members are not waited for: those that can't read it would be refused anyway.
+        return _schema_upgrade(situation) or UpgradeSchema(PREVIOUS_SCHEMA)
     founder = find_founder(situation.members, situation.peers)
     return (
         _find_leaving(situation)

@@ -117,10 +117,9 @@ class ClusterLog:
     ) -> Awaitable[Applied | Rejected | Unknown]:
         """Propose *operations* as one command, on behalf of *actor* (by default this node). The
         history records ``cluster`` as the interface through which the change was made."""
-        # A row that was read before a removal must not bring the member back. The schema may be
-        # too old for that precondition, because its upgrade can depend on a change of members.
+        # A row that was read before a removal must not bring the member back.
         nodes = [op.member.node for op in operations if isinstance(op, PutMember) and not op.token]
-        known = self.members() if nodes and self.schema() >= MemberHasRole.since else {}
+        known = self.members() if nodes else {}
         command = Command(
             operation_id=new_operation_id(self._replica.progress.own_applied, self._rng()),
             proposed_at_ms=self._replica.progress.now_ms(),

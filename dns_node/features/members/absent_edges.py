@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import StoreError
-from dns_node.service.alarms import Audience, refusal_text
+from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done, Refused
 from dns_node.service.requests.request import Actor
@@ -32,16 +32,12 @@ class AbsentEdges:
         self._api, self._member = api, member
 
     def has_work(self) -> bool:
-        """Return whether this node leads a cluster that has edges."""
-        member = self._member
-        return member.log.is_leading() and "edge" in member.replica.progress.members.values()
+        """Return whether the cluster has edges."""
+        return "edge" in self._member.replica.progress.members.values()
 
-    # A task with `is_leader_only` would wait for the schema upgrade, which absent edges hold up.
-    @task("forgetting absent edges", interval_s=1.0, has_work=has_work, audience=Audience.CLUSTER)
+    @task("forgetting absent edges", interval_s=1.0, has_work=has_work, is_leader_only=True)
     async def look(self) -> bool:
         """Remove an edge that has been away for too long, and return whether there are more."""
-        if not self._member.log.is_leading():
-            return False
         absence_s_max = self._api.settings.members.edge_absence_s_max
         absent = find_absent_edges(self._api.members(), absence_s_max)
         if not absent:

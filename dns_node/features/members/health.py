@@ -212,7 +212,6 @@ class HealthMonitor:
             missing,
             frozenset(filter(replica.permissions.last_seen, replica.members)),
             too_old={n: text for n, text in self._member.links.too_old.items() if n in missing},
-            is_upgraded=self._api.store.is_upgraded(),
         )
         if state.has_majority:
             return state

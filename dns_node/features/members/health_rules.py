@@ -49,7 +49,7 @@ class ClusterState:
     connected since this node started, however briefly. *expiry_ms* is when the first signature in
     the store expires, *now_ms* is cluster time, and *recover* is the shell command that makes a new
     cluster from this node. *too_old* has the refusal of each missing member whose release is too
-    old. Unless the store *is_upgraded*, no change is accepted while a member is missing.
+    old.
     """
 
     node: str
@@ -63,7 +63,6 @@ class ClusterState:
     now_ms: int = 0
     recover: str = "dns-node recover --force-new-cluster"
     too_old: Mapping[str, str] = field(default_factory=dict)
-    is_upgraded: bool = True
 
     @property
     def has_majority(self) -> bool:
@@ -145,7 +144,7 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
         where = " or ".join(locations)
         text = f"node {node} is not reachable at {where}. "
         if node in state.too_old:
-            text = f"{state.too_old[node]} No changes are accepted meanwhile."
+            text = state.too_old[node]
         elif state.reachable == state.voters and state.members.get(node) == "voter":
             # The count includes voters that only the leader can reach.
             text = (
@@ -155,12 +154,7 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
         elif state.has_majority and state.leader is None:
             text += "Start it, or repair the network."
         elif state.has_majority:
-            effect = f"Changes go on: {state.count}."
-            if not state.is_upgraded:
-                effect = (
-                    "No changes are accepted until the store is upgraded, which needs every member."
-                )
-            text += f"{effect} Start it or repair the network; if it is gone"
+            text += f"Changes go on: {state.count}. Start it or repair the network; if it is gone"
             text = AlarmText.with_hints(
                 text, console=f"for good: MEMBER remove {node}", page="for good, remove it."
             )

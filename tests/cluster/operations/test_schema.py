@@ -13,7 +13,7 @@ from dns_node.cluster.operations.command import Applied, Rejected, compose_entry
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import FormCluster, RaiseSchema
 from dns_node.cluster.operations.operation import UnknownSchemaError
-from dns_node.store.layout import OLDEST_SCHEMA, STORE_SCHEMA
+from dns_node.store.layout import OLDEST_SCHEMA, PREVIOUS_SCHEMA, STORE_SCHEMA
 from tests.cluster.members.test_membership import member, peer, situation
 from tests.cluster.operations.commands import Store
 from tests.cluster.operations.commands import command as command_of
@@ -47,6 +47,12 @@ def test_an_absent_member_is_waited_for_and_so_is_one_that_has_not_come_yet():
     assert find_step(upgraded(reading("1"))) is None
     rows = [member("0"), member("1"), member("2", "")]
     assert find_step(upgraded(reading("1"), members=rows)) is None
+
+
+def test_an_old_store_gets_the_previous_schema_without_waiting_for_absent_members():
+    all_here, one_absent = upgraded(reading("1"), reading("2")), upgraded(reading("1"))
+    assert find_step(replace(all_here, schema=OLDEST_SCHEMA)) == UpgradeSchema(NEXT)
+    assert find_step(replace(one_absent, schema=OLDEST_SCHEMA)) == UpgradeSchema(PREVIOUS_SCHEMA)
 
 
 def test_a_leader_of_the_release_before_leaves_the_schema_as_it_is():

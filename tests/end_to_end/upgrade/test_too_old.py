@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from dns_node.store.layout import PREVIOUS_SCHEMA, STORE_SCHEMA
 from tests.end_to_end.upgrade.cluster import (
     DEADLINE_S,
     UpgradeCluster,
@@ -57,26 +58,19 @@ def test_an_upgraded_node_refuses_the_others_with_advice_and_can_go_back(cluster
     wait_advice(cluster, 0, old=2)
     assert cluster.answer(0, "www.example.com") == "192.0.2.7"
     cluster.done(1, "ADD:", "meanwhile.example.com", "A", "192.0.2.8")
-    print(
-        cluster.say(0, "STATUS").out,
-        cluster.say(1, "STATUS").out,
-        cluster.say(1, "MEMBER", "list").out,
-        cluster.say(0, "ADD:", "x.example.com", "A", "192.0.2.1").out,
-    )
 
     switch(cluster, 0, is_old=True)
     cluster.wait_ready(0)
     cluster.expect("192.0.2.8", "meanwhile.example.com")
 
 
-def test_an_upgraded_majority_makes_no_change_until_the_old_member_is_removed(cluster):
+def test_an_upgraded_majority_makes_changes_which_the_last_member_gets_once_upgraded(cluster):
     switch(cluster, 0, 1, is_old=False)
     wait_advice(cluster, 0, old=2)
-    refusal = cluster.say(0, "ADD:", "early.example.com", "A", "192.0.2.8").out
-    assert "NOT YET" in refusal
-    assert "node 2" in refusal
+    cluster.done(0, "ADD:", "early.example.com", "A", "192.0.2.8")
+    assert int(cluster.status(0)["schema"].split()[0]) == PREVIOUS_SCHEMA
 
-    print(cluster.say(0, "STATUS").out, cluster.say(2, "STATUS").out, refusal)
-    cluster.shut_down(2)
-    cluster.done(0, "MEMBER", "remove", "2")
-    cluster.done(1, "ADD:", "later.example.com", "A", "192.0.2.8")
+    switch(cluster, 2, is_old=False)
+    cluster.wait_ready(2)
+    cluster.expect("192.0.2.8", "early.example.com")
+    eventually(lambda: cluster.status(2)["schema"] == str(STORE_SCHEMA), DEADLINE_S, "the schema")

@@ -57,6 +57,7 @@ def test_status_members_and_tokens(console: Session) -> None:
         < version: …
         < role: leader
         < leader: 0
+        < term: 0
         < revision: #
         < reminder: the cluster key is not exported; …
         < members: 2
