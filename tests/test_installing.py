@@ -32,7 +32,7 @@ kerberos = kiwi
 """
 PROJECT = """
 build-system.requires = ["kiwi"]
-dependency-groups = {}
+dependency-groups = {pip = ["kiwi"]}
 """
 
 
