@@ -19,9 +19,6 @@ class Channel:
     def __init__(self, descriptor: int, on_message: Callable[[dict[str, Any]], None]):
         self._end = socket.socket(fileno=descriptor)
         self._on_message = on_message
-        self.takes_changes = False
-        """Whether the other process can be sent changes of settings in place of all of them. It may
-        be of an older release."""
 
     def fileno(self) -> int:
         """Return the socket's file descriptor, for the reactor to watch."""

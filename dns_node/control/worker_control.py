@@ -93,8 +93,6 @@ class Ready(msgspec.Struct, frozen=True, omit_defaults=True):
     worker: int | None = None
     data_path: str = ""
     unapplied: tuple[str, ...] = ()
-    takes_changes: bool = False
-    """Whether the worker's release knows `ChangeSettings`."""
 
 
 class Loaded(msgspec.Struct, frozen=True):

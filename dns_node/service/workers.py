@@ -65,10 +65,9 @@ class WorkerLink:
     def _take(self, message: dict[str, Any]) -> None:
         self.pings = self.missed_checks = 0
         match parse_message(message, FromWorker):
-            case Ready(pid=pid, data_path=data_path, unapplied=unapplied) as ready:
+            case Ready(pid=pid, data_path=data_path, unapplied=unapplied):
                 if pid != self.pid:
                     self._settings = None
-                self.channel.takes_changes = ready.takes_changes
                 self.starts += pid != self.pid
                 self.pid, self.has_ended = pid, False
                 self.data_path, self.unapplied = data_path, unapplied
@@ -79,7 +78,7 @@ class WorkerLink:
     def send_settings(self, settings: WorkerSettings) -> None:
         """Send *settings* to the worker: only the changes, if it has an earlier version."""
         command: Command
-        if self._settings is None or not self.channel.takes_changes:
+        if self._settings is None:
             command = ApplySettings(msgspec.to_builtins(settings))
         else:
             command = ChangeSettings(list(find_changes(self._settings, settings)))

@@ -64,7 +64,7 @@ def test_it_says_that_it_is_ready_and_how_it_answers_to_a_node_that_was_restarte
     worker.pair.far.send(b'{"event": "node", "state": "started"}\n')
     ready = worker.receive()
     assert ready.pop("data_path").startswith(data_path)
-    assert ready == {"ready": True, "worker": 0, "pid": worker.child.pid, "takes_changes": True}
+    assert ready == {"ready": True, "worker": 0, "pid": worker.child.pid}
 
 
 def test_a_message_that_it_does_not_know_is_ignored(worker):

@@ -216,7 +216,6 @@ class Worker:
                 worker=self._number,
                 data_path=self._data_path,
                 unapplied=self._unapplied,
-                takes_changes=True,
             )
         )
 

@@ -104,17 +104,16 @@ def test_a_worker_hangs_once_its_ping_has_been_open_for_some_looks(three):
     assert look(three, 1) == []
 
 
-@pytest.mark.parametrize("takes_changes", [True, False])
-def test_each_process_of_a_worker_gets_all_settings_before_their_changes(takes_changes):
+def test_each_process_of_a_worker_gets_all_settings_before_their_changes():
     pair, counters = pipe.make_pair(), create_memory_file("counters")
     os.truncate(counters, BLOCK_SIZE_OCTETS)
     workers = Workers([{"control": pair.near.detach(), "counters": counters}])
     os.close(counters)
-    ready(workers, 0, takes_changes=takes_changes)
+    ready(workers, 0)
     workers.send_settings(WorkerSettings())
     workers.send_settings(WorkerSettings(round_robin=True))
-    ready(workers, 0, takes_changes=takes_changes, pid=200)
+    ready(workers, 0, pid=200)
     with pair.far:
         first, second, third = iter(lambda: pipe.receive(pair.far), None)
-    assert "settings" in first and ("changes" in second) == takes_changes
+    assert "settings" in first and "changes" in second
     assert third["settings"]["round_robin"]
