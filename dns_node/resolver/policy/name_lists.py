@@ -13,7 +13,6 @@ import struct
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from dns_node.diagnostics.utf8 import NOT_TEXT
 from dns_node.resolver.policy.ad_filters import check_width, is_filter, read_filter
 from dns_node.resolver.policy.filters import FilterLine, Rank
 from dns_node.resolver.policy.ineffective_rules import NEVER_MATCHES, can_match
@@ -287,8 +286,6 @@ class _LineParser:
             self._check_width(rules, may_be_private=True)
             return rules
         plain = _COMMENT.sub(r"\1", _HOSTS_COMMENT.sub(r"\1", line)).strip()
-        if "\0" in plain:
-            raise LeftOut(NOT_TEXT)
         rules = self._read_rules(plain)
         self._check_width(rules, may_be_private=False)
         return rules

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.resolver.policy.decision import PolicyRequest
-from dns_node.resolver.policy.list_text import read_pieces
+from dns_node.resolver.policy.list_text import BlockListError, read_pieces
 from dns_node.resolver.policy.name_lists import compose_list, make_soa
 from dns_node.resolver.policy.rpz_match import PolicyZone, matches_of_question
 from dns_node.resolver.policy.rpz_rules import (
@@ -211,6 +211,12 @@ def test_the_encoding_makes_no_difference(encoding):
     octets = "ads.example\nбаннер.example\n".encode(encoding)
     text = "".join(read_pieces(io.BytesIO(octets)))
     assert blocked_by(text, *NAMES, "баннер.example") == [*ONLY, "баннер.example"]
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32"])
+def test_a_list_in_another_encoding_is_refused(encoding):
+    with pytest.raises(BlockListError):
+        list(read_pieces(io.BytesIO("ads.example\n".encode(encoding))))
 
 
 def test_a_list_from_an_enemy_takes_no_longer_than_others():
