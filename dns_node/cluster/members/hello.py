@@ -185,8 +185,8 @@ def evaluate_hello(ours: Hello, theirs: Hello, expected_node: str | None) -> Pee
         return PeerRefusal(
             TOO_OLD,
             f"node {theirs.node} runs {theirs.version}, which is too old for node {ours.node}. "
-            f"Stop all nodes and start them on {ours.version}, or upgrade them to "
-            f"{PREVIOUS_RELEASE} first.",
+            f"Stop all nodes and start them on the release of node {ours.node}, or run "
+            f"{PREVIOUS_RELEASE} on all of them first.",
         )
     if theirs.node == ours.node:
         text = f"two data directories run as node {ours.node}; stop one of them"

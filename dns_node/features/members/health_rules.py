@@ -109,7 +109,7 @@ class Arrivals:
     def observe(self, state: ClusterState, now_s: float) -> set[Subject]:
         """Record *state*, and return the conditions that are normal at this stage of the start.
         There are none once `ARRIVAL_S` has passed without a further member arriving."""
-        awaited = set(state.missing) - state.seen
+        awaited = set(state.missing) - state.seen - state.too_old.keys()
         if self._awaited is not None:
             awaited &= self._awaited
         if awaited != self._awaited:
@@ -120,7 +120,7 @@ class Arrivals:
         if now_s >= self._deadline_s:
             return set()
         expected = {MEMBER.about(node) for node in awaited}
-        if not self._has_had_leader:
+        if not (self._has_had_leader or state.too_old):
             expected |= {MAJORITY, LEADER}
         return expected
 
@@ -132,7 +132,9 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
         found[MAJORITY] = _describe_minority(state)
     elif state.leader is None:
         advice = "See the logs of the other nodes."
-        if state.missing:
+        if state.too_old:
+            advice = next(iter(state.too_old.values()))
+        elif state.missing:
             advice = (
                 "If the other nodes have a leader, repair the network between it and this node."
             )
@@ -167,13 +169,14 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
 def _describe_minority(state: ClusterState) -> AlarmText:
     voters = [node for node in state.missing if state.members.get(node) not in FOLLOWING]
     cause: str | Hint = f"Start node {' and node '.join(voters)}, or repair the network."
-    if state.too_old:
-        cause = next(iter(state.too_old.values()))
-    elif not voters:  # Their connections have not ended yet.
+    if not voters:  # Their connections have not ended yet.
         silent = "The other voters or the network are not responding"
         cause = Hint(f"{silent}: see MEMBER list.", page=f"{silent}.")
     facts = f"{state.count}. No changes are accepted; {ANSWERS} "
     label = Hint("NO MAJORITY", page="No majority")
+    if state.too_old:  # The other voters are running, so a recovery would split the cluster.
+        advice = next(iter(state.too_old.values()))
+        return AlarmText.of(label, ": ", facts, advice, _describe_expiry(state))
     text = AlarmText.of(
         label, ": ", facts, cause, _describe_expiry(state), " If the majority is lost for good, "
     )

@@ -24,7 +24,6 @@ from dns_node.config.setting_origin import Overrides
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.dnssec.signing import BadSignatureError
 from dns_node.dns.dnssec.validity import SigningTime
 from dns_node.service.access.message_filter import MessageFilter
@@ -48,7 +47,7 @@ from dns_node.service.changes.reporting import Reports
 from dns_node.service.changes.validation import Validation
 from dns_node.service.changes.visibility_waits import ServingWait, VisibilityWaits
 from dns_node.service.jobs import ProgressCallback, ignore_progress
-from dns_node.service.reports.answer import Answer, Done, Refused, Unknown, Visibility, answer_to
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown, Visibility
 from dns_node.service.reports.consequences import Consequence, NamesHidden, RecordsHidden
 from dns_node.service.reports.failing_routes import (
     ROUTE_SETTINGS,
@@ -72,6 +71,10 @@ STARTUP_WAIT_S: Final = 5.0
 """Maximum wait for the cluster to form, to upgrade an old store, and for voters to receive its
 keys. This is enough if all nodes are running."""
 POLL_S: Final = 0.05
+_NOT_MIGRATED: Final = (
+    "NOT YET: the data of an older release is migrated once a majority of the voters runs this "
+    "one. The change was not made; try again."
+)
 
 IDS_AT_ONCE: Final = 64
 
@@ -335,7 +338,7 @@ class ReplicatedStore:
             operation_id, read_set.unused_id = operation_id or read_set.unused_id, None
         await self._require_cluster()
         if not self.is_upgraded():
-            return answer_to(log.NotTaken((Reason.TOO_NEW.line(PREVIOUS_SCHEMA, self._schema()),)))
+            return Refused.because(Code.UNAVAILABLE, _NOT_MIGRATED)
         operation_id = operation_id or self.new_id()
         try:
             return await self._decider.decide(actor, source, options, operation_id, resources, turn)

@@ -59,7 +59,7 @@ def _describe_wait(needed: int, schema: int, replica: ReplicaStatus) -> str | Hi
     if old:
         sentences.append(f"Upgrade {_list(old)}.")
     if absent:
-        sentences.append(f"Not connected, so start, upgrade or remove: {_list(absent)}.")
+        sentences.append(f"Not connected, so start or remove: {_list(absent)}.")
     known = " ".join(sentences)
     if unseen:
         facts = f"{known} This node can't see {_list(unseen)}".lstrip()

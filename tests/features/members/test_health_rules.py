@@ -90,6 +90,14 @@ def test_a_node_without_the_keys_of_the_voters_is_not_offered_for_recovery():
     assert "RECOVER" not in find_conditions(state)["majority"]
 
 
+def test_members_that_are_too_old_are_a_fault_at_once_and_no_reason_to_recover():
+    state = replace(WELL, reachable=1, leader=None, missing={"1": AT, "2": AT})
+    state = replace(state, too_old={"1": "Upgrade it.", "2": "Upgrade it."})
+    assert not Arrivals().observe(state, 0.0)
+    text = find_conditions(state)[MAJORITY]
+    assert "Upgrade it." in text and state.recover not in text
+
+
 def test_voters_that_hang_are_not_asked_to_be_started():
     found = find_conditions(replace(WELL, reachable=1, leader=None))
     assert "()" not in found["majority"] and "MEMBER list" in found["majority"]
