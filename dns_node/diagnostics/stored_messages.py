@@ -373,6 +373,7 @@ class Event(Wording):
     """The lines of a history row that code needs to recognize."""
 
     ZONE_FILE = "zone file {path} of node {node:word} for {zone:name}: {mode:word}"
+    NEW_OWNER = "zone {zone:name} comes from {owner} now"
     SECRET_CHANGED = "secret {name} changed"
     SIGNATURES_EXPIRED = "the renewed signatures are not kept any more"
     DETAILS_EXPIRED = "the details of this large change are not kept any more"

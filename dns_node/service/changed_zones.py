@@ -10,11 +10,14 @@ import msgspec
 
 from dns_node.cluster.operations.needs import SIGNING
 from dns_node.cluster.operations.note_keys import split_variant
+from dns_node.config.secondary_list import SECONDARIES
+from dns_node.diagnostics.stored_messages import Event
+from dns_node.store.entry_lists import setting_of
 from dns_node.store.history import HistoryOutline, SecretChanged, parse_event
 from dns_node.store.layout import compose_zone_key, parse_zone_key
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import NOTE_PREFIX, compose_u64
-from dns_node.store.setting_entries import ACCESS_PREFIX
+from dns_node.store.setting_entries import ACCESS_PREFIX, zone_of_entry
 from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -30,13 +33,18 @@ class _Named(msgspec.Struct, array_like=True):
     key: str
 
 
+class _Setting(_Named, array_like=True):
+    before: msgspec.Raw
+    after: msgspec.Raw
+
+
 class _Row(HistoryOutline, frozen=True, array_like=True):
     """A `HistoryRow` without the values."""
 
     keys: tuple[_Named, ...] = ()
     others: tuple[str, ...] = ()
     node: str = ""
-    settings: tuple[_Named, ...] = ()
+    settings: tuple[_Setting, ...] = ()
 
 
 _decoder = msgspec.msgpack.Decoder(_Row)
@@ -44,6 +52,10 @@ _decoder = msgspec.msgpack.Decoder(_Row)
 
 def _zones_in(row: _Row) -> Iterator[WireName]:
     yield from (zone.apex for zone in row.zones)
+    yield from (parse_name(each[0]) for each in map(Event.NEW_OWNER.parse, row.others) if each)
+    for setting in (each for each in row.settings if setting_of(each.key) == SECONDARIES):
+        entries = map(msgspec.msgpack.decode, (setting.before, setting.after))
+        yield from filter(None, map(zone_of_entry, filter(None, entries)))
     events = map(parse_event, row.others)
     secrets = (each.name for each in events if isinstance(each, SecretChanged))
     for key in chain(secrets, (each.key for each in row.keys + row.settings)):
@@ -59,8 +71,8 @@ def earliest_start(snapshot: LmdbSnapshot) -> int:
 
 
 class ChangedZones:
-    """The zones whose records, notes, DNSSEC keys or access lists have changed after *revision*,
-    also by being created or deleted.
+    """The zones whose records, notes, DNSSEC keys, access lists, owners or primaries have changed
+    after *revision*, also by being created or deleted.
 
     If the history does not reach back to that revision, as at the start, all zones are compared
     instead, a few at a time. Such a comparison includes the zones that *known* returns at its

@@ -12,6 +12,9 @@ from dns_node.store.entry_lists import (
     OWNER_KEYS,
     EntryList,
     Rows,
+    entry_path,
+    has_position,
+    is_by_zone,
     is_row,
     parse_row_name,
     setting_of,
@@ -32,6 +35,22 @@ def row_diffs(entries: EntryList, rows: Rows) -> list[KeyDiff]:
     """Return the changes that writing *rows* makes to *entries*."""
     diffs = (KeyDiff(name, entries.row(name), value) for name, value in rows.items())
     return [each for each in diffs if each.before != each.after]
+
+
+def values_before(diffs: Iterable[KeyDiff], schema: int) -> Rows:
+    """Return the values that reverse *diffs* in a store with *schema*, where their rows may have
+    other names by now."""
+    values: dict[str, str | None] = {}
+    for diff in diffs:
+        name = setting_of(diff.key)
+        if is_by_zone(name, schema) and has_position(diff.key):
+            if diff.after:
+                values.setdefault(name + MARK + entry_path(diff.after.encode()), None)
+            if diff.before:
+                values[name + MARK + entry_path(diff.before.encode())] = diff.before
+        else:
+            values[diff.key] = diff.before
+    return values
 
 
 def by_setting(diffs: Iterable[KeyDiff]) -> dict[str, list[KeyDiff]]:

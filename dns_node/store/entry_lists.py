@@ -6,6 +6,8 @@ From schema 11 on, the store, the log and the history hold these rows instead of
   other item.
 - ``LIST#POSITION FIELD OWNER POSITION`` is an entry of a list inside an item, such as a blocked
   name of a view. The item's own row has an empty list there.
+- ``transfers.secondaries#ZONE`` is the entry of a secondary zone, from schema 21 on. This list is
+  sorted by name, and an entry can be read without the others.
 - ``LIST#`` is the list's version: a digest of its rows. It is stored where the whole list was, so
   before schema 11 it is that list.
 - ``LIST#=`` is a value that has no items. An earlier release may have stored anything.
@@ -16,7 +18,7 @@ The state machine calls this module, so a change to its results needs a new sche
 import re
 from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
-from functools import cached_property
+from functools import cached_property, lru_cache
 from hashlib import blake2b
 from typing import Final
 
@@ -25,8 +27,12 @@ import msgspec
 from dns_node.config.list_changes import common_ends
 from dns_node.config.route_names import ROUTES, SETS_SINCE
 from dns_node.config.secondary_list import SECONDARIES, SECONDARY_ROWS_SINCE
+from dns_node.store.setting_entries import zone_of_entry
+from dns_node.wire.names import name_text
+from dns_node.wire.rrset import WireName
 
 ROWS_SINCE: Final = 11
+BY_ZONE_SINCE: Final = 21
 OWNER_KEYS: Final = {"views": "name", "device_rules": "device"}
 """The lists whose items contain lists, each with the key that names an item."""
 INNER_LISTS: Final = ("allowed_names", "blocked_names", "devices", "schedule")
@@ -48,6 +54,7 @@ _GAP: Final = 1 << 32
 _END: Final = 1 << 64
 OWNER_OCTETS_MAX: Final = 300
 _PATH: Final = re.compile(r"=|[0-9a-f]{16}( [a-z_]{1,20} (?P<owner>.*) [0-9a-f]{16})?", re.DOTALL)
+_ZONE_PATH: Final = re.compile(r"[!-~]{0,400}\.")
 _UNREADABLE: Final = (ValueError, RecursionError, msgspec.MsgspecError)
 
 Rows = Mapping[str, str | None]
@@ -59,6 +66,33 @@ _Group = dict[str, bytes]
 def has_rows(name: str, schema: int) -> bool:
     """Return whether a store with *schema* keeps each entry of the setting *name* in a row."""
     return name in LISTS and schema >= LATER_LISTS.get(name, ROWS_SINCE)
+
+
+def is_by_zone(name: str, schema: int) -> bool:
+    """Return whether a store with *schema* names the rows of the setting *name* by their zones."""
+    return name == SECONDARIES and schema >= BY_ZONE_SINCE
+
+
+def has_position(row_name: str) -> bool:
+    """Return whether the row *row_name* is named by its position in its list."""
+    return is_row(row_name) and not row_name.endswith((".", MARK, UNSPLIT))
+
+
+def zone_path(apex: WireName) -> str:
+    """Return what follows the mark in the name of the row for the zone at *apex*."""
+    name = name_text(apex)
+    return name if _ZONE_PATH.fullmatch(name) else _digest_path(apex)
+
+
+def entry_path(item: bytes) -> str:
+    """Return the `zone_path` for the JSON *item*, which an earlier release may have stored without
+    a valid zone."""
+    apex = zone_of_entry(item)
+    return _digest_path(item) if apex is None else zone_path(apex)
+
+
+def _digest_path(octets: bytes) -> str:
+    return f"({blake2b(octets, digest_size=16).hexdigest()})."  # No name has bare parentheses.
 
 
 def setting_of(row_name: str) -> str:
@@ -77,7 +111,7 @@ def is_well_formed(name: str, row_name: str) -> bool:
     setting, _, path = row_name.partition(MARK)
     found = _PATH.fullmatch(path)
     if setting != name or found is None:
-        return False
+        return setting == name == SECONDARIES and bool(_ZONE_PATH.fullmatch(path))
     owner = found["owner"]
     return owner is None or (name in OWNER_KEYS and len(owner.encode()) <= OWNER_OCTETS_MAX)
 
@@ -131,12 +165,15 @@ class EntryList:
             new._items = new._groups.get("", {})
         return new
 
-    def rows_for(self, text: str | None) -> Rows:
-        """Return the rows that must be written to give the setting the JSON value *text*."""
+    def rows_for(self, text: str | None, schema: int = ROWS_SINCE) -> Rows:
+        """Return the rows that must be written to a store with *schema* to give the setting the
+        JSON value *text*."""
         changes: dict[str, bytes | None] = {}
         items = parse_list((text or "").encode())
         if text is not None and not items:
             changes = dict.fromkeys(self._items) | {UNSPLIT: text.encode()}
+        elif is_by_zone(self.name, schema):
+            changes = _compare_by_zone(self._items, items)
         elif UNSPLIT in self._items:
             changes = dict.fromkeys(self._items) | _compare({}, items)
         else:
@@ -247,6 +284,12 @@ def parse_list(text: bytes) -> list[bytes]:
         return []
 
 
+@lru_cache(maxsize=1)
+def entries_by_zone(text: str | None) -> dict[WireName | None, str]:
+    """Return the items of the list *text* by their zones, for a store before `BY_ZONE_SINCE`."""
+    return {zone_of_entry(each): each.decode() for each in parse_list((text or "").encode())}
+
+
 def _parse_object(text: bytes) -> dict[str, msgspec.Raw]:
     try:
         return msgspec.json.decode(text, type=dict[str, msgspec.Raw])
@@ -265,6 +308,20 @@ def _updated(group: _Group, changes: Mapping[str, bytes | None]) -> _Group:
             is_sorted = is_sorted and (position > last or position in group)
             updated[position] = value
     return updated if is_sorted else dict(sorted(updated.items()))
+
+
+def _compare_by_zone(old: _Group, new: Sequence[bytes]) -> dict[str, bytes | None]:
+    """Return the changes, by zone, that turn the entries *old* into *new*. A second entry for a
+    zone is kept under another name."""
+    wanted, present = set(new), set(old.values())
+    changes: dict[str, bytes | None] = {
+        path: None for path, item in old.items() if item not in wanted or path == UNSPLIT
+    }
+    for item in [each for each in new if each not in present]:
+        path = entry_path(item)
+        is_taken = changes.get(path, old.get(path)) is not None
+        changes[_digest_path(item) if is_taken else path] = item
+    return changes
 
 
 def _compare(old: _Group, new: Sequence[bytes]) -> dict[str, bytes | None]:

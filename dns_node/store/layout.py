@@ -36,7 +36,7 @@ from dns_node.dns.zone.snapshot import (
 )
 from dns_node.wire.rrset import WireName
 
-STORE_SCHEMA = 20
+STORE_SCHEMA = 21
 """The newest schema that this release reads, for both the store and log entries. Schema 2 preserves
 the letter case of names. Schema 3 adds overlays. Schema 4 lets secondary zones contain the invalid
 data that other secondary servers also accept. Schema 5 moves notes to a table of their own. Schema
@@ -50,7 +50,8 @@ of the settings in a row, encrypts DNSSEC keys again in batches, deletes renewal
 the precondition `MemberHasRole`. Schema 19 records which zones are private and who owned a zone,
 nests views, hides roaming ids and the keys in URLs, and restricts ALIAS and PTR records. Schema
 20 keeps one base for each zone file, suspends zones that have lost their source, narrows the
-exceptions in blocking, and remembers the export of an earlier cluster key."""
+exceptions in blocking, and remembers the export of an earlier cluster key. Schema 21 names the rows
+of secondary zones by their zones, and lets a zone of the cluster become a secondary zone."""
 
 PREVIOUS_SCHEMA = 18
 """The `STORE_SCHEMA` of `PREVIOUS_RELEASE`. A peer that cannot read it is refused, and features

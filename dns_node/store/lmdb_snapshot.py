@@ -18,6 +18,7 @@ import lmdb
 from msgspec.structs import replace
 
 from dns_node.config.private_zones import PRIVACY, PRIVATE_PREFIX, Privacy
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.dns.zone import node_row
 from dns_node.dns.zone.owner import is_root_copy
@@ -30,10 +31,13 @@ from dns_node.store.entry_lists import (
     LISTS,
     MARK,
     EntryList,
+    entries_by_zone,
     has_rows,
+    is_by_zone,
     is_row,
     recall,
     remember,
+    zone_path,
 )
 from dns_node.store.growing_map import GrowingMap, first_map_octets
 from dns_node.store.history import HistoryRow, parse_history
@@ -496,6 +500,19 @@ class LmdbSnapshot:
             found = EntryList(name).with_rows(dict(_texts(self.rows_of("kv", prefix), prefix)))
         remember(found)
         return found
+
+    def secondary_entry(self, apex: WireName) -> str | None:
+        """Return the JSON of the entry in `transfers.secondaries` for the zone at *apex*."""
+        if is_by_zone(SECONDARIES, self.meta().schema):
+            return self.setting(SECONDARIES + MARK + zone_path(apex))
+        return entries_by_zone(self.setting(SECONDARIES)).get(apex)
+
+    def secondary_entries(self) -> Iterator[str]:
+        """Yield the JSON of each entry in `transfers.secondaries`."""
+        if is_by_zone(SECONDARIES, self.meta().schema):
+            prefix = b"e" + (SECONDARIES + MARK).encode()
+            return (text for _, text in _texts(self.rows_of("kv", prefix), prefix))
+        return iter(entries_by_zone(self.setting(SECONDARIES)).values())
 
     def with_whole_settings(self, row: HistoryRow) -> HistoryRow:
         """Return *row* with whole lists in place of their changed rows. The entries that it did not

@@ -8,6 +8,7 @@ import msgspec
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.dns.zone.owner import Secondary, compose_owner, is_secondary, owner_of
 from dns_node.dns.zone.snapshot import Overlay, ZoneHeader
+from dns_node.store.entry_changes import values_before
 from dns_node.store.entry_lists import ROWS_SINCE
 from dns_node.store.garbage import discard_zone
 from dns_node.store.history import (
@@ -135,9 +136,8 @@ def rewind(
             rewound.add(zone.apex)
         for key in row.keys:
             transaction.put_value(key.key, key.before)
-        transaction.put_settings(
-            {each.key: each.before for each in row.settings if each.key != LEARNT_KEYS}
-        )
+        settings = (each for each in row.settings if each.key != LEARNT_KEYS)
+        transaction.put_settings(values_before(settings, transaction.meta().schema))
         transaction.put_settings(id_rows([each.opposite for each in row.items or ()], number))
         has_old_blocks |= any(each.key in SETTINGS_WITH_BLOCKS for each in row.settings)
         number = revision_before(row)

@@ -10,7 +10,7 @@ from typing import Final
 
 import msgspec
 
-from dns_node.wire.names import ParseError, name_text, parse_name
+from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 ENTRIES_SINCE: Final = 9
@@ -38,13 +38,19 @@ def entry_name(apex: WireName) -> str:
     return ENTRY_PREFIX + name_text(apex)
 
 
+def zone_of_entry(entry: bytes | str) -> WireName | None:
+    """Return the zone that the JSON object *entry* names, if any."""
+    try:
+        return parse_name(msgspec.json.decode(entry, type=_Entry).zone)
+    except (msgspec.MsgspecError, ValueError):
+        return None
+
+
 @lru_cache(maxsize=1 << 16)
 def name_of_entry(entry: bytes) -> str:
     """Return the `entry_name` for the JSON object *entry*, or '' if it names no zone."""
-    try:
-        return entry_name(parse_name(msgspec.json.decode(entry, type=_Entry).zone))
-    except (msgspec.MsgspecError, ParseError):
-        return ""
+    apex = zone_of_entry(entry)
+    return "" if apex is None else entry_name(apex)
 
 
 @lru_cache(maxsize=2)

@@ -35,6 +35,7 @@ from dns_node.store.entry_lists import (
     ROWS_SINCE,
     Rows,
     has_rows,
+    is_by_zone,
     is_row,
     remember,
     setting_of,
@@ -227,7 +228,12 @@ class WriteTransaction(BufferedSnapshot):
             self._move_notes(source, target)
         if self._meta.schema < ROWS_SINCE <= schema:
             drop_lifted_blocks(self)
-        moved = {name for name in LISTS if self.has_entry_rows(name) != has_rows(name, schema)}
+        moved = {
+            name
+            for name in LISTS
+            if self.has_entry_rows(name) != has_rows(name, schema)
+            or is_by_zone(name, self._meta.schema) != is_by_zone(name, schema)
+        }
         lists = {name: value for name, value in self.settings() if name in moved}
         self.put_settings(dict.fromkeys(lists))
         self._meta = replace(self._meta, schema=schema)
@@ -419,7 +425,7 @@ class WriteTransaction(BufferedSnapshot):
                 whole[name] = value
         for name, value in whole.items():
             if self.has_entry_rows(name):
-                self._put_entries(name, self.entry_list(name).rows_for(value))
+                self._put_entries(name, self.entry_list(name).rows_for(value, self._meta.schema))
             else:
                 self._put_setting_row(name, value)
         for name, changed in lists.items():

@@ -25,7 +25,7 @@ from dns_node.cluster.operations.settings import (
     zone_limits,
 )
 from dns_node.cluster.operations.time_serials import has_time_serials
-from dns_node.diagnostics.stored_messages import Note, Reason, StoredWarning
+from dns_node.diagnostics.stored_messages import Event, Note, Reason, StoredWarning
 from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
 from dns_node.dns.zone.owner import has_own_serials, has_panel_rules, is_secondary, owner_of
@@ -184,7 +184,7 @@ def _hand_over(draft: Draft, zone: DraftZone) -> None:
     if zone.origin != published.origin:
         header = msgspec.structs.replace(published, origin=zone.origin, flags=zone.flags)
         draft.effects.zones.append(ZoneChange(zone.apex, header, None))
-        draft.others.append(f"zone {name_text(zone.apex)} comes from {zone.origin} now")
+        draft.others.append(Event.NEW_OWNER.line(name_text(zone.apex), zone.origin))
 
 
 def _difference(zone: DraftZone) -> tuple[dict[WireName, dict[int, RRset]], list[RRsetDiff]]:

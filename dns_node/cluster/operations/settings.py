@@ -37,6 +37,8 @@ from dns_node.store.entry_lists import (
     MARK,
     OWNER_OCTETS_MAX,
     ROWS_SINCE,
+    has_position,
+    is_by_zone,
     is_row,
     is_well_formed,
     setting_of,
@@ -199,6 +201,8 @@ class PutEntries(LogOperation, frozen=True, tag="entries"):
         entries = draft.snapshot.entry_list(name)
         if name in draft.settings or name + MARK in draft.settings:
             draft.refuse(f"the change writes {name} twice")
+        elif is_by_zone(name, draft.meta.schema) and any(map(has_position, rows)):
+            draft.refuse(f"the change of {name} was prepared before the upgrade; try again")
         elif len(entries.with_rows(rows).text or "") > large_octets_max(name):
             draft.refuse(f"{name} would take more than {large_octets_max(name) >> 20} MiB")
         elif not rows:
@@ -259,7 +263,7 @@ def as_history(draft: Draft, diffs: Iterable[KeyDiff]) -> Iterator[KeyDiff]:
     for diff in diffs:
         if is_edited_by_row(diff.key, draft.meta.schema):
             entries = draft.snapshot.entry_list(diff.key)
-            yield from row_diffs(entries, entries.rows_for(diff.after))
+            yield from row_diffs(entries, entries.rows_for(diff.after, draft.meta.schema))
         else:
             yield diff
 

@@ -8,6 +8,7 @@ Only `parse_owner`, `compose_owner` and `owner_prefix` know its format::
 
     /etc/zones/example.com.zone                      File
     secondary CATALOG|- [LABEL] [PRIMARY-SERIAL]     Secondary; always with the last space
+    secondary - ?                                    Secondary, provisional
     directadmin ACCOUNT HOSTNAME|- USERNAME|-        Panel
     block-list                                       BlockList
     catalog                                          OwnCatalog
@@ -36,6 +37,7 @@ over to another host name."""
 _BLOCK_LIST: Final = "block-list"
 _CATALOG: Final = "catalog"
 _NONE: Final = "-"
+_PROVISIONAL: Final = f"{SECONDARY} {_NONE} ?"
 
 
 class Cluster(msgspec.Struct, frozen=True):
@@ -57,15 +59,17 @@ class Secondary(msgspec.Struct, frozen=True):
     The zone is listed in *catalog* under *label* (empty before version 2 of the store's schema), or
     in the setting `transfers.secondaries` if *catalog* is None.  *primary_serial* is set only if
     the zone is signed here: such a zone has its own serials, because signatures are renewed even
-    when the primary has no changes.
+    when the primary has no changes. A zone that *is_provisional* still has the records from before
+    it became a secondary zone, so its next transfer replaces them whatever the serials are.
     """
 
     catalog: WireName | None = None
     label: bytes = b""
     primary_serial: int | None = None
+    is_provisional: bool = False
 
     def with_primary_serial(self, serial: int | None) -> "Secondary":
-        """Return a copy with *serial* as the primary's serial."""
+        """Return the same listing with *serial* as the primary's serial."""
         return Secondary(self.catalog, self.label, serial)
 
 
@@ -105,6 +109,8 @@ def parse_owner(stored: str) -> Owner:
     """Return the owner that `compose_owner` encoded as *stored*.  Never raises."""
     if stored.startswith("/"):
         return File(stored)
+    if stored == _PROVISIONAL:
+        return Secondary(is_provisional=True)
     first, *words = stored.split(" ")
     if first == SECONDARY and len(words) >= 2:
         catalog, *label, serial = words
@@ -126,6 +132,8 @@ def compose_owner(owner: Owner) -> str:
     match owner:
         case Cluster(text) | File(text):
             return text
+        case Secondary(is_provisional=True):
+            return _PROVISIONAL
         case Secondary(catalog, label, serial):
             listing = f"{SECONDARY} {_NONE if catalog is None else name_text(catalog)} "
             listing += f"{label.hex()} " if label else ""

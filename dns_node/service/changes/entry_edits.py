@@ -27,7 +27,7 @@ def with_entry_edits(snapshot: LmdbSnapshot, command: Command) -> Command:
         ):
             continue
         if writes[put.name] == 1:
-            rows = snapshot.entry_list(put.name).rows_for(put.value)
+            rows = snapshot.entry_list(put.name).rows_for(put.value, snapshot.meta().schema)
             if len(rows) <= ROWS_MAX:
                 operations[index] = PutEntries(put.name, tuple(rows.items()), put.edits or ())
                 lists.add(put.name)

@@ -35,7 +35,7 @@ use crate::snapshot::Snapshot;
 use crate::tree::Tree;
 
 /// The newest schema of rows that this release reads (`dns_node.store.layout.STORE_SCHEMA`).
-pub const SCHEMA: u16 = 20;
+pub const SCHEMA: u16 = 21;
 
 /// How often a revision is asked for again that was overtaken while it was taken.
 const RENEWALS_MAX: usize = 1000;
