@@ -42,7 +42,7 @@ class SecondariesParser:
         between = slice(head, len(old) - tail)
         known = dict(zip(map(bytes, old[between]), entries[between], strict=True))
         changed = map(bytes, new[head : len(new) - tail])
-        added = tuple(known.get(each) or self._parse_entry(each) for each in changed)
+        added = tuple(known.get(each) or self.parse_entry(each) for each in changed)
         entries = entries[:head] + added + entries[between.stop :]
         has_duplicates = len(set(map(attrgetter("zone"), entries))) < len(entries)
         if has_duplicates or len(text) != sum(map(len, new)) + len(new) + 1:
@@ -51,7 +51,8 @@ class SecondariesParser:
             self._last = text, entries
         return entries
 
-    def _parse_entry(self, stored: bytes) -> Any:
+    def parse_entry(self, stored: bytes) -> Any:
+        """Return one entry. The errors are those of `parse`."""
         fields = msgspec.json.decode(stored, type=dict)
         if compose_value(fields).encode() != stored:
             raise ValueError("the entry is not in the stored form")

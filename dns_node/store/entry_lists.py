@@ -169,10 +169,11 @@ class EntryList:
         """Return the rows that must be written to a store with *schema* to give the setting the
         JSON value *text*."""
         changes: dict[str, bytes | None] = {}
-        items = parse_list((text or "").encode())
+        by_zone = is_by_zone(self.name, schema)
+        items = _zone_items(text) if by_zone else parse_list((text or "").encode())
         if text is not None and not items:
             changes = dict.fromkeys(self._items) | {UNSPLIT: text.encode()}
-        elif is_by_zone(self.name, schema):
+        elif by_zone:
             changes = _compare_by_zone(self._items, items)
         elif UNSPLIT in self._items:
             changes = dict.fromkeys(self._items) | _compare({}, items)
@@ -287,7 +288,13 @@ def parse_list(text: bytes) -> list[bytes]:
 @lru_cache(maxsize=1)
 def entries_by_zone(text: str | None) -> dict[WireName | None, str]:
     """Return the items of the list *text* by their zones, for a store before `BY_ZONE_SINCE`."""
-    return {zone_of_entry(each): each.decode() for each in parse_list((text or "").encode())}
+    return {zone_of_entry(each): each.decode() for each in _zone_items(text)}
+
+
+def _zone_items(text: str | None) -> list[bytes]:
+    """Like `parse_list`, but a single entry may stand for its list."""
+    octets = (text or "").encode()
+    return [octets] if octets.startswith(b"{") else parse_list(octets)
 
 
 def _parse_object(text: bytes) -> dict[str, msgspec.Raw]:

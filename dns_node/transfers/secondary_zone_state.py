@@ -14,6 +14,8 @@ STALE_MAX: Final = 1000
 BUCKETS: Final = 4096
 """The leader reports at most `STALE_MAX` stale zones at once. For that, the zones are divided into
 buckets, and each report covers a range of buckets."""
+UNKNOWN_AGE_S: Final = 2.0**32
+"""Reported for a zone that a node lacks, or whose age it can only assume. It exceeds any EXPIRE."""
 
 _log = logging.getLogger("dns_node.exchange")
 
@@ -25,7 +27,8 @@ class CopyState(msgspec.Struct, frozen=True, omit_defaults=True):
     that the zone is current, and *next_ms* when this node checks next (0 if another node does);
     both are Unix times. *primary* is the server contacted last, and *problem* says why that failed.
     *is_lower* means that the primary's serial is lower, so the zone stays unchanged until
-    expiry or `RETRANSFER`.
+    expiry or `RETRANSFER`. *is_assumed* means that *good_ms* is only when this node first saw the
+    zone. *catalog* is the catalog that lists the zone, if any.
     """
 
     name: str
@@ -36,15 +39,19 @@ class CopyState(msgspec.Struct, frozen=True, omit_defaults=True):
     problem: str = ""
     is_lower: bool = False
     is_expired: bool = False
+    is_assumed: bool = False
+    catalog: str = ""
 
 
 class StalePage(msgspec.Struct, frozen=True):
-    """The zones in the buckets from *start* to before *end* that the leader could not check, with
-    the seconds since each was last known to be current."""
+    """The zones in the buckets from *start* to before *end* that a node can't confirm, with the
+    seconds since each was last known to be current. *problems* has the names of those whose checks
+    have failed, by cause."""
 
     ages_s: dict[str, Annotated[float, msgspec.Meta(ge=0)]]
     start: Annotated[int, msgspec.Meta(ge=0, le=BUCKETS)] = 0
     end: Annotated[int, msgspec.Meta(ge=0, le=BUCKETS)] = BUCKETS
+    problems: dict[str, list[str]] = {}
 
 
 def compose_state(state: CopyState) -> bytes:

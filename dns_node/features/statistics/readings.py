@@ -73,11 +73,13 @@ class Readings(Struct, frozen=True):
     backends: Annotated[list[BackendState], Meta(max_length=64)] = []
     secondaries: Annotated[list[SecondaryState], Meta(max_length=SERVERS_SHOWN)] = []
     stale_copies: Annotated[dict[_ZoneName, _Amount], Meta(max_length=1000)] | None = None
-    """Set by the leader: the secondary zones that it could not refresh, with the seconds since each
-    was last known to be current. None if unknown."""
+    """What a leader of 1.4 sends instead of a `stale_page` that has all buckets."""
 
     stale_page: StalePage | None = None
-    """Replaces `stale_copies` if they exceed one report."""
+    """Set by the leader: secondary zones that it could not refresh. None if unknown."""
+
+    heard_page: StalePage | None = None
+    """The same from another node, for a new leader that lacks the ages."""
 
     file_secondaries: Annotated[list[_ZoneName], Meta(max_length=FILE_ZONES_MAX)] | None = None
     """The entries of `transfers.secondaries` in the node's file, without the expired zones. None if
@@ -115,6 +117,7 @@ def parse_readings(octets: bytes) -> Readings:
             add_readings((found,)),
             stale_copies=found.stale_copies,
             stale_page=found.stale_page,
+            heard_page=found.heard_page,
             file_secondaries=found.file_secondaries,
             alarms=found.alarms,
             summaries=found.summaries,

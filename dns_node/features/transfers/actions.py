@@ -133,7 +133,7 @@ class SecondaryZoneActions:
         lower."""
         apex = call.name("zone")
         if options_of(call).is_dry_run:
-            if not self._zones.has_state(apex):
+            if not self._zones.source(call.api.store.shared_snapshot(), apex):
                 raise ActionError.of(Code.CONFLICT, f"{name_text(apex)} is not a secondary zone.")
         elif why := await self._zones.retransfer(apex):
             sentence = f"{why[0].upper()}{why[1:].removesuffix('.')}."

@@ -1,16 +1,14 @@
 """Finds the catalogs that list a zone. The index follows their changes through the history, so one
 new member costs the same in a catalog of any size."""
 
-from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import chain, islice
-from pathlib import Path
-from typing import Any, Final
+from itertools import chain
 
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.features.transfers.processes.zone_tables import ROWS_AT_ONCE, Database, marks
+from dns_node.service.changed_zones import ChangedZones
 from dns_node.service.slices import Slices
 from dns_node.store.history import parse_history
 from dns_node.store.reader import LmdbReader
@@ -26,31 +24,50 @@ from dns_node.transfers.catalog import (
 )
 from dns_node.wire.rrset import WireName
 
-_SCHEMA: Final = """
-    CREATE TABLE IF NOT EXISTS members (catalog, label, zone, coo, PRIMARY KEY (catalog, label))
-        WITHOUT ROWID;
-    CREATE INDEX IF NOT EXISTS by_zone ON members (zone);
-    CREATE TABLE IF NOT EXISTS stored (zone PRIMARY KEY, catalog) WITHOUT ROWID;
-    CREATE INDEX IF NOT EXISTS by_catalog ON stored (catalog);"""
-
 
 @dataclass
 class _Catalog:
     zone_id: int = 0
     revision: int = 0
+    zones: dict[bytes, WireName] = field(default_factory=dict)
+    """The members, by their labels."""
+    labels: dict[WireName, bytes] = field(default_factory=dict)
+    heirs: dict[WireName, WireName] = field(default_factory=dict)
+    """The coo properties of the members that have one."""
     broken: dict[bytes, str] = field(default_factory=dict)
     """The errors of members, by their labels."""
-    twice: set[WireName] = field(default_factory=set)
+
+    def forget(self, label: bytes) -> WireName | None:
+        """Remove the member with *label*, and return its zone."""
+        self.broken.pop(label, None)
+        if zone := self.zones.pop(label, None):
+            del self.labels[zone]
+            self.heirs.pop(zone, None)
+        return zone
+
+    def read(self, apex: WireName, label: bytes, read: ReadNode) -> WireName | None:
+        """Add the member with *label*, and return its zone."""
+        try:
+            found = None if label in self.zones else read_member(apex, label, read)
+            if found and found[0] in self.labels:
+                raise CatalogError(TWICE)
+        except CatalogError as error:
+            self.broken[label] = str(error)
+            return None
+        if found is None:
+            return None
+        zone, member = found
+        self.zones[label], self.labels[zone] = zone, label
+        if member.coo:
+            self.heirs[zone] = member.coo
+        return zone
 
 
 class CatalogIndex:
-    """The members of the catalogs, and the catalogs that own the stored zones. They are kept in a
-    file, which starts empty. *on_change* gets the zones whose entries have changed."""
+    """The members of the catalogs. *changed* is told which zones have other entries."""
 
-    def __init__(self, data_directory: Path, on_change: Callable[[Iterable[WireName]], None]):
-        self._file = Database(data_directory, "catalogs", _SCHEMA)
-        self._file.delete()
-        self._on_change = on_change
+    def __init__(self, changed: ChangedZones):
+        self._changed = changed
         self._catalogs = defaultdict[WireName, _Catalog](_Catalog)
 
     async def follow(
@@ -60,22 +77,27 @@ class CatalogIndex:
         usable, or ''."""
         catalog, zone_id = self._catalogs[apex], header.zone_id if header else 0
         read = partial(snapshot.node, zone_id)
-        owners: Iterable[WireName] | None
-        owners = self._changed_owners(snapshot, apex, catalog) if zone_id else ()
-        labels: Iterable[bytes] = ()
+        owners = self._changed_owners(snapshot, apex, catalog) if zone_id else []
         if owners is None or zone_id != catalog.zone_id:
-            owners = (owner for owner, _ in snapshot.walk(zone_id)) if zone_id else ()
-            labels = chain(list(catalog.broken), (label for label, _ in self.entries(apex)))
-        labels = chain(labels, filter(None, (member_label(apex, owner) for owner in owners)))
-        while some := set(islice(labels, ROWS_AT_ONCE // 2)):
-            self._update(apex, some, read)
-            await slices.rest()
-        catalog.zone_id, catalog.revision = zone_id, snapshot.revision()
+            catalog = _Catalog(zone_id)
+            for owner, _ in snapshot.walk(zone_id) if zone_id else ():
+                if label := member_label(apex, owner):
+                    catalog.read(apex, label, read)
+                await slices.rest()
+            self._catalogs[apex] = catalog
+            self._changed.compare_all()
+        elif owners:
+            labels = {member_label(apex, owner) for owner in owners} - {b""} | catalog.broken.keys()
+            self._changed.add(filter(None, map(catalog.forget, labels)))
+            for label in sorted(labels):
+                self._changed.add(filter(None, [catalog.read(apex, label, read)]))
+                await slices.rest()
+        catalog.revision = snapshot.revision()
         try:
             check_version(apex, read)
         except CatalogError as error:
             return str(error)
-        return TWICE if catalog.twice else next(iter(catalog.broken.values()), "")
+        return next(iter(catalog.broken.values()), "")
 
     def _changed_owners(
         self, snapshot: LmdbReader, apex: WireName, catalog: _Catalog
@@ -94,49 +116,16 @@ class CatalogIndex:
                     owners += [each.owner for each in zone.diff]
         return owners
 
-    def entries(self, apex: WireName) -> Iterator[tuple[bytes, WireName]]:
-        """Yield (label, zone) for the members of the catalog at *apex*."""
-        query = "SELECT label, zone FROM members WHERE catalog = ? AND label > ? ORDER BY 1 LIMIT ?"
-        label = b""
-        while rows := self._file.run(query, apex, label, ROWS_AT_ONCE):
-            yield from rows
-            label = rows[-1][0]
+    def keep_only(self, catalogs: Collection[WireName]) -> None:
+        """Forget the other catalogs."""
+        for apex in self._catalogs.keys() - catalogs:
+            del self._catalogs[apex]
 
-    def _update(self, apex: WireName, labels: set[bytes], read: ReadNode) -> None:
-        catalog, new = self._catalogs[apex], set()
-        for label in labels:
-            catalog.broken.pop(label, None)
-            try:
-                if found := read_member(apex, label, read):
-                    new.add((apex, label, found[0], found[1].coo))
-            except CatalogError as error:
-                catalog.broken[label] = str(error)
-        where = f"FROM members WHERE catalog = ? AND label IN ({marks(labels)})"
-        old = set(self._file.run(f"SELECT * {where}", apex, *labels))
-        if zones := sorted({row[2] for row in old ^ new}):
-            self._file.run(f"DELETE {where}", apex, *labels)
-            self._file.replace("members", new)
-            counts = Counter(row[2] for row in self._rows(zones) if row[0] == apex)
-            catalog.twice.difference_update(zones)
-            catalog.twice.update(zone for zone, count in counts.items() if count > 1)
-            self._on_change(zones)
+    def zones(self, catalogs: Iterable[WireName]) -> Iterator[WireName]:
+        """Return the members of *catalogs*."""
+        return chain.from_iterable(self._catalogs[apex].labels for apex in catalogs)
 
-    def _rows(self, zones: Collection[WireName]) -> list[Any]:
-        return self._file.run(f"SELECT * FROM members WHERE zone IN ({marks(zones)})", *zones)
-
-    def members(self, zones: Collection[WireName]) -> dict[WireName, dict[WireName, Member]]:
-        """Return the entries of *zones*, by catalog."""
-        found: dict[WireName, dict[WireName, Member]] = {}
-        for catalog, label, zone, coo in self._rows(zones):
-            found.setdefault(catalog, {})[zone] = Member(label, coo)
-        return found
-
-    def note_stored(self, zones: Collection[WireName], catalogs: dict[WireName, WireName]) -> None:
-        """Note which of *zones* exist in the store as members of *catalogs*."""
-        self._file.run(f"DELETE FROM stored WHERE zone IN ({marks(zones)})", *zones)
-        self._file.replace("stored", catalogs.items())
-
-    def count_stored(self, catalog: WireName, count_max: int) -> int:
-        """Return how many zones in the store belong to *catalog*, but count only to *count_max*."""
-        query = "SELECT count(*) FROM (SELECT 1 FROM stored WHERE catalog = ? LIMIT ?)"
-        return int(self._file.run(query, catalog, count_max)[0][0])
+    def members(self, apex: WireName, zones: Iterable[WireName]) -> dict[WireName, Member]:
+        """Return the entries of *zones* in the catalog at *apex*."""
+        labels, heirs = self._catalogs[apex].labels, self._catalogs[apex].heirs
+        return {zone: Member(labels[zone], heirs.get(zone)) for zone in zones if zone in labels}

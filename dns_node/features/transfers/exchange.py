@@ -45,6 +45,7 @@ from dns_node.features.transfers.processes.exchange_control import (
     UpdateResult,
 )
 from dns_node.features.transfers.processes.messages import SOCKET
+from dns_node.features.transfers.secondary_entries import entries_in_file
 from dns_node.features.transfers.secondary_serials import SecondarySerials
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
@@ -190,11 +191,11 @@ class TransferServer:
             del self._requests[0]
 
     def _send_access(self, keys: list[TsigKey]) -> None:
-        """Send the keys and rules if they have changed, or if the views in the file have."""
+        """Send the keys and rules if they have changed, or if the file's views or zones have."""
         settings, keytab = self._api.settings, self._kerberos.keytab
         rules, are_stored = tuple(settings.transfers.rules), not is_in_file(settings, RULES)
         views = settings.views if is_in_file(settings, VIEWS) else None
-        state = keys, self._key_sources, rules, are_stored, keytab, views
+        state = keys, self._key_sources, rules, are_stored, keytab, views, entries_in_file(settings)
         if state != self._sent_state:
             # In one part, because many would overflow the channel of a starting process.
             part = AccessPart(
@@ -205,6 +206,7 @@ class TransferServer:
                 keytab=keytab,
                 are_rules_stored=are_stored,
                 key_sources=self._key_sources,
+                secondaries=entries_in_file(settings),
             )
             self._sent_state = state if self._send(part) else None
 

@@ -6,29 +6,27 @@ deletion limit. A member whose label in the catalog changes is deleted too, and 
 a new zone (RFC 9432 section 5.4).
 """
 
-from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import dataclass, field
-from itertools import chain, islice
-from pathlib import Path
+from math import inf
+from operator import attrgetter
 from typing import Any, Final
 
 from dns_node.cluster.operations.needs import plain
 from dns_node.config.list_changes import changed_parts
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.secondary_section import SecondarySection
+from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.owner import (
     RELEASED,
     Owner,
     Secondary,
-    compose_owner,
     is_secondary,
     owner_of,
 )
 from dns_node.features.transfers.catalog_index import CatalogIndex
-from dns_node.features.transfers.processes.copy_list import ListedSecondaryZone, compose_listed
-from dns_node.features.transfers.processes.zone_tables import LISTED, ZoneTable
+from dns_node.features.transfers.secondary_entries import SecondaryEntries, entries_in_file
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.features.transfers.unlisted_zones import OtherLists, UnlistedZones, warn_of_zones
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject
@@ -40,14 +38,10 @@ from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.store.suspension import suspension_key
 from dns_node.transfers.catalog import Catalogs, Member, assign_catalogs
-from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 CATALOG: Final = AlarmKind("catalog", Audience.CLUSTER, Place("setting", "transfers.secondaries"))
-
-DNS_PORT: Final = 53
-TLS_PORT: Final = 853
 
 
 @dataclass
@@ -92,8 +86,8 @@ def plan(
                 continue
         if apex not in found.listed:
             found.unlisted[apex] = owner
-        elif (new := found.listed[apex].with_primary_serial(owner.primary_serial)) != owner:
-            found.give[apex] = owner, new
+        elif (new := found.listed[apex]) != owner.with_primary_serial(None):
+            found.give[apex] = owner, new.with_primary_serial(owner.primary_serial)
     return found
 
 
@@ -108,31 +102,24 @@ def _is_same_member(label: bytes, before: Member | None, now: Member | None) -> 
 
 
 class SecondaryZoneReconciler:
-    """Keeps the table of secondary zones in line with the settings, the catalogs and the store. It
-    looks only at the zones that have changed in one of them. *ask* is as in `UnlistedZones`."""
+    """Keeps the stored secondary zones in line with the entries and the catalogs. It looks only at
+    the zones that have changed in one of them. *ask* is as in `UnlistedZones`."""
 
     def __init__(
         self, api: NodeApi, log: SecondaryZoneWriter, ask: Callable[[], Awaitable[OtherLists]]
     ):
         self._api, self._log = api, log
         self._unlisted = UnlistedZones(api, log, ask)
-        self._directory = Path(api.launch.node.data_dir)
-        self._listed = ZoneTable(self._directory, LISTED)
-        self.is_listed = False
-        """Whether all zones have been compared since the start."""
-        self._reset()
-
-    def _reset(self) -> None:
-        self._changed = ChangedZones(self._compare_unstored)
-        self._unstored: Iterator[WireName] | None = None
-        self._index: CatalogIndex | None = None
-        self._entries: dict[WireName, SecondarySection] = {}
+        self.awaited: dict[WireName, Secondary] = {}
+        """The members of catalogs that have not been transferred yet, with their future owners."""
+        self.unsent: set[WireName] = set()
+        """The zones that have joined or left `awaited`. The caller removes them."""
+        self._entries = SecondaryEntries()
         self._settings: tuple[SecondarySection, ...] = ()
-        self._listed_settings: object = None
-        self.keys = Counter[str | None]()
-        """How many entries of the settings name each TSIG key."""
         self._catalogs: dict[WireName, str] = {}
         """The catalogs, each with the reason why it is not usable, or ''."""
+        self._changed = ChangedZones(lambda: {*self.awaited, *self._index.zones(self._catalogs)})
+        self._index: CatalogIndex = CatalogIndex(self._changed)
         self._not_given: set[WireName] = set()
         self._gone: dict[WireName, dict[WireName, tuple[Secondary, Owner]]] = {}
         """By catalog, the zones that are to be removed."""
@@ -146,94 +133,72 @@ class SecondaryZoneReconciler:
         return self._broken | self._refused
 
     @property
-    def is_current(self) -> bool:
-        """Whether the table has the current settings."""
-        return self._listed_settings is self._api.settings.transfers.secondaries
+    def entries(self) -> SecondaryEntries:
+        """The entries that are in force on this node."""
+        if (in_file := entries_in_file(self._api.settings)) is not self._entries.in_file:
+            self._entries = SecondaryEntries(in_file)
+        return self._entries
 
     async def look(self, *, is_leading: bool) -> bool:
         """Deal with some of the changed zones, and return whether more remain. Raises StoreError if
-        a file can't be written."""
-        try:
-            if await self._look(is_leading):
-                return True
-        except OSError as error:
-            self._reset()
-            raise StoreError(str(error)) from error
+        a change fails."""
+        if await self._look(is_leading):
+            return True
         if is_leading:
             await self._unlisted.settle()
         return False
 
     async def _look(self, is_leading: bool) -> bool:
         settings, is_quiet = self._api.settings, bool(self._api.quiet_reason())
-        secondaries, percent = settings.transfers.secondaries, settings.limits.mass_delete_percent
+        entries, percent = self.entries, settings.limits.mass_delete_percent
         with self._api.store.snapshot() as snapshot:
-            seen = snapshot.revision(), percent, is_leading, is_quiet
-            if seen == self._seen and secondaries is self._settings:
+            seen = snapshot.revision(), entries, percent, is_leading, is_quiet
+            if seen == self._seen:
                 return False
             self._seen, slices = None, Slices(self._api.reactor)
-            self._index = index = self._index or CatalogIndex(self._directory, self._changed.add)
-            if secondaries is not self._settings:
-                await self._read_settings(secondaries, slices)
-            await self._read_catalogs(snapshot, index, slices)
+            listed = effective_value(settings, SECONDARIES, snapshot.setting(SECONDARIES))
+            if listed is not self._settings:
+                await self._read_settings(listed, slices)
+            await self._read_catalogs(snapshot, entries, slices)
             if is_leading:
                 self._changed.add(self._not_given)
                 self._not_given.clear()
-            if self._unstored and not self._changed.has_more:
-                some = list(islice(self._unstored, ZONES_AT_ONCE))
-                self._changed.add(apex for apex in some if not snapshot.has_zone(apex))
-                self._unstored = self._unstored if some else None
             apexes = self._changed.next_zones(snapshot, ZONES_AT_ONCE // 2)
-            found = self._plan(snapshot, index, apexes)
+            found = self._plan(snapshot, entries, apexes)
         await self._apply_plan(apexes, found, is_leading)
         self._changed.finish()
-        if self._changed.has_more or self._unstored:
-            return True
-        self.is_listed, self._listed_settings = True, secondaries
-        if await self._remove_gone(index, percent, is_leading, is_quiet):
+        if self._changed.has_more or await self._remove_gone(percent, is_leading, is_quiet):
             return True
         self._seen = seen
         return False
 
-    def _compare_unstored(self) -> tuple[()]:
-        """Extend a comparison of all zones to those that are only listed. There may be too many to
-        return at once."""
-        assert self._index is not None
-        members = chain.from_iterable(map(self._index.entries, list(self._catalogs)))
-        self._unstored = chain((row[1] for row in self._listed.rows()), (row[1] for row in members))
-        return ()
-
     async def _read_settings(self, new: tuple[SecondarySection, ...], slices: Slices) -> None:
         removed, added = changed_parts(self._settings, new)
-        before: dict[WireName, SecondarySection] = {}
-        for entry in removed:
-            apex = parse_name(entry.zone)
-            before[apex] = self._entries.pop(apex)
-            self.keys[entry.key] -= 1
-            await slices.rest()
-        for entry in added:
-            apex = parse_name(entry.zone)
-            self._entries[apex] = entry
-            self.keys[entry.key] += 1
-            if before.pop(apex, None) != entry:
-                self._changed.add([apex])
-            await slices.rest()
-        self._changed.add(before)
-        self._unlisted.note_entries(before, self._entries)
-        if [each for each in removed if each.is_list] != [each for each in added if each.is_list]:
-            apexes = (parse_name(entry.zone) for entry in new if entry.is_list)
+        before, after = dict[WireName, SecondarySection](), dict[WireName, SecondarySection]()
+        for by_zone, entries in (before, removed), (after, added):
+            for entry in entries:
+                by_zone[parse_name(entry.zone)] = entry
+                await slices.rest()
+        self._changed.add(apex for apex in before | after if before.get(apex) != after.get(apex))
+        self._unlisted.note_entries(before, after)
+        is_list = attrgetter("is_list")
+        if list(filter(is_list, removed)) != list(filter(is_list, added)):
+            apexes = (parse_name(entry.zone) for entry in filter(is_list, new))
             self._catalogs = {apex: self._catalogs.get(apex, "") for apex in apexes}
+            self._index.keep_only(self._catalogs)
             self._changed.compare_all()
-        self._settings, self.keys = new, +self.keys
+        self._settings = new
 
     async def _read_catalogs(
-        self, snapshot: LmdbReader, index: CatalogIndex, slices: Slices
+        self, snapshot: LmdbReader, entries: SecondaryEntries, slices: Slices
     ) -> None:
         broken = {}
         for apex, before in self._catalogs.items():
-            header, is_own = snapshot.zone(apex), self._entries[apex].own_catalog
+            header, entry = snapshot.zone(apex), entries.find(snapshot, apex)
+            is_own = bool(entry and entry.own_catalog)
             header = header if header and is_own != is_secondary(header) else None
-            self._catalogs[apex] = why = await index.follow(snapshot, apex, header, slices)
-            if before and not why:
+            self._catalogs[apex] = why = await self._index.follow(snapshot, apex, header, slices)
+            if bool(before) != bool(why):
                 self._changed.compare_all()
             if why and (header or is_own):  # Otherwise it may just not be transferred yet.
                 name = name_text(apex)
@@ -242,38 +207,43 @@ class SecondaryZoneReconciler:
         self._broken = broken
 
     def _plan(
-        self, snapshot: LmdbReader, index: CatalogIndex, apexes: Collection[WireName]
+        self, snapshot: LmdbReader, entries: SecondaryEntries, apexes: Collection[WireName]
     ) -> ReconcilePlan:
         owners = {apex: owner_of(header) for apex in apexes if (header := snapshot.zone(apex))}
         owned = {apex: owner for apex, owner in owners.items() if isinstance(owner, Secondary)}
-        index.note_stored(apexes, {a: owner.catalog for a, owner in owned.items() if owner.catalog})
-        members = index.members(apexes)
         # A broken catalog keeps the members that it has in the store.
         catalogs = {
             catalog: {
                 a: Member(owner.label) for a, owner in owned.items() if owner.catalog == catalog
             }
             if why
-            else members.get(catalog, {})
+            else self._index.members(catalog, apexes)
             for catalog, why in self._catalogs.items()
         }
-        names = (a for a in apexes if a in self._entries and not self._entries[a].own_catalog)
-        return plan(frozenset(names), catalogs, owned)
+        listed = {apex: entry for apex in apexes if (entry := entries.find(snapshot, apex))}
+        found = plan(frozenset(a for a in listed if not listed[a].own_catalog), catalogs, owned)
+        for apex in found.unlisted.keys() & listed.keys():  # It has become an own catalog.
+            found.give[apex] = found.unlisted.pop(apex), RELEASED
+        for apex in apexes:
+            owner = None if apex in owned or apex in listed else found.listed.get(apex)
+            if owner != self.awaited.pop(apex, None):
+                self.unsent.add(apex)
+            if owner:
+                self.awaited[apex] = owner
+        self.awaited = self.awaited or {}  # An emptied dict keeps its size.
+        return found
 
     async def _apply_plan(
         self, apexes: Collection[WireName], found: ReconcilePlan, is_leading: bool
     ) -> None:
-        """Reassign and list *apexes* as planned; raises StoreError on failure."""
+        """Reassign and resume *apexes* as planned; raises StoreError on failure."""
         self._not_given.difference_update(apexes)
-        for apex in found.unlisted.keys() & self._entries.keys():  # It has become an own catalog.
-            found.give[apex] = found.unlisted.pop(apex), RELEASED
         self._unlisted.note_zones(apexes, found.unlisted)
         for gone in self._gone.values():
             for apex in gone.keys() & apexes:
                 del gone[apex]
         for apex, (owner, new) in found.remove.items():
             self._gone.setdefault(owner.catalog or apex, {})[apex] = owner, new
-            found.listed[apex] = owner.with_primary_serial(None)  # It is refreshed while it stays.
         if is_leading:
             for catalog in {catalog for _, catalog in found.ignored}:
                 zones = [apex for apex, other in found.ignored if other == catalog]
@@ -286,24 +256,30 @@ class SecondaryZoneReconciler:
             snapshot = self._api.store.shared_snapshot()
             noted = (apex for apex in found.listed if snapshot.value(suspension_key(apex)))
             self._not_given.update(found.give, noted)
-        # The list comes last; an earlier refresh check would see the zones' former owners.
-        old = self._listed.get(apexes)
-        new_rows = {
-            apex: _listed(apex, owner, self._entries) for apex, owner in found.listed.items()
-        }
-        rows = dict.fromkeys(old, b"") | new_rows
-        self._listed.put({apex: row for apex, row in rows.items() if row != old.get(apex)})
 
-    async def _remove_gone(
-        self, index: CatalogIndex, percent: int, is_leading: bool, is_quiet: bool
-    ) -> bool:
+    async def _count_stored(self, catalog: WireName, count_max: float) -> int:
+        """Return how many stored zones belong to *catalog*, but count only to *count_max*."""
+        gone, slices = self._gone[catalog], Slices(self._api.reactor)
+        count = len(gone)
+        with self._api.store.snapshot() as snapshot:
+            for apex in self._index.zones([catalog]):
+                if count >= count_max:
+                    break
+                owner = (header := snapshot.zone(apex)) and owner_of(header)
+                if apex not in gone and isinstance(owner, Secondary) and owner.catalog == catalog:
+                    count += 1
+                await slices.rest()
+        return count
+
+    async def _remove_gone(self, percent: int, is_leading: bool, is_quiet: bool) -> bool:
         """Remove the zones that their catalogs have dropped, unless the node *is_quiet*. More than
         *percent* of a catalog need an approval. Return whether any were removed."""
         refused, is_removed = dict[Subject, str](), False
         for catalog, gone in self._gone.items():
             if not gone or is_quiet or self._catalogs.get(catalog):
                 continue
-            stored = index.count_stored(catalog, len(gone) * 100 // percent + 1 if percent else -1)
+            enough = len(gone) * 100 // percent + 1 if percent else inf
+            stored = await self._count_stored(catalog, enough)
             name, held = (
                 name_text(catalog),
                 HeldRemoval.of("catalog", plain(catalog), size=len(gone)),
@@ -322,13 +298,3 @@ class SecondaryZoneReconciler:
                 is_removed = True
         self._refused = refused
         return is_removed
-
-
-def _listed(
-    apex: WireName, owner: Secondary, entries: Mapping[WireName, SecondarySection]
-) -> bytes:
-    entry = entries[owner.catalog or apex]
-    port = DNS_PORT if entry.tls is None else TLS_PORT
-    primaries = tuple((each.host, each.port or port, entry.tls) for each in entry.primaries)
-    key = canonical_key_name(entry.key or "")
-    return compose_listed(ListedSecondaryZone(compose_owner(owner), primaries, key))

@@ -1,9 +1,10 @@
 """Manages the process that transfers secondary zones from their primaries (`processes.copying`),
 and commits the results to the Raft log."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import closing
-from itertools import count, islice
+from itertools import count
+from operator import attrgetter
 from pathlib import Path
 from typing import Any, Final
 
@@ -18,10 +19,13 @@ from dns_node.config.shared_settings import is_in_file
 from dns_node.control.channel_processes import ChannelProcesses, ProcessStart
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.messages import Hint, Message
+from dns_node.diagnostics.printable import counted
+from dns_node.dns.zone.owner import compose_owner
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.statistics.cluster_statistics import MemberReadings
 from dns_node.features.statistics.readings import FILE_ZONES_MAX, Readings
 from dns_node.features.transfers.processes.copy_list import (
+    Awaited,
     CheckEnded,
     CopyReport,
     Follow,
@@ -34,17 +38,19 @@ from dns_node.features.transfers.processes.copy_list import (
     plain_keys,
 )
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones, forget_expired
-from dns_node.features.transfers.processes.zone_tables import STATES, ZoneTable
+from dns_node.features.transfers.processes.zone_tables import ROWS_AT_ONCE, STATES, ZoneTable
+from dns_node.features.transfers.secondary_entries import Source, entries_in_file
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
-from dns_node.features.transfers.unlisted_zones import NAMES_MAX, OtherLists
+from dns_node.features.transfers.unlisted_zones import OtherLists
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check, failure_of
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import NodeStatus, reports
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.system.typed_messages import parse_message
-from dns_node.transfers.secondary_zone_state import BUCKETS, CopyState, StalePage, parse_state
+from dns_node.transfers.secondary_zone_state import CopyState, StalePage, parse_state
 from dns_node.wire.key_names import canonical_key_name, key_text
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -54,11 +60,16 @@ SUBJECT: Final = "copies"
 STORING: Final = failure_of("taking copied zones", Audience.CLUSTER).about()
 EXITING: Final = AlarmKind(SUBJECT, place=Place("setting", "transfers.secondaries")).about()
 NOT_REFRESHED: Final = AlarmKind("copy", Audience.CLUSTER, Place("secondary_zone"))
+MANY_NOT_REFRESHED: Final = AlarmKind("copies from", Audience.CLUSTER, Place("zones"))
+MISSING_KEY: Final = AlarmKind("copies with key", Audience.CLUSTER, Place("accounts"))
+UNSAVED: Final = AlarmKind("copies not saved", place=Place("cluster"), delay_s=5.0).about()
 BACKLOG: Final = AlarmKind("backlog", Audience.CLUSTER, Place("setting", "transfers.secondaries"))
 RETRANSFER_TIMEOUT_S: Final = 20.0
 """Timeout for `RETRANSFER`."""
 SETTINGS_TIMEOUT_S: Final = 5.0
 """Maximum time to wait until the process has been sent changed settings."""
+AGES_TIMEOUT_S: Final = 20.0
+"""Maximum time for which a new node delays its first answer, to learn which zones have expired."""
 LEADER_POLL_S: Final = 5.0
 """Interval at which other nodes ask the leader which zones it could not refresh."""
 
@@ -84,7 +95,9 @@ class SecondaryZones:
         self._status = RefreshStatus({})
         self._unsent: list[RefreshCommand] = []
         self._polled_s = float("-inf")
-        self._is_leading = False
+        self._is_leading = self._is_caught_up = False
+        self._key_names: tuple[object, set[str]] = None, set()
+        """The keys that a version of the entries names."""
         self._log = SecondaryZoneWriter(api)
         self._lists = SecondaryZoneReconciler(api, self._log, self._ask_for_lists)
         self._expired = ExpiredZones(Path(api.launch.node.data_dir))
@@ -108,13 +121,15 @@ class SecondaryZones:
         """Keep the list of secondary zones in line with the settings and the catalogs."""
         log = self._member.log
         is_leading = log.is_formed() and log.is_leading()
-        return not self._api.waiting() and await self._lists.look(is_leading=is_leading)
+        has_more = not self._api.waiting() and await self._lists.look(is_leading=is_leading)
+        self._send()
+        return has_more
 
     @task("copying zones", interval_s=1.0, has_work=has_work, follows_settings=True)
     def look(self) -> None:
         """Start or stop the process, and send it any changed configuration. Raises StoreError while
         the store is closed."""
-        if self._api.waiting():
+        if self._api.waiting() and not self._is_caught_up:
             return  # The store of this node may be old, or still empty.
         settings, node = self._api.settings, self._api.launch.node
         secondaries = settings.transfers.secondaries
@@ -131,9 +146,8 @@ class SecondaryZones:
         self._processes.look(wanted)
         is_leading = self._member.log.is_formed() and self._member.log.is_leading()
         if wanted and (pids, self._is_leading) != (self._processes.pids, is_leading):
-            self._api.alarms.doubt(
-                lambda subject: subject.kind in (NOT_REFRESHED, BACKLOG, STORING.kind)
-            )
+            kinds = NOT_REFRESHED, MANY_NOT_REFRESHED, MISSING_KEY, BACKLOG, STORING.kind
+            self._api.alarms.doubt(lambda subject: subject.kind in kinds)
         self._is_leading = is_leading
         if not wanted or not is_leading:
             self._api.alarms.note_failure(STORING, None)
@@ -148,20 +162,26 @@ class SecondaryZones:
         orders = Follow(
             plain_keys(keys),
             is_leading,
-            self._lists.is_listed,
+            entries_in_file(self._api.settings),
             limits.zone_file_records,
             limits.zone_file_mib << 20,
             self._api.sources.addresses,
         )
         if self._sent_state is None or pid != self._sent_state[0]:
             self._unsent.clear()
+            self._lists.unsent = set(self._lists.awaited)
         if (state := (pid, orders, keys)) != self._sent_state:
             self._sent_state = state
             self._unsent.append(orders)
         self._send()
 
+    def _named_keys(self) -> set[str]:
+        if (entries := self._api.settings.transfers.secondaries) is not self._key_names[0]:
+            self._key_names = entries, set(filter(None, map(attrgetter("key"), entries)))
+        return self._key_names[1]
+
     def _find_keys(self) -> list[TsigKey]:
-        names = {canonical_key_name(key) for key in self._lists.keys if key}
+        names = set(map(canonical_key_name, self._named_keys()))
         if not names:
             return []
         with self._api.store.snapshot() as snapshot:
@@ -189,7 +209,15 @@ class SecondaryZones:
         self._send(Taken(number, Hint(why[:1000], AlarmText.of(why).summary[:1000])))
 
     def _send(self, *commands: RefreshCommand) -> None:
-        """Send *commands*. Those that don't fit into the channel wait for the next call."""
+        """Send the awaited members that have changed, and *commands*. What does not fit into the
+        channel waits for the next call."""
+        awaited, changed = self._lists.awaited, self._lists.unsent
+        while changed and SUBJECT in self._processes.pids:
+            some = [changed.pop() for _ in range(min(len(changed), ROWS_AT_ONCE))]
+            owners = {name_text(a): compose_owner(awaited[a]) if a in awaited else "" for a in some}
+            if not self._processes.tell(SUBJECT, msgspec.to_builtins(Awaited(owners))):
+                changed.update(some)
+                break
         self._unsent += commands
         while self._unsent and self._processes.tell(SUBJECT, msgspec.to_builtins(self._unsent[0])):
             del self._unsent[0]
@@ -205,10 +233,11 @@ class SecondaryZones:
         listed = self._api.settings.transfers.secondaries
         if not listed or not all(entry in listed for entry in entries):
             return not entries
-        if self._sent_state is None or not self._lists.is_current:
+        if self._sent_state is None:
             return False
-        pid, _, keys = self._sent_state
-        return (pid, keys) == (self._processes.pids.get(SUBJECT), self._find_keys())
+        pid, orders, keys = self._sent_state
+        is_current = orders.in_file == entries_in_file(self._api.settings)
+        return is_current and (pid, keys) == (self._processes.pids.get(SUBJECT), self._find_keys())
 
     async def retransfer(self, apex: WireName) -> str:
         """Transfer a zone again in full; return an error message or ''."""
@@ -234,16 +263,30 @@ class SecondaryZones:
         """Return the number of secondary zones, and how many have each problem."""
         return ", ".join(f"{n} {what}".strip() for what, n in self._status.counts.items() if n)
 
+    def source(self, snapshot: LmdbSnapshot, apex: WireName) -> Source | None:
+        """Return where the zone at *apex* is transferred from; None if no entry covers it."""
+        return self._lists.entries.source(snapshot, apex, self._lists.awaited.get(apex))
+
+    def awaited(self, snapshot: LmdbSnapshot) -> Iterator[WireName]:
+        """Yield the secondary zones that the store lacks, because no transfer has succeeded."""
+        for apex in dict.fromkeys((*self._lists.entries.apexes(snapshot), *self._lists.awaited)):
+            if snapshot.zone(apex) is None and self.source(snapshot, apex):
+                yield apex
+
     def states(self) -> Iterator[CopyState]:
         """Yield the state of each secondary zone, as known to this node."""
-        if SUBJECT in self._processes.pids:
-            with closing(ZoneTable(Path(self._api.launch.node.data_dir), STATES)) as table:
-                yield from filter(None, (parse_state(value) for _, _, value in table.rows()))
+        with self._open_states() as table, self._api.store.snapshot() as snapshot:
+            values = (value for _, apex, value in table.rows() if self.source(snapshot, apex))
+            yield from filter(None, map(parse_state, values))
 
-    def has_state(self, apex: WireName) -> bool:
-        """Return whether `states` includes the zone at *apex*."""
-        with closing(ZoneTable(Path(self._api.launch.node.data_dir), STATES)) as table:
-            return SUBJECT in self._processes.pids and bool(table.get([apex]))
+    def states_of(self, apexes: Collection[WireName]) -> dict[WireName, CopyState]:
+        """Return the states of those *apexes* that have one; `ROWS_AT_ONCE` at most."""
+        with self._open_states() as table:
+            values = table.get(apexes)
+        return {apex: state for apex, value in values.items() if (state := parse_state(value))}
+
+    def _open_states(self) -> closing[ZoneTable]:
+        return closing(ZoneTable(Path(self._api.launch.node.data_dir), STATES))
 
     # ---- other nodes
 
@@ -267,28 +310,43 @@ class SecondaryZones:
             all(lists.get(each.node) is not None for each in others if each.role == "voter"),
         )
 
-    @reports(Readings, "stale_copies")
-    def stale(self) -> dict[str, float] | None:
-        """Return the zones that the leader could not check; see `Readings.stale_copies`."""
-        page = self._status.page if self._is_leading else None
-        return page.ages_s if page and page.end - page.start == BUCKETS else None
-
     @reports(Readings, "stale_page")
     def stale_page(self) -> StalePage | None:
-        """Return some stale zones, if they exceed one report; see `Readings.stale_page`."""
-        return self._status.page if self._is_leading and self.stale() is None else None
+        """Return zones that the leader could not check; see `Readings.stale_page`."""
+        return self._status.page if self._is_leading else None
+
+    @reports(Readings, "heard_page")
+    def heard_page(self) -> StalePage | None:
+        """Return what this node knows about stale zones; see `Readings.heard_page`."""
+        return None if self._is_leading else self._status.page
+
+    async def learn_ages(self) -> None:
+        """Wait until a node that has caught up knows which zones have expired. Until it answers
+        queries for the first time, it would otherwise serve them all."""
+        self._is_caught_up, end_s = True, self._reactor.seconds() + AGES_TIMEOUT_S
+        while self.has_work() and not self._api.is_answering() and self._reactor.seconds() < end_s:
+            if self._status.is_informed or self._member.log.is_leading():
+                return
+            await deferLater(self._reactor, 0.1)
 
     @task("hearing of copied zones", interval_s=1.0, has_work=has_work)
-    async def poll_leader(self) -> None:
-        """Ask the leader which zones it could not check."""
-        if self._is_leading or SUBJECT not in self._processes.pids:
-            return
+    async def poll(self) -> None:
+        """Ask the leader which zones it could not check. A leader that does not know how old its
+        failing zones are asks the others."""
         now_s, leader = self._reactor.seconds(), self._member.replica.status().leader
-        if leader == self._api.node_id:
-            return  # This node was elected since the last `look`.
-        if leader and now_s - self._polled_s >= LEADER_POLL_S:
+        is_due = now_s - self._polled_s >= LEADER_POLL_S or not self._status.is_informed
+        if self._status.page is None or not is_due:
+            return
+        if self._is_leading and self._status.needs_ages:
+            others = (m.node for m in self._api.members() if m.is_connected and m.node != leader)
+            for answer in (await self._readings.ask(others)).values():
+                if page := getattr(answer, "heard_page", None):
+                    self._send(StaleZones(page))
+        elif not self._is_leading and leader and leader != self._api.node_id:
             await self._ask(leader)
-            self._polled_s = now_s
+        else:
+            return
+        self._polled_s = now_s
 
     async def _ask(self, leader: str) -> None:
         answer = (await self._readings.ask([leader])).get(leader)
@@ -307,10 +365,13 @@ class SecondaryZones:
             for kind, texts in (
                 (BACKLOG, self._status.backlogs),
                 (NOT_REFRESHED, self._status.alarms),
+                (MANY_NOT_REFRESHED, self._status.groups),
             )
             for name, text in texts.items()
         }
         found |= self._find_missing_keys() | self._lists.problems
+        if why := self._status.unsaved:
+            found[UNSAVED] = f"the state of the secondary zones can't be saved: {why}."
         if self._processes.failing():
             text = "secondary zones are not refreshed: their helper process keeps exiting"
             found[EXITING] = f"{text}. The log says why."
@@ -319,18 +380,16 @@ class SecondaryZones:
     def _find_missing_keys(self) -> dict[Subject, str]:
         if self._sent_state is None or not self._is_leading or not self._processes.pids:
             return {}  # Edges never have keys.
-        names = {key_text(key.name) for key in self._sent_state[2]}
-        missing = {key for key in self._lists.keys if key and canonical_key_name(key) not in names}
-        entries = self._api.settings.transfers.secondaries if missing else ()
-        return {
-            NOT_REFRESHED.about(one.zone): AlarmText.with_hints(
-                f"the zone {one.zone} is not copied by this node: it can't read the TSIG key "
-                f"{one.key}.",
+        names, found = {key_text(key.name) for key in self._sent_state[2]}, dict[Subject, str]()
+        for key in (each for each in self._named_keys() if canonical_key_name(each) not in names):
+            zones = [one.zone for one in self._api.settings.transfers.secondaries if one.key == key]
+            what = f"{counted(len(zones), 'zone')}, such as" if zones[1:] else "the zone"
+            found[MISSING_KEY.about(key)] = AlarmText.with_hints(
+                f"this node can't read the TSIG key {key}, so it does not copy {what} {zones[0]}",
                 console="ACCOUNT lists the keys; only voters can read them.",
                 page="Check that an account has this key; only voters can read keys.",
             )
-            for one in islice((each for each in entries if each.key in missing), NAMES_MAX)
-        }
+        return found
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:

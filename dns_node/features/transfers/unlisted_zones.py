@@ -46,9 +46,9 @@ class UnlistedZones:
         self._removed: set[WireName] = set()
         self._others, self._next_s = OtherLists(), float("-inf")
 
-    def note_entries(self, removed: Iterable[WireName], listed: Collection[WireName]) -> None:
-        """Note the entries that were *removed* from this node's list, which is now *listed*."""
-        self._removed = {apex for apex in (*self._removed, *removed) if apex not in listed}
+    def note_entries(self, removed: Iterable[WireName], added: Collection[WireName]) -> None:
+        """Note the entries that were *removed* from this node's list, and then *added* to it."""
+        self._removed = {apex for apex in (*self._removed, *removed) if apex not in added}
 
     def note_zones(
         self, apexes: Iterable[WireName], unlisted: Mapping[WireName, Secondary]

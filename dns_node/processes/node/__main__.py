@@ -45,6 +45,7 @@ from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.monitoring.health import Readiness
 from dns_node.features.monitoring.resources import Resources
 from dns_node.features.setup.sample_zones import SampleZones
+from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.features.zone_files.verbs import reply_to_load
@@ -371,6 +372,7 @@ class NodeProcess:
             self._print(next_steps.NO_ZONE_FILE)
         await self._features.get(SampleZones).withdraw()
         await self._reload()
+        await self._features.get(SecondaryZones).learn_ages()
         self._hooks.run(NodeEvent.SERVE)
         await self._features.get(Readiness).announce()
         for _, port in dict.fromkeys((0, port) for _, port in self._addresses):

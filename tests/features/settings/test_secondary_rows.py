@@ -19,6 +19,8 @@ from dns_node.config.typed_values import ParseContext
 from dns_node.features.settings.cache_writer import CacheWriter
 from dns_node.interfaces.console.json_session import JsonSession
 from dns_node.store.audit import audit
+from dns_node.store.layout import STORE_SCHEMA
+from dns_node.store.rewind import rewind
 from dns_node.store.setting_entries import access_name
 from dns_node.wire.names import parse_name
 from tests.features.history.test_undo_entries import upgrade
@@ -32,7 +34,9 @@ from tests.worlds import WORLD
 
 
 def listed(*numbers):
-    return [{"zone": f"customer{n}.example", "primaries": ["192.0.2.1"]} for n in numbers]
+    """Return entries in the order in which the setting shows them: by name."""
+    names = sorted(f"customer{n}.example" for n in numbers)
+    return [{"zone": name, "primaries": ["192.0.2.1"]} for name in names]
 
 
 def line(verb, *numbers):
@@ -51,7 +55,8 @@ def test_a_long_list_leaves_room_for_more_zones_and_other_settings(node):
     assert program.ask("POST", ZONES, SLAVE | {"name": "new.example."})[0] == 201
     assert program.ask("PUT", f"{ZONES}/customer7.example.", {"masters": ["192.0.2.7"]})[0] == 204
     assert program.ask("DELETE", f"{ZONES}/customer5.example.")[0] == 204
-    assert len(entries(node)) == 2000 and entries(node)[6]["primaries"] == ["192.0.2.7"]
+    primaries = {each["zone"].removesuffix("."): each["primaries"] for each in entries(node)}
+    assert len(primaries) == 2000 and primaries["customer7.example"] == ["192.0.2.7"]
     shown = Client(node, "allow all").ask("GET", "/v1/settings")[1]["settings"]
     assert [each["value"] for each in shown if each["name"] == SECONDARIES] == [entries(node)]
     reply = ask(JsonSession(session_at(node).talk), f"SETTINGS {SECONDARIES}")
@@ -98,6 +103,39 @@ def test_the_list_of_schema_17_is_short_and_becomes_rows(tmp_path):
         assert len([key for key, _ in snapshot.rows_of("kv") if b"secondaries#" in key]) == 3
         do(node, line("add", *range(10, 710)), f"UNDO {revision}")
         assert entries(node) == listed(1, 2, *range(10, 710))
+
+
+def entry_of(node, name):
+    return json.loads(node.store.shared_snapshot().secondary_entry(parse_name(name)) or "null")
+
+
+@pytest.mark.parametrize("schema", [18, STORE_SCHEMA])
+@pytest.mark.parametrize(
+    "name", ["Example.COM.", "bücher.example", ".", "\\200" * 60 + "." + "\\201" * 60]
+)
+def test_an_entry_is_found_by_its_zone_however_that_is_written(tmp_path, schema, name):
+    entry = {"zone": name, "primaries": ["192.0.2.9"]}
+    with closing(FakeNode(tmp_path, schema)) as node:
+        do(node, f"SETTINGS {SECONDARIES} {json.dumps([*listed(1), entry])}")
+        assert entry_of(node, name) == entry and entry_of(node, "other.example") is None
+        assert len(list(node.store.shared_snapshot().secondary_entries())) == 2
+
+
+def test_the_rows_of_release_1_4_get_the_names_of_their_zones_and_keep_their_history(tmp_path):
+    with closing(FakeNode(tmp_path, 18)) as node:
+        do(node, line("", 3), line("add", 1, 2))
+        earlier = node.store.shared_snapshot().revision()
+        do(node, f"SETTINGS {SECONDARIES} remove customer3.example", line("add", 4))
+        upgrade(node)
+        assert entries(node) == listed(1, 2, 4) and entry_of(node, "customer4.example")
+        assert audit(node.store.shared_snapshot()) == []
+        do(node, f"UNDO {earlier + 1}", f"UNDO {earlier + 2}")
+        assert entries(node) == listed(1, 2, 3)
+
+        # A restore of an earlier revision reverses the rows of the history one by one.
+        with node.writer.transaction() as transaction:
+            rewind(transaction, earlier + 1)
+            assert json.loads(transaction.setting(SECONDARIES)) == listed(1, 2)
 
 
 def test_undo_keeps_later_changes_of_other_zones(node):

@@ -3,7 +3,6 @@
 import asyncio
 import json
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
@@ -14,8 +13,6 @@ from dns_node.config.typed_values import ParseContext
 from dns_node.dns.zone.node_row import rows_digest
 from dns_node.dns.zone.owner import RELEASED, Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
-from dns_node.features.transfers.processes.copy_list import parse_listed
-from dns_node.features.transfers.processes.zone_tables import LISTED, ZoneTable
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
 from dns_node.features.transfers.unlisted_zones import OtherLists
@@ -50,6 +47,11 @@ def entry(name, address="192.0.2.1", **more):
     return {"zone": name, "primaries": [address], **more}
 
 
+def address_of(source):
+    (primary,) = source.entry.primaries
+    return primary.host
+
+
 CATALOG_ENTRY = entry("catalog.invalid", catalog=True)
 
 
@@ -75,7 +77,8 @@ class Site:
         settings = self.node.settings
         if entries is not None:
             read = secondaries().read(json.loads(json.dumps(entries)), "", ParseContext("/"))
-            settings = replace(settings, transfers=replace(settings.transfers, secondaries=read))
+            transfers = replace(settings.transfers, secondaries=read)
+            settings = replace(settings, transfers=transfers, given=("transfers.secondaries",))
         limits = replace(settings.limits, mass_delete_percent=percent)
         self.node.settings = replace(settings, limits=limits)
 
@@ -109,8 +112,11 @@ class Site:
     def look(self, **options):
         """Let the node finish its work, and return the listed zones."""
         self.settle(**options)
-        rows = ZoneTable(Path(self.node.launch.node.data_dir), LISTED).rows()
-        return {apex: parse_listed(value) for _, apex, value in rows if value}
+        entries, awaited = self.lists.entries, self.lists.awaited
+        with self.node.store.snapshot() as snapshot:
+            apexes = *entries.apexes(snapshot), *awaited, *dict(snapshot.zones())
+            sources = {apex: entries.source(snapshot, apex, awaited.get(apex)) for apex in apexes}
+        return {apex: source for apex, source in sources.items() if source}
 
     def stored(self):
         with self.node.store.snapshot() as snapshot:
@@ -172,6 +178,7 @@ def test_an_unlisted_zone_can_be_deleted_or_resumed_as_a_zone_of_the_cluster(sit
 
 def test_the_promotion_of_a_catalog_covers_all_its_members(site):
     site.follow(120)
+    site.node.settings = replace(site.node.settings, given=())
     run(site.node, "ZONE add-secondary catalog.invalid 192.0.2.1 catalog")
     before = site.stored()
     run(site.node, "ZONE promote catalog.invalid dry-run")
@@ -211,7 +218,7 @@ def test_the_zones_in_a_catalog_of_the_cluster_itself_are_copied(site):
     key = SourceKey("0", "/catalog", catalog.origin)
     asyncio.run(site.node.apply(Import(key, "new", rows, (), rows_digest(catalog.nodes))))
     assert site.look().keys() == {each.apex for each in zones}
-    assert {one.primaries for one in site.look().values()} == {(("192.0.2.1", 53, None),)}
+    assert set(map(address_of, site.look().values())) == {"192.0.2.1"}
     assert not site.lists.problems
 
 
@@ -253,7 +260,7 @@ def test_most_members_do_not_go_at_once_even_if_more_are_new(site, is_relabelled
     )
     listed = site.look()
     assert site.stored() == before and site.lists.problems
-    assert all(listed[apex].origin == before[apex] for apex in before), "they are still refreshed"
+    assert {a: compose_owner(listed[a].owner) for a in before} == before, "they are still refreshed"
     site.configure(percent=100)
     listed = site.look()
     assert len(site.stored()) == (0 if is_relabelled else 100) and not site.lists.problems
@@ -290,7 +297,7 @@ def test_rfc9432_4_3_1_a_later_coo_property_hands_a_member_over(site):
     site.copy_catalog([member(0, catalog=OTHER)], OTHER)
     assert site.look()[zone(0)].owner.catalog == CATALOG
     site.transfer(CATALOG, [(COO + member(0)[0], make_rrset(PTR, 0, [OTHER]))])
-    assert site.look()[zone(0)].primaries == (("192.0.2.2", 53, None),)
+    assert address_of(site.look()[zone(0)]) == "192.0.2.2"
     assert site.stored()[zone(0)] == compose_owner(Secondary(OTHER, b"m0"))
 
 
@@ -299,7 +306,7 @@ def test_all_members_follow_the_entry_of_their_catalog(site):
     site.transfer(CATALOG, [member(4)])
     site.look()
     site.configure([entry("catalog.invalid", "192.0.2.2", catalog=True)])
-    assert {each.primaries[0][0] for each in site.look().values()} == {"192.0.2.2"}
+    assert set(map(address_of, site.look().values())) == {"192.0.2.2"}
 
 
 @pytest.mark.parametrize("change", ["new member", "removed member", "new entry"])

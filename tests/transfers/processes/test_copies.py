@@ -4,11 +4,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dns_node.features.transfers.processes.refresh_alarms import NAMED_MAX
 from dns_node.features.transfers.processes.refresh_queues import BACKLOG_S, CHECKS_MAX
-from dns_node.features.transfers.processes.refresh_schedule import (
+from dns_node.features.transfers.processes.refresh_schedule import EARLY_CHECKS_MAX, RefreshSchedule
+from dns_node.features.transfers.processes.zone_progress import (
     FAILURES_MIN,
     CheckResult,
-    RefreshSchedule,
     ZoneProgress,
 )
 from dns_node.transfers.client import Primary
@@ -161,8 +162,74 @@ def test_a_zone_expires_after_the_last_good_check_that_this_node_has_heard_of():
     copies.hear({ZONE: 400.0}, 1000)
     assert not expired(copies, 1000)
     copies.see(copies.zones[ZONE], 2, TIMERS, 1500)
-    assert not expired(copies, 2499), "a new version was good when it came"
+    assert expired(copies, 1600), "the node may only have caught up with an old version"
+    copies.hear({}, 1600)
+    assert not expired(copies, 2599)
     assert expired(copying(age_s=1001), 0) == [ZONE], "a restart changes nothing"
+
+
+def joined(*, is_leading):
+    """Return the schedule of a node that has got the zone with its store."""
+    copies = RefreshSchedule()
+    copies.lead(is_leading, 0)
+    copies.follow(ZoneProgress(ZONE, (ONE,), 0, is_assumed=True, serial=1, timers=TIMERS), 0)
+    return copies
+
+
+def test_a_new_node_takes_the_age_of_a_zone_from_the_leader():
+    copies = joined(is_leading=False)
+    copies.hear({ZONE: 900.0}, 5)
+    assert not expired(copies, 104) and expired(copies, 105)
+
+
+def test_a_leader_that_lacks_an_age_renews_nobody_and_learns_it_from_another_node():
+    leader, follower = joined(is_leading=True), copying(is_leading=False, age_s=1000)
+    check(leader, 0, "no reply")
+    assert leader.ageless
+    follower.hear(leader.stale(1)[0], 1)
+    leader.hear(follower.stale(2)[0], 2)
+    assert expired(leader, 2) == expired(follower, 2) == [ZONE] and not leader.ageless
+
+
+def test_other_nodes_know_why_the_leader_fails():
+    copies = copying(is_leading=False)
+    copies.hear({ZONE: 5.0}, 5, problems={ZONE: "no reply"})
+    assert copies.state(ZONE, 5, 0).problem == "no reply"
+    copies.hear({}, 10)
+    assert not copies.state(ZONE, 10, 0).problem
+
+
+@pytest.mark.parametrize("was_follower", [False, True])
+def test_a_new_leader_of_many_zones_checks_each_within_its_refresh_time(was_follower):
+    copies = RefreshSchedule()
+    zones = add_zones(copies, "z", 3 * EARLY_CHECKS_MAX)
+    if was_follower:
+        copies.hear({}, 0)
+    copies.lead(True, 0)
+    check_all(copies, 0)
+    assert EARLY_CHECKS_MAX <= sum(bool(each.result) for each in zones) < 1.1 * EARLY_CHECKS_MAX
+    assert not copies.stale(1)[0], "zones that are not due are up to date"
+    check_all(copies, TIMERS.refresh_s)
+    assert all(each.result for each in zones)
+
+
+def test_many_failing_zones_share_an_alarm_and_no_alarm_ends_before_its_zones_recover():
+    copies = RefreshSchedule()
+    copies.lead(True, 0)
+    first, *others = apexes = [each.apex for each in add_zones(copies, "z", 60)]
+
+    def alarms_after(failing, start_s):
+        for now_s in range(start_s, start_s + 140, 10):
+            check_all(copies, now_s, failing)
+        return dict(copies.alarms.of_zones(now_s)), dict(copies.alarms.of_groups(now_s))
+
+    named, groups = alarms_after({first}, 0)
+    assert list(named) == ["z0."] and not groups
+    named, groups = alarms_after(set(apexes), 140)
+    assert list(named) == ["z0."] and "59" in groups[str(ONE)] and "refused" in groups[str(ONE)]
+    named, groups = alarms_after(set(others[: NAMED_MAX - 1]), 280)
+    assert not named and list(groups) == [str(ONE)]
+    assert alarms_after(set(), 420) == ({}, {})
 
 
 def test_a_lower_serial_raises_an_alarm_and_does_not_delay_expiry():
@@ -171,7 +238,7 @@ def test_a_lower_serial_raises_an_alarm_and_does_not_delay_expiry():
         (copy,) = begin(copies, now_s)
         copies.end(copy, CheckResult(str(ONE), "serial 1 is lower", is_lower=True), now_s, 0.0)
         assert not expired(copies, now_s)
-        assert "RETRANSFER example." in dict(copies.alarms(now_s))["example."]
+        assert "RETRANSFER example." in dict(copies.alarms.of_zones(now_s))["example."]
     assert expired(copies, 1000) and is_due(copies, 1000)
 
 
@@ -188,12 +255,12 @@ def test_an_alarm_begins_after_some_failures_and_ends_with_a_good_check():
     copies = copying()
     now_s = 0
     for _ in range(FAILURES_MIN):
-        assert not dict(copies.alarms(now_s))
+        assert not dict(copies.alarms.of_zones(now_s))
         check(copies, now_s, "no reply")
         now_s += 10
-    assert "no reply" in dict(copies.alarms(now_s))["example."]
+    assert "no reply" in dict(copies.alarms.of_zones(now_s))["example."]
     check(copies, now_s)
-    assert not dict(copies.alarms(now_s))
+    assert not dict(copies.alarms.of_zones(now_s))
 
 
 def test_the_leader_tells_which_checks_were_not_good():
@@ -237,7 +304,11 @@ def test_an_idle_second_costs_the_same_with_ten_times_the_zones(is_leading):
 
         def idle():
             copies.hear({}, 1)
-            begin(copies, 1), copies.stale(1), [*copies.alarms(1), *copies.queues.backlogs(1)]
+            (
+                begin(copies, 1),
+                copies.stale(1),
+                [*copies.alarms.of_groups(1), *copies.queues.backlogs(1)],
+            )
 
         return count_calls(idle)
 

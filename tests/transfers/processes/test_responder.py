@@ -35,7 +35,7 @@ class Asking:
         self.passed = self.exchange.batches
         change = Add(parse_name("www.example.com"), A, 60, (bytes(4),))
         asyncio.run(self.node.store.change(ME, Edits((change,))))
-        intake = NotifyReceiver(folder, WORLD.clock)
+        intake = NotifyReceiver(folder, self.node.store, WORLD.clock)
         files = ExpiredZones(folder), CurrentViews(folder)
         self.responder = Responder(self.node.store, None, intake, *files, None, clock=WORLD.clock)
 

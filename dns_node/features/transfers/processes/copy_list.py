@@ -1,5 +1,4 @@
-"""The list of secondary zones, and the messages between the node and the process that transfers
-them."""
+"""The messages between the node and the process that transfers secondary zones."""
 
 import base64
 from collections.abc import Iterable, Sequence
@@ -7,32 +6,11 @@ from collections.abc import Iterable, Sequence
 import msgspec
 
 from dns_node.diagnostics.messages import Hint
-from dns_node.dns.zone.owner import Secondary, parse_owner
+from dns_node.features.transfers.secondary_entries import EntriesInFile
 from dns_node.transfers.secondary_zone_state import StalePage
 from dns_node.wire.key_names import key_text
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.tsig import TsigKey
-
-
-class ListedSecondaryZone(msgspec.Struct, frozen=True, array_like=True):
-    """One secondary zone to transfer. *origin* is the serialized `Secondary` that records where the
-    zone is configured (see `owner`). *primaries* are (address, port, certificate), and *key* is the
-    name of the TSIG key, or '' for none."""
-
-    origin: str
-    primaries: tuple[tuple[str, int, str | None], ...]
-    key: str = ""
-
-    @property
-    def owner(self) -> Secondary:
-        """The decoded *origin*, which says whether the settings or a catalog list this zone."""
-        owner = parse_owner(self.origin)
-        assert isinstance(owner, Secondary), self.origin
-        return owner
-
-
-compose_listed = msgspec.msgpack.Encoder().encode
-parse_listed = msgspec.msgpack.Decoder(ListedSecondaryZone).decode
 
 
 def plain_keys(keys: Iterable[TsigKey]) -> list[list[str]]:
@@ -54,15 +32,21 @@ def parse_keys(plain: Iterable[Sequence[str]]) -> dict[str, TsigKey]:
 
 class Follow(msgspec.Struct, frozen=True, tag_field="do", tag="follow"):
     """Configures the transfer process with the TSIG *keys* (see `plain_keys`), the size limits of a
-    zone, and the local addresses from which to contact primaries (see `Sources.addresses`).
-    *is_listed* says whether the node has compared the whole list of zones since its start."""
+    zone, and the local addresses from which to contact primaries (see `Sources.addresses`)."""
 
     keys: list[list[str]]
     is_leading: bool = msgspec.field(name="leading")
-    is_listed: bool
+    in_file: EntriesInFile
     records: int
     octets: int
     sources: tuple[tuple[str, ...], ...]
+
+
+class Awaited(msgspec.Struct, frozen=True, tag_field="do", tag="await"):
+    """Members of catalogs that have not been transferred yet: their future *owners* in the stored
+    form, by name. An empty owner means that the zone is no longer awaited."""
+
+    owners: dict[str, str]
 
 
 class Retransfer(msgspec.Struct, frozen=True, tag_field="do", tag="check"):
@@ -73,7 +57,7 @@ class Retransfer(msgspec.Struct, frozen=True, tag_field="do", tag="check"):
 
 
 class StaleZones(msgspec.Struct, frozen=True, tag_field="do", tag="hear"):
-    """A report of the leader."""
+    """A report of the leader or, if this node leads, of another node."""
 
     page: StalePage
 
@@ -86,7 +70,7 @@ class Taken(msgspec.Struct, frozen=True, tag_field="do", tag="taken"):
     why: Hint
 
 
-RefreshCommand = Follow | Retransfer | StaleZones | Taken
+RefreshCommand = Follow | Awaited | Retransfer | StaleZones | Taken
 
 
 class Transferred(msgspec.Struct, frozen=True):
@@ -97,13 +81,22 @@ class Transferred(msgspec.Struct, frozen=True):
 
 
 class RefreshStatus(msgspec.Struct, frozen=True):
-    """The transfer process's status message to the node: the *alarms* by zone name, the *backlogs*
-    by primary, the *counts* for STATUS, and the *page* for other nodes, if there is one."""
+    """The transfer process's status message to the node. It has the *alarms* by zone name, the
+    alarms about *groups* of zones and the *backlogs* by primaries, the *counts* for STATUS, and the
+    *page* for other nodes. It is sent only when all zones are known.
+
+    *is_informed* says that the process knows how old its zones are, or has asked. A leader that
+    *needs_ages* has failing zones whose age it can only assume. *unsaved* says why the states can't
+    be written."""
 
     alarms: dict[str, Hint]
+    groups: dict[str, Hint] = {}
     backlogs: dict[str, Hint] = {}
     counts: dict[str, int] = {}
     page: StalePage | None = None
+    is_informed: bool = False
+    needs_ages: bool = False
+    unsaved: str = ""
 
 
 class CheckEnded(msgspec.Struct, frozen=True):

@@ -8,9 +8,9 @@ Its startup parameters are passed in the environment (see `system.process`)::
     {"parent": PID, "channel": 7, "data_dir": "/…", "node": "0",
      "log_level": "info", "log_format": "text"}
 
-The list of zones, the notifications and the states are in `zone_tables`; TSIG keys are sent only
-over the control channel.  The node sends a `RefreshCommand`, and receives a `CopyReport`.  The
-names of expired zones are written to a file (`expired_zones`).
+It reads the zones and their primaries from the store. The notifications and the states are in
+`zone_tables`; TSIG keys are sent only over the control channel.  The node sends a `RefreshCommand`,
+and receives a `CopyReport`.  The names of expired zones are written to a file (`expired_zones`).
 """
 
 import asyncio
@@ -19,27 +19,29 @@ import os
 import socket
 import sys
 from collections.abc import Collection, Coroutine, Iterable
+from contextlib import suppress
 from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import Any, Final
 
+from dns_node.config.secondary_section import SecondarySection
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.messages import Hint
+from dns_node.dns.zone.owner import Owner, Secondary, is_secondary, owner_of, parse_owner
 from dns_node.features.transfers.processes.commits import Commits
 from dns_node.features.transfers.processes.copy_list import (
+    Awaited,
     CheckEnded,
     Follow,
-    ListedSecondaryZone,
     RefreshCommand,
     RefreshStatus,
     Retransfer,
     StaleZones,
     Taken,
     parse_keys,
-    parse_listed,
 )
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones, write_expired
 from dns_node.features.transfers.processes.handover import DIRECTORY
@@ -51,14 +53,15 @@ from dns_node.features.transfers.processes.incoming import (
     find_known,
 )
 from dns_node.features.transfers.processes.refresh_check import RefreshCheck
-from dns_node.features.transfers.processes.refresh_schedule import RefreshSchedule, ZoneProgress
+from dns_node.features.transfers.processes.refresh_schedule import RefreshSchedule
+from dns_node.features.transfers.processes.zone_progress import ZoneProgress
 from dns_node.features.transfers.processes.zone_tables import (
-    LISTED,
     NOTIFIED,
     ROWS_AT_ONCE,
     STATES,
     ZoneTable,
 )
+from dns_node.features.transfers.secondary_entries import SecondaryEntries, Source
 from dns_node.service.changed_zones import ChangedZones
 from dns_node.store.private_files import make_directory
 from dns_node.store.reader import LmdbReader
@@ -72,15 +75,17 @@ from dns_node.transfers.client import Primary, TransferLimits
 from dns_node.transfers.secondary_zone_state import (
     BUCKETS,
     FILE,
+    CopyState,
     StalePage,
     compose_state,
     parse_state,
     read_states,
 )
 from dns_node.transports.source_addresses import Sources
+from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
-from dns_node.wire.soa import SoaTimers, soa_serial, soa_timers
+from dns_node.wire.soa import soa_serial, soa_timers
 from dns_node.wire.tsig import TsigKey
 
 NICENESS: Final = 5
@@ -93,7 +98,8 @@ EXPIRED_PER_S: Final = 5000
 REPORT_S: Final = 1.0
 PAGE_S: Final = 6.5
 """How long a part of the stale zones is reported: longer than other nodes wait between requests."""
-ALARMS_MAX: Final = 20
+DNS_PORT: Final = 53
+TLS_PORT: Final = 853
 
 _log = logging.getLogger("dns_node.copies")
 
@@ -111,20 +117,25 @@ class ZoneRefresher:
         self._threads = world.new_pool("check", THREADS_MAX)
         self._commits = Commits(path / DIRECTORY, channel, self._threads, self._start)
         self._copies = RefreshSchedule()
-        self._listed, self._states = ZoneTable(path, LISTED), ZoneTable(path, STATES)
-        self._notified = ZoneTable(path, NOTIFIED)
-        self._listed_number = self._notified_number = 0
-        """The last rows that were read."""
-        self._changed: ChangedZones | None = None
+        self._entries = SecondaryEntries()
+        self._awaited: dict[WireName, Secondary] = {}
+        self._catalogs: dict[WireName, SecondarySection | None] = {}
+        """The entries of the catalogs, as their members last saw them."""
+        self._changed = ChangedZones(self._possible_zones)
+        self._states, self._notified = ZoneTable(path, STATES), ZoneTable(path, NOTIFIED)
+        self._notified_number = 0
+        """The last row that was read."""
+        self._unsaved = ""
+        """Why the tables can't be used."""
         self._orders: Follow | None = None
         self._keys: dict[str, TsigKey] = {}
         self._sources = Sources()
-        self._is_loaded = False
+        self._is_informed = self._is_loaded = False
         """Whether all zones are known. Until then, a report would say that none is stale."""
         self._forced: dict[WireName, list[int]] = {}
         """The zones to transfer in full, with the ids of the requests that wait for that."""
-        self._expired = set(ExpiredZones(path).read())
-        self._copies.expired.update(self._expired)
+        self._expired = ExpiredZones(path)
+        self._copies.expired.update(self._expired.read())
         self._expired_s = self._reported_s = self._page_s = self._offset_s = 0.0
         self._page, self._buckets = StalePage({}), range(BUCKETS)
         self._tasks: set[asyncio.Task[None]] = set()
@@ -133,7 +144,7 @@ class ZoneRefresher:
         (path / DIRECTORY / FILE).unlink(missing_ok=True)
 
     async def run(self) -> None:
-        """Run the refresh loop forever. Raises OSError if a table fails."""
+        """Run the refresh loop forever."""
         asyncio.get_running_loop().add_reader(self._channel, self._on_node_message)
         memory = MemoryReclaimer(self._clock)
         while True:
@@ -157,34 +168,50 @@ class ZoneRefresher:
         if abs(now_ms / 1000 - now_s - self._offset_s) > 1:
             self._offset_s = now_ms / 1000 - now_s
             self._copies.recall(now_s, now_ms)
-        has_more = self._read_changes(now_s) | self._copies.advance(now_s)
-        has_more |= self._orders.is_listed and self._read_list()
-        has_more |= self._read_notified(now_s)
+        has_more = self._read_changes() | self._copies.advance(now_s)
+        is_report_due = now_s - self._reported_s >= REPORT_S
+        try:
+            self._save_expired(now_s)
+            has_more |= self._read_notified(now_s)
+            if is_report_due or len(self._copies.unsaved) >= ROWS_AT_ONCE:
+                self._save_states(now_s, now_ms)
+        except OSError as error:  # A full disk, for example. The zones are still refreshed.
+            self._unsaved = str(error)
         self._begin_checks()
-        expired = self._copies.expired
-        if now_s >= self._expired_s + len(expired) / EXPIRED_PER_S:
-            self._expired_s = now_s
-            if expired != self._expired:
-                write_expired(self._data_directory, expired)
-                self._expired = set(expired)
-        unsaved = self._copies.unsaved
-        if now_s - self._reported_s >= REPORT_S or len(unsaved) >= ROWS_AT_ONCE:
-            some = [unsaved.pop() for _ in range(min(len(unsaved), 4 * ROWS_AT_ONCE))]
-            self._states.put({a: compose_state(self._copies.state(a, now_s, now_ms)) for a in some})
-        if now_s - self._reported_s >= REPORT_S:
+        if is_report_due:
             self._reported_s = now_s
             self._fetcher.streams.close()
             self._report(now_s)
         return has_more
 
+    def _save_expired(self, now_s: float) -> None:
+        expired = self._copies.expired
+        if now_s >= self._expired_s + len(expired) / EXPIRED_PER_S:
+            self._expired_s = now_s
+            if expired != self._expired.read():
+                write_expired(self._data_directory, expired)
+
+    def _save_states(self, now_s: float, now_ms: int) -> None:
+        copies = self._copies
+        some = list(islice(copies.unsaved, 4 * ROWS_AT_ONCE))
+        self._states.put({apex: compose_state(copies.state(apex, now_s, now_ms)) for apex in some})
+        copies.unsaved.difference_update(some)
+        copies.unsaved = copies.unsaved or set()  # An emptied set keeps its size.
+        if self._states.was_replaced:
+            copies.unsaved.update(copies.zones)
+        self._states.was_replaced, self._unsaved = False, ""
+
     def _report(self, now_s: float) -> None:
         copies = self._copies
         if not self._is_loaded:
             return
-        if copies.is_leading and (now_s >= self._page_s + PAGE_S or len(self._buckets) == BUCKETS):
+        if now_s >= self._page_s + PAGE_S or len(self._buckets) == BUCKETS:
             ages_s, self._buckets = copies.stale(now_s, self._buckets.stop % BUCKETS)
             names = {name_text(apex): age_s for apex, age_s in ages_s.items()}
-            self._page = StalePage(names, self._buckets.start, self._buckets.stop)
+            problems: dict[str, list[str]] = {}
+            for apex in ages_s.keys() & copies.failing:
+                problems.setdefault(copies.zones[apex].problem[:300], []).append(name_text(apex))
+            self._page = StalePage(names, self._buckets.start, self._buckets.stop, problems)
             self._page_s = now_s
         counts = {
             "": len(copies.zones),
@@ -192,72 +219,112 @@ class ZoneRefresher:
             "expired": len(copies.expired),
             "not checked": len(copies.failing),
         }
-        alarms, backlogs = _first(copies.alarms(now_s)), _first(copies.queues.backlogs(now_s))
-        page = self._page if copies.is_leading else None
-        send_message(self._channel, RefreshStatus(alarms, backlogs, counts, page))
+        is_empty = len(copies.lacking) == len(copies.zones)
+        status = RefreshStatus(
+            _as_hints(copies.alarms.of_zones(now_s)),
+            _as_hints(copies.alarms.of_groups(now_s)),
+            _as_hints(copies.queues.backlogs(now_s)),
+            counts,
+            self._page,
+            is_informed=self._is_informed or copies.is_leading or is_empty,
+            needs_ages=bool(copies.ageless),
+            unsaved=self._unsaved,
+        )
+        send_message(self._channel, status)
 
     # ---- what has changed
 
-    def _read_list(self) -> bool:
-        """Follow the next changed rows of the list, and return whether more remain."""
-        if rows := self._listed.after(self._listed_number):
-            self._follow({apex: value for _, apex, value in rows if value})
-            self._listed_number = rows[-1][0]
-            gone = [apex for _, apex, value in rows if not value]
-            for apex in gone:
-                self._copies.drop(apex)
-                self._end_requests(self._forced.pop(apex, ()), "it is no longer a secondary zone")
-            self._states.remove(gone)
-            self._notified.remove(gone)
-            self._listed.remove(gone, self._listed_number)
-        if len(rows) < ROWS_AT_ONCE and not self._is_loaded:
+    def _possible_zones(self) -> set[WireName]:
+        """Return the zones that may have to be followed or forgotten, even if the store lacks
+        them."""
+        with self._store.snapshot() as snapshot:
+            found = {*self._copies.zones, *self._awaited, *self._entries.apexes(snapshot)}
+        with suppress(OSError):
+            found.update(apex for _, apex, _ in self._states.rows() if not self._is_loaded)
+        return found
+
+    def _read_changes(self) -> bool:
+        """Follow the next changed zones, and return whether more remain."""
+        with self._store.snapshot() as snapshot:
+            self._follow(snapshot, self._changed.next_zones(snapshot))
+        self._changed.finish()
+        if not (self._is_loaded or self._changed.is_comparing):
             self._is_loaded = True
             self._copies.expired.intersection_update(self._copies.zones)
-        return len(rows) == ROWS_AT_ONCE
-
-    def _follow(self, rows: dict[WireName, bytes]) -> None:
-        now_s, now_ms = self._clock.monotonic(), self._clock.time_ns() // 1_000_000
-        saved = self._states.get(rows)
-        with self._store.snapshot() as snapshot:
-            for apex, value in rows.items():
-                listed, state = parse_listed(value), parse_state(saved.get(apex, b""))
-                is_usable = not listed.key or listed.key in self._keys
-                primaries = tuple(Primary(*each, self._sources) for each in listed.primaries)
-                new = ZoneProgress(apex, primaries if is_usable else (), now_s, key=listed.key)
-                new.serial, new.timers = self._version(snapshot, apex, listed)
-                if state and state.serial is not None:
-                    new.saved_ms = state.good_ms
-                    new.good_s -= max(0, now_ms - state.good_ms) / 1000
-                self._copies.follow(new, now_s)
-
-    def _version(
-        self, snapshot: LmdbReader, apex: WireName, listed: ListedSecondaryZone
-    ) -> tuple[int | None, SoaTimers | None]:
-        if known := find_known(snapshot, ConfiguredSecondaryZone(apex, listed.owner, None)):
-            return soa_serial(known.soa.rdatas[0]), soa_timers(known.soa.rdatas[0])
-        return None, None
-
-    def _read_changes(self, now_s: float) -> bool:
-        """Read the versions of the next changed zones, and return whether more remain."""
-        with self._store.snapshot() as snapshot:
-            if self._changed is None:
-                self._changed = ChangedZones(self._copies.zones.keys, snapshot.revision())
-            if apexes := self._changed.next_zones(snapshot):
-                self._read_versions(snapshot, apexes, now_s)
-        self._changed.finish()
         return self._changed.has_more
 
-    def _read_versions(
-        self, snapshot: LmdbReader, apexes: Collection[WireName], now_s: float
-    ) -> None:
-        for apex, value in self._listed.get(apexes).items():
-            if copy := self._copies.zones.get(apex):
-                self._copies.see(copy, *self._version(snapshot, apex, parse_listed(value)), now_s)
+    def _follow(self, snapshot: LmdbReader, apexes: Collection[WireName]) -> None:
+        """Bring the schedule of the zones at *apexes* in line with *snapshot*."""
+        now_s, zones = self._clock.monotonic(), self._copies.zones
+        saved: dict[WireName, bytes] = {}
+        with suppress(OSError):
+            saved = self._states.get(new) if (new := [a for a in apexes if a not in zones]) else {}
+        gone = []
+        for apex in apexes:
+            header = snapshot.zone(apex)
+            self._follow_catalogs(snapshot, apex, owner_of(header) if header else None)
+            if source := self._entries.source(snapshot, apex, self._awaited.get(apex)):
+                copy = self._describe(snapshot, apex, source, now_s)
+                copy.is_taken = header is not None and not is_secondary(header)
+                self._restore_age(copy, parse_state(saved[apex]) if apex in saved else None)
+                self._copies.follow(copy, now_s)
+            elif apex in zones or apex in saved:
+                self._copies.drop(apex)
+                self._end_requests(self._forced.pop(apex, ()), "it is no longer a secondary zone")
+                # A zone that is listed again keeps its age.
+                gone += [] if header and is_secondary(header) else [apex]
+        with suppress(OSError):
+            self._states.remove(gone)
+            self._notified.remove(gone)
+
+    def _follow_catalogs(self, snapshot: LmdbReader, apex: WireName, owner: Owner | None) -> None:
+        """Look at all zones again if *apex* is a catalog whose entry has changed."""
+        member = owner if isinstance(owner, Secondary) else self._awaited.get(apex)
+        if member and member.catalog and member.catalog not in self._catalogs:
+            self._catalogs[member.catalog] = self._entries.find(snapshot, member.catalog)
+        if apex in self._catalogs and self._catalogs[apex] != self._entries.find(snapshot, apex):
+            del self._catalogs[apex]
+            self._changed.compare_all()
+
+    def _describe(
+        self, snapshot: LmdbReader, apex: WireName, source: Source, now_s: float
+    ) -> ZoneProgress:
+        """Return the state of a zone of which only *snapshot* is known."""
+        owner, entry = source
+        port = DNS_PORT if entry.tls is None else TLS_PORT
+        primaries = tuple(
+            Primary(each.host, each.port or port, entry.tls, self._sources)
+            for each in entry.primaries
+        )
+        key = self._keys.get(canonical_key_name(entry.key)) if entry.key else None
+        copy = ZoneProgress(apex, primaries if key or not entry.key else (), now_s)
+        copy.key, copy.catalog, copy.is_provisional = key, owner.catalog, owner.is_provisional
+        known = find_known(snapshot, ConfiguredSecondaryZone(apex, owner, None))
+        if known and not owner.is_provisional:
+            soa = known.soa.rdatas[0]
+            copy.serial, copy.timers, copy.is_assumed = soa_serial(soa), soa_timers(soa), True
+        return copy
+
+    def _restore_age(self, copy: ZoneProgress, state: CopyState | None) -> None:
+        if copy.timers and state and state.serial is not None:
+            copy.saved_ms, copy.is_assumed = state.good_ms, state.is_assumed
+            copy.good_s -= max(0, self._clock.time_ns() // 1_000_000 - state.good_ms) / 1000
+            copy.reported = state.problem
+        elif copy.timers and copy.apex in self._copies.expired:
+            copy.good_s -= copy.timers.expire_s
+
+    def _follow_now(self, apexes: Collection[WireName]) -> None:
+        with self._store.snapshot() as snapshot:
+            self._follow(snapshot, apexes)
 
     def _read_notified(self, now_s: float) -> bool:
         """Queue the next notified zones, and return whether more remain."""
-        if rows := self._notified.after(self._notified_number):
-            self._follow(self._listed.get([a for _, a, _ in rows if a not in self._copies.zones]))
+        rows = self._notified.after(self._notified_number)
+        if self._notified.was_replaced:
+            self._notified.was_replaced, self._notified_number = False, 0
+            return True
+        if rows:
+            self._follow_now([apex for _, apex, _ in rows if apex not in self._copies.zones])
             for self._notified_number, apex, address in rows:
                 if copy := self._copies.zones.get(apex):
                     self._copies.tell(copy, address.decode(), now_s)
@@ -269,7 +336,8 @@ class ZoneRefresher:
         now = self._clock.monotonic
         for copy in self._copies.begin(now()):
             asked = self._forced.pop(copy.apex, None)
-            check = RefreshCheck(self._copies, copy, self, now, is_forced=asked is not None)
+            is_forced = asked is not None or copy.is_provisional
+            check = RefreshCheck(self._copies, copy, self, now, is_forced=is_forced)
             notified_number = self._notified_number if copy.notified_by else 0
             self._start(self._check(copy, check, asked, notified_number))
 
@@ -285,39 +353,38 @@ class ZoneRefresher:
         self._begin_checks()
         self._end_requests(asked or (), result.problem)
         if notified_number and not result.problem:
-            self._notified.remove([apex], notified_number)
+            with suppress(OSError):
+                self._notified.remove([apex], notified_number)
 
     def _end_requests(self, numbers: Iterable[int], why: str) -> None:
         for number in numbers:
             send_message(self._channel, CheckEnded(number, str(why)[:1000]))
 
-    def _configured(self, apex: WireName) -> ConfiguredSecondaryZone:
-        if not (found := self._listed.get([apex])):
-            raise ForeignZone("it is no longer a secondary zone")
-        listed = parse_listed(found[apex])
-        if listed.key and listed.key not in self._keys:
-            raise ForeignZone(f"this node can't read the TSIG key {listed.key}")
-        return ConfiguredSecondaryZone(apex, listed.owner, self._keys.get(listed.key))
-
-    def _read_version(self, copy: ZoneProgress) -> None:
+    def _configured(self, copy: ZoneProgress) -> ConfiguredSecondaryZone:
         with self._store.snapshot() as snapshot:
-            self._read_versions(snapshot, [copy.apex], self._clock.monotonic())
+            source = self._entries.source(snapshot, copy.apex, self._awaited.get(copy.apex))
+        if source is None:
+            raise ForeignZone("it is no longer a secondary zone")
+        key = self._keys.get(canonical_key_name(name)) if (name := source.entry.key) else None
+        if name and key is None:
+            raise ForeignZone(f"this node can't read the TSIG key {name}")
+        return ConfiguredSecondaryZone(copy.apex, source.owner.with_primary_serial(None), key)
 
     async def query(self, copy: ZoneProgress, primary: Primary, *, is_optional: bool) -> Offer:
         """Run `Fetcher.check` in a thread."""
-        wanted = self._configured(copy.apex)
+        wanted = self._configured(copy)
         check = partial(self._fetcher.check, wanted, primary, is_optional=is_optional)
         offer = await asyncio.get_running_loop().run_in_executor(self._threads, check)
         if offer.stored_serial != copy.serial:
             # Another node has stored a new version, which must not be treated as expired.
-            self._read_version(copy)
+            self._follow_now([copy.apex])
         return offer
 
     async def transfer(
         self, copy: ZoneProgress, primary: Primary, *, is_forced: bool, replacement: Offer | None
     ) -> None:
         """Run `Fetcher.fetch` in a thread, and have the node store the result."""
-        started_s, wanted = self._clock.monotonic(), self._configured(copy.apex)
+        started_s, wanted = self._clock.monotonic(), self._configured(copy)
         fetch = partial(
             self._fetcher.fetch, wanted, primary, is_forced=is_forced, replacement=replacement
         )
@@ -329,7 +396,7 @@ class ZoneRefresher:
             self._copies.queues.release(copy.apex, self._clock.monotonic())
             self._begin_checks()
             await self._commits.commit(*fetched)
-        self._read_version(copy)
+        self._follow_now([copy.apex])
         _log.info(
             "%s has serial %d now, from %s (%.1f s)",
             name_text(copy.apex), fetched[0].serial, primary, self._clock.monotonic() - started_s,
@@ -348,33 +415,50 @@ class ZoneRefresher:
         match parse_message(message, RefreshCommand):
             case Follow() as orders:
                 self._obey(orders, now_s)
+            case Awaited(owners):
+                self._await(owners)
             case Retransfer(name, number):
-                apex = parse_name(name)
-                self._follow(listed := self._listed.get([apex]))
-                if listed:
-                    self._forced.setdefault(apex, []).append(number)
-                    self._copies.tell(self._copies.zones[apex], "", now_s)
+                with suppress(StoreError):
+                    self._follow_now([parse_name(name)])
+                if copy := self._copies.zones.get(parse_name(name)):
+                    self._forced.setdefault(copy.apex, []).append(number)
+                    self._copies.tell(copy, "", now_s)
                 else:
                     self._end_requests([number], f"{name} is not a secondary zone")
             case StaleZones(page):
-                ages_s = {parse_name(name): age_s for name, age_s in page.ages_s.items()}
-                self._copies.hear(ages_s, now_s, range(page.start, page.end))
+                self._hear(page, now_s)
             case Taken(number, why):
                 self._commits.on_taken(number, AlarmText.of(why))
 
+    def _await(self, owners: dict[str, str]) -> None:
+        for name, stored in owners.items():
+            apex, owner = parse_name(name), parse_owner(stored)
+            self._awaited.pop(apex, None)
+            if isinstance(owner, Secondary):
+                self._awaited[apex] = owner
+            if stored or apex in self._copies.lacking:
+                self._changed.add([apex])
+        self._awaited = self._awaited or {}  # An emptied dict keeps its size.
+
+    def _hear(self, page: StalePage, now_s: float) -> None:
+        ages_s = {parse_name(name): age_s for name, age_s in page.ages_s.items()}
+        problems = {parse_name(name): why for why, names in page.problems.items() for name in names}
+        self._copies.hear(ages_s, now_s, range(page.start, page.end), problems)
+        self._is_informed, self._expired_s = self._is_loaded, 0.0
+
     def _obey(self, orders: Follow, now_s: float) -> None:
-        self._orders, keys, self._keys = orders, self._keys, parse_keys(orders.keys)
+        keys = parse_keys(orders.keys)
+        if self._orders and (keys, orders.in_file) != (self._keys, self._entries.in_file):
+            self._changed = ChangedZones(self._possible_zones)  # It starts with all zones.
+        self._orders, self._keys = orders, keys
+        self._entries = SecondaryEntries(orders.in_file)
         self._fetcher.limits = TransferLimits(records=orders.records, size_octets=orders.octets)
         self._sources.addresses = Sources(*orders.sources).addresses
-        self._copies.lead(orders.is_leading, now_s)
-        if names := {name for name, _ in keys.items() ^ self._keys.items()}:
-            apexes = (apex for apex, copy in self._copies.zones.items() if copy.key in names)
-            while some := list(islice(apexes, ROWS_AT_ONCE)):
-                self._follow(self._listed.get(some))
+        self._copies.lead(orders.is_leading, now_s, self._rng.random())
 
 
-def _first(alarms: Iterable[tuple[str, AlarmText]]) -> dict[str, Hint]:
-    return {name: text.as_hint() for name, text in islice(alarms, ALARMS_MAX)}
+def _as_hints(alarms: Iterable[tuple[str, AlarmText]]) -> dict[str, Hint]:
+    return {name: text.as_hint() for name, text in alarms}
 
 
 def main(world: World) -> int:

@@ -3,6 +3,7 @@
 import msgspec
 
 from dns_node.features.kerberos.negotiation import NegotiationState
+from dns_node.features.transfers.secondary_entries import EntriesInFile
 from dns_node.transfers.secondary_state import SecondaryState
 from dns_node.wire.edns_codes import OTHER_ERROR
 
@@ -23,6 +24,7 @@ class AccessPart(msgspec.Struct, frozen=True):
     keytab: str = ""
     are_rules_stored: bool = False
     key_sources: dict[str, tuple[str, str]] = {}
+    secondaries: EntriesInFile = None
 
 
 class NotifyOrders(msgspec.Struct, frozen=True):

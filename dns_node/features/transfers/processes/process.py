@@ -61,6 +61,7 @@ from dns_node.features.transfers.processes.notifier import Notifier
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers
 from dns_node.features.transfers.processes.responder import Responder
 from dns_node.features.transfers.processes.updates import UpdateResponder
+from dns_node.features.transfers.secondary_entries import SecondaryEntries
 from dns_node.store.shared_store import SharedStore
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
@@ -117,11 +118,11 @@ class Exchange:
         views = CurrentViews(Path(data_directory))
         transfers = OutgoingTransfers(store, data_directory, views, world=world)
         expired = ExpiredZones(Path(data_directory))
-        notices = NotifyReceiver(Path(data_directory), world.clock)
+        self._notices = NotifyReceiver(Path(data_directory), store, world.clock)
         self._transfers = transfers
         self._negotiator = Negotiator(Path(data_directory))
         self._responder = Responder(
-            store, transfers, notices, expired, views, self._negotiator, clock=world.clock
+            store, transfers, self._notices, expired, views, self._negotiator, clock=world.clock
         )
         self._channel = channel
         call_soon = asyncio.get_running_loop().call_soon
@@ -253,6 +254,7 @@ class Exchange:
             self._responder.access = self._coming
             self._updates.configure(self._coming)
             self._negotiator.use_keytab(part.keytab)
+            self._notices.entries = SecondaryEntries(part.secondaries)
 
     def _ask_for_addresses(self, server: str) -> None:
         send_message(self._channel, FindAddresses(server))

@@ -7,11 +7,8 @@ from typing import Final, Protocol
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.features.transfers.processes.incoming import ForeignZone, Offer, Outdated
-from dns_node.features.transfers.processes.refresh_schedule import (
-    CheckResult,
-    RefreshSchedule,
-    ZoneProgress,
-)
+from dns_node.features.transfers.processes.refresh_schedule import RefreshSchedule
+from dns_node.features.transfers.processes.zone_progress import CheckResult, ZoneProgress
 from dns_node.transfers.client import Primary, TransferError
 from dns_node.transfers.refresh import Version
 

@@ -2,118 +2,44 @@
 
 The leader checks each zone according to its SOA timers.  Other nodes check a zone when they receive
 a NOTIFY, or when the leader has not reached the primaries for a long time.  Each node computes a
-zone's expiry itself, from the last successful check that it knows of.
+zone's expiry from the last successful check that it has made or heard of. A new version in the
+store says nothing about that, because the node may only be catching up.
 """
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, Final
 from zlib import crc32
 
-from msgspec import Struct
-
-from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.features.transfers.processes.refresh_queues import Primaries, Reason, RefreshQueues
+from dns_node.features.transfers.processes.refresh_alarms import RefreshAlarms
+from dns_node.features.transfers.processes.refresh_queues import Reason, RefreshQueues
+from dns_node.features.transfers.processes.zone_progress import (
+    FOLLOWER_TIMEOUT,
+    NEVER_S,
+    CheckResult,
+    ZoneProgress,
+)
 from dns_node.system.due_times import DueTimes
-from dns_node.transfers.client import Primary
 from dns_node.transfers.refresh import WAIT_S_MIN, wait_s
-from dns_node.transfers.secondary_zone_state import BUCKETS, STALE_MAX, CopyState
+from dns_node.transfers.secondary_zone_state import BUCKETS, STALE_MAX, UNKNOWN_AGE_S, CopyState
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 from dns_node.wire.soa import SoaTimers
 
-FOLLOWER_TIMEOUT: Final = 3
-"""Number of refresh intervals without a successful check after which non-leaders check the zone
-too."""
 LATE_S_MIN: Final = 20
 DELAYED_S: Final = 10.0
 """The leader reports a zone as stale if its check has been due for this long."""
-FAILURES_MIN: Final = 3
-"""Number of consecutive failures that raises an alarm."""
+EARLY_CHECKS_MAX: Final = 1000
+"""Number of zones that a new leader checks before they are due, in case it has missed a NOTIFY."""
 REVIEWS_PER_S: Final = 50
 """The most zones a second whose saved state a non-leader renews from the leader's reports."""
 BUCKETS_AT_ONCE: Final = 32
 REPORT_VALID_S: Final = 15.0
 """How long other nodes rely on the leader's report that a zone has expired."""
-_NOT_REFRESHED: Final = "no refresh has succeeded for a long time, here or at its primary"
-NEVER_S: Final = float("inf")
 
 _shared: Final[Any] = lru_cache(maxsize=256)(lambda value: value)
 """Returns a recent object that equals its argument, so that many zones hold only one."""
-
-
-@dataclass(frozen=True, slots=True)
-class CheckResult:
-    """The result of a refresh check; *problem* is '' on success."""
-
-    primary: str
-    problem: str = ""
-    age_s: int = 0
-    """The part of the EXPIRE time that has already passed at the primary (RFC 7314)."""
-    is_lower: bool = False
-    """Whether all primaries have a lower serial."""
-    is_behind: bool = False
-    """Whether *primary* confirmed the zone, but another's later version failed to transfer."""
-
-
-class ZoneProgress(Struct, eq=False, gc=False):
-    """The refresh state of one secondary zone: its primaries and the result of the last check.
-
-    *good_s* is the time of the last successful check and *next_s* that of the next check, on the
-    clock of the *now_s* arguments.  *serial* and *timers* are those of the stored zone, None if it
-    has not been transferred yet.
-    """
-
-    apex: WireName
-    primaries: Primaries
-    good_s: float
-    saved_ms: int = 0
-    """The saved Unix time from which *good_s* was computed at the start."""
-    key: str = ""
-    next_s: float = NEVER_S
-    review_s: float = NEVER_S
-    """The next time at which anything about the zone changes by itself."""
-    failures: int = 0
-    serial: int | None = None
-    timers: SoaTimers | None = None
-    result: CheckResult | None = None
-    is_busy: bool = False
-    is_notified: bool = False
-    """Whether a NOTIFY has arrived since the last check began."""
-    is_checked: bool = False
-    """Whether the zone was checked since this process started or the node's leadership last
-    changed."""
-    notified_by: str = ""
-    """The address of the primary that sent a NOTIFY, which is queried first."""
-
-    @property
-    def expires_s(self) -> float:
-        """The time at which the zone expires and is no longer served."""
-        return NEVER_S if self.timers is None else self.good_s + self.timers.expire_s
-
-    @property
-    def overdue_s(self) -> float:
-        """The time at which the zone has expired, or has missed several refreshes."""
-        refresh_s = NEVER_S if self.timers is None else max(WAIT_S_MIN, self.timers.refresh_s)
-        return min(self.expires_s, self.good_s + FOLLOWER_TIMEOUT * refresh_s)
-
-    @property
-    def alarm_s(self) -> float:
-        """The time from which the zone needs an operator's attention."""
-        is_failing, result = self.failures >= FAILURES_MIN, self.result
-        if result and (result.is_lower or (is_failing and result.is_behind)):
-            return -NEVER_S
-        if self.timers is None:
-            return self.good_s if is_failing else NEVER_S
-        # Another node may have reached the primaries.
-        retry_s = self.timers.retry_s if is_failing else NEVER_S
-        return self.good_s + min(retry_s, self.timers.expire_s / 2)
-
-    def in_order(self) -> list[Primary]:
-        """Return the primaries in the order to query them: the sender of a NOTIFY first."""
-        return sorted(self.primaries, key=lambda one: one.host != self.notified_by)
 
 
 class RefreshSchedule:
@@ -129,7 +55,10 @@ class RefreshSchedule:
         self.lacking: set[WireName] = set()
         self.expired: set[WireName] = set()
         self.failing: set[WireName] = set()
-        self._alarming: set[WireName] = set()
+        self.ageless: set[WireName] = set()
+        """The failing zones whose age is only assumed."""
+        self.alarms = RefreshAlarms(self.expired)
+        self._early_checks = 0
         self._buckets = defaultdict[int, list[ZoneProgress]](list)
         self._times = DueTimes[int]()
         """By bucket, the earliest `review_s`. An entry for each zone would double its memory."""
@@ -139,13 +68,16 @@ class RefreshSchedule:
         """By bucket, the time of the leader's last report."""
 
     def follow(self, new: ZoneProgress, now_s: float) -> None:
-        """Add the zone *new*. If it is known, only take its primaries, key and version."""
+        """Add the zone *new*. If it is known, only take its source and its version."""
         if (copy := self.zones.setdefault(new.apex, new)) is new:
             self._buckets[_bucket(new.apex)].append(new)
-        copy.primaries, copy.key = _shared(new.primaries), _shared(new.key)
-        if self.is_leading:
-            copy.next_s = now_s
+            copy.next_s = self._first_check_s(copy, now_s, 0.0)
+        elif (copy.primaries, copy.key, copy.is_taken) != (new.primaries, new.key, new.is_taken):
+            copy.failures, copy.result = 0, None
+            copy.next_s = now_s if self.is_leading or copy.is_notified else NEVER_S
             copy.is_notified |= copy.is_busy
+        copy.primaries, copy.key, copy.is_taken = _shared(new.primaries), new.key, new.is_taken
+        copy.catalog, copy.is_provisional = _shared(new.catalog), new.is_provisional
         self.see(copy, new.serial, new.timers, now_s)
 
     def drop(self, apex: WireName) -> None:
@@ -153,30 +85,45 @@ class RefreshSchedule:
         if copy := self.zones.pop(apex, None):
             self._buckets[_bucket(apex)].remove(copy)
         self.queues.release(apex, 0.0)
-        marks = self.lacking, self.expired, self.failing, self._alarming, self.unsaved
-        for each in (*marks, self._stale[_bucket(apex)], self.queues):
+        marks = self.lacking, self.expired, self.failing, self.ageless, self.unsaved
+        for each in (*marks, self._stale[_bucket(apex)], self.queues, self.alarms):
             each.discard(apex)
 
-    def lead(self, is_leading: bool, now_s: float) -> None:
-        """Start or stop the periodic checks when leadership changes.  A new leader checks all zones
-        at once."""
+    def lead(self, is_leading: bool, now_s: float, rng: float = 0.0) -> None:
+        """Start or stop the periodic checks when leadership changes."""
         if is_leading != self.is_leading:
-            self.is_leading = is_leading
+            self.is_leading, self._early_checks = is_leading, 0
             for copy in self.zones.values():
                 self._apply_report(copy).add(copy.apex)
-                copy.is_checked = False
-                copy.next_s = now_s if is_leading or copy.is_notified else NEVER_S
+                copy.next_s = self._first_check_s(copy, now_s, rng)
                 self.queues.discard(copy.apex)
                 self._review_at(copy, now_s)
             self._heard_s = [-NEVER_S] * BUCKETS
 
+    def _first_check_s(self, copy: ZoneProgress, now_s: float, rng: float) -> float:
+        """Return the time of the first check in this node's present role."""
+        copy.is_checked = False
+        if not (self.is_leading or copy.is_notified):
+            return NEVER_S
+        self._early_checks += 1
+        is_doubtful = copy.is_notified or copy.is_assumed or copy.problem
+        if copy.timers is None or is_doubtful or self._early_checks <= EARLY_CHECKS_MAX:
+            return now_s
+        bucket = _bucket(copy.apex)
+        share = (bucket / BUCKETS + rng) % 1
+        due_s = copy.good_s + wait_s(copy.timers, 0, share)
+        if copy.good_s == self._heard_s[bucket]:
+            due_s = now_s + share * (due_s - now_s)  # The report did not say when it is due.
+        copy.is_checked = due_s > now_s
+        return max(now_s, due_s)
+
     def see(
         self, copy: ZoneProgress, serial: int | None, timers: SoaTimers | None, now_s: float
     ) -> None:
-        """Record the zone's version in the store.  A changed serial counts as a successful
-        check."""
-        if serial != copy.serial:
-            copy.good_s = now_s
+        """Record the zone's version in the store. On the leader, which never has to catch up, a
+        changed serial counts as a successful check."""
+        if serial != copy.serial and (self.is_leading or None in (serial, copy.serial)):
+            copy.good_s, copy.is_assumed = now_s, not self.is_leading
         copy.serial, copy.timers = serial, _shared(timers)
         if copy.next_s != NEVER_S:
             # Another node may have transferred a version with shorter timers.
@@ -202,8 +149,8 @@ class RefreshSchedule:
     def _apply_report(self, copy: ZoneProgress) -> set[WireName]:
         """Renew the zone if the leader's last report confirms it. Return its stale bucket."""
         bucket = _bucket(copy.apex)
-        if copy.apex not in self._stale[bucket]:
-            copy.good_s = max(copy.good_s, self._heard_s[bucket])
+        if copy.apex not in self._stale[bucket] and copy.good_s <= self._heard_s[bucket]:
+            copy.good_s, copy.is_assumed, copy.reported = self._heard_s[bucket], False, ""
         return self._stale[bucket]
 
     def _review(self, copy: ZoneProgress, now_s: float) -> None:
@@ -221,11 +168,12 @@ class RefreshSchedule:
             (self.lacking, copy.serial is None),
             (self.expired, now_s >= expires_s),
             (self.failing, copy.failures),
-            (self._alarming, now_s >= alarm_s),
+            (self.ageless, copy.is_assumed and copy.failures and copy.timers),
         ):
             (marked.add if is_marked else marked.discard)(apex)
             if not marked:
                 marked.clear()  # An emptied set keeps its size.
+        self.alarms.mark(copy, is_alarming=now_s >= alarm_s)
         check_s = self._late_s(copy) if copy.next_s == NEVER_S else copy.next_s
         if check_s > now_s or copy.is_busy or not copy.primaries:
             self.queues.discard(apex)
@@ -262,7 +210,9 @@ class RefreshSchedule:
         copy.is_busy, copy.is_checked, copy.result = False, True, _shared(result)
         copy.failures = copy.failures + 1 if result.problem else 0
         if not result.problem or result.is_behind:
-            copy.good_s, copy.saved_ms = max(copy.good_s, now_s - result.age_s), 0
+            known_s = -NEVER_S if copy.is_assumed else copy.good_s
+            copy.good_s, copy.saved_ms = max(known_s, now_s - result.age_s), 0
+            copy.is_assumed, copy.reported = False, ""
         delay_s = wait_s(copy.timers, copy.failures, rng)
         if now_s < copy.expires_s:
             # Check shortly before and after expiry, to avoid an outage or to keep it short.
@@ -276,11 +226,19 @@ class RefreshSchedule:
         self._review(copy, now_s)
 
     def hear(
-        self, stale_s: Mapping[WireName, float], now_s: float, buckets: range = range(BUCKETS)
+        self,
+        stale_s: Mapping[WireName, float],
+        now_s: float,
+        buckets: range = range(BUCKETS),
+        problems: Mapping[WireName, str] = {},
     ) -> None:
         """Apply the leader's report about the zones in *buckets*.  *stale_s* gives the age of the
-        last successful check for each stale zone; all other zones are up to date."""
+        last successful check for each stale zone; all other zones are up to date. The leader takes
+        only the ages that it lacks from the report of another node."""
         if self.is_leading:
+            for apex in self.ageless & stale_s.keys():
+                _take_age(self.zones[apex], stale_s[apex], now_s)
+                self._review(self.zones[apex], now_s)
             return
         changed = [a for each in buckets for a in self._stale.get(each, ()) if a not in stale_s]
         for apex in changed:
@@ -288,8 +246,10 @@ class RefreshSchedule:
         for apex, age_s in stale_s.items():
             if copy := self.zones.get(apex):
                 self._apply_report(copy)
-                if copy.good_s < now_s - age_s:
-                    copy.good_s = now_s - age_s
+                before = copy.good_s, copy.reported
+                _take_age(copy, age_s, now_s)
+                copy.reported = _shared(problems.get(apex, ""))
+                if (copy.good_s, copy.reported) != before:
                     changed.append(apex)
             self._stale[_bucket(apex)].add(apex)
         self._heard_s[buckets.start : buckets.stop] = [now_s] * len(buckets)
@@ -316,28 +276,13 @@ class RefreshSchedule:
             found += stale
             end += 1
         copies = filter(None, map(self.zones.get, found))
-        return {copy.apex: now_s - copy.good_s for copy in copies}, range(start, end)
+        return {copy.apex: _age_s(copy, now_s) for copy in copies}, range(start, end)
 
     def is_expired_in_cluster(self, copy: ZoneProgress, now_s: float) -> bool:
         """Return whether the zone has expired on the leader too.  A node that was stopped or cut
         off may only have missed the successful checks."""
         is_informed = self.is_leading or now_s - self._heard_s[_bucket(copy.apex)] <= REPORT_VALID_S
         return is_informed and now_s >= copy.expires_s
-
-    def alarms(self, now_s: float) -> Iterator[tuple[str, AlarmText]]:
-        """Yield (zone name, alarm message) for each zone that needs an operator's attention."""
-        for apex in self._alarming:
-            name, copy = name_text(apex), self.zones[apex]
-            result = copy.result or CheckResult("")
-            if result.is_lower:
-                what = f"the zone {name}: {result.problem}.{_expiry(name, copy, now_s)}"
-                hint = f"To accept the lower serial without waiting for expiry: RETRANSFER {name}"
-                summary = f"The secondary zone {name} is not updated: {result.problem}"
-                yield name, AlarmText(f"{what} {hint}", summary)
-            else:
-                what = f"the zone {name} is not kept up to date: "
-                why = AlarmText.of(result.problem or _NOT_REFRESHED)
-                yield name, AlarmText.of(what, why.without_stop(), ".", _expiry(name, copy, now_s))
 
     def state(self, apex: WireName, now_s: float, now_ms: int) -> CopyState:
         """Return the state of a zone; *now_ms* is Unix time."""
@@ -349,9 +294,11 @@ class RefreshSchedule:
             now_ms - int((now_s - copy.good_s) * 1000),
             0 if copy.next_s == NEVER_S else now_ms + int((copy.next_s - now_s) * 1000),
             result.primary,
-            str(result.problem),
+            str(copy.problem),
             result.is_lower,
             now_s >= copy.expires_s,
+            copy.is_assumed,
+            name_text(copy.catalog) if copy.catalog else "",
         )
 
 
@@ -360,13 +307,12 @@ def _bucket(apex: WireName) -> int:
     return crc32(apex) % BUCKETS
 
 
-def _expiry(name: str, copy: ZoneProgress, now_s: float) -> str:
-    left_s = copy.expires_s - now_s
-    if copy.timers is None:
-        return ""
-    if left_s <= 0 and name == ".":
-        return " It has EXPIRED, so the resolver asks the root servers."
-    if left_s <= 0:
-        return " It has EXPIRED: queries for it get SERVFAIL."
-    left = f"{left_s / 86_400:.1f} days" if left_s > 86_400 else f"{left_s / 3600:.1f} hours"
-    return f" It expires in {left}."
+def _age_s(copy: ZoneProgress, now_s: float) -> float:
+    is_unknown = copy.is_assumed or copy.serial is None
+    return UNKNOWN_AGE_S if is_unknown else max(0.0, now_s - copy.good_s)
+
+
+def _take_age(copy: ZoneProgress, age_s: float, now_s: float) -> None:
+    """Take the age that another node reports, unless this node knows of a later check."""
+    if age_s < UNKNOWN_AGE_S and (copy.is_assumed or copy.good_s < now_s - age_s):
+        copy.good_s, copy.is_assumed = now_s - age_s, False
