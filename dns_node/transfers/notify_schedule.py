@@ -22,9 +22,9 @@ WAIT_S_MAX: Final = 900.0
 RENOTIFY_AFTER_CHECKS: Final = 4
 """Number of SOA checks (about eight seconds) after which a notified server that is still behind is
 notified again."""
-REFUSED_ATTEMPTS: Final = 7
-"""The backoff step to jump to when a server refuses a NOTIFY, which delays the retry by a
-minute."""
+REFUSED_S: Final = 60.0
+"""Minimum time before a refused NOTIFY is repeated. SOA checks continue meanwhile, because the
+server may get the zone without a NOTIFY, for example through a catalog."""
 ASKED_AT_ONCE: Final = 64
 """Maximum number of unanswered messages to one server."""
 ASKED_IF_SILENT: Final = 4
@@ -73,12 +73,14 @@ class NotifyState(msgspec.Struct, gc=False):
     """The state of one zone on one secondary server.
 
     *wanted* is the serial that the server should have, and *serial* the one it last reported (None
-    if unknown).  *is_told* means that it has acknowledged a NOTIFY since the last change.
+    if unknown).  *is_told* means that it has answered a NOTIFY since the last change, and
+    *is_refused* that it rejected the last one.
     """
 
     wanted: int
     serial: int | None = None
     is_told: bool = False
+    is_refused: bool = False
     attempts: int = 0
     told_s: float = 0.0
     error: str = ""
@@ -86,8 +88,20 @@ class NotifyState(msgspec.Struct, gc=False):
     @property
     def is_current(self) -> bool:
         """Whether the server has the wanted serial or a later one.  Some secondaries sign the zone
-        and use their own serials."""
+        and use their own serials, so a later one proves nothing after a refused NOTIFY."""
+        if self.is_refused:
+            return self.serial == self.wanted
         return self.serial is not None and not is_later(self.wanted, self.serial)
+
+    def record(self, task: Task, reply: TaskResult, *, is_final: bool) -> None:
+        """Store the result of *task*. A refused NOTIFY remains the error while the server is
+        behind. The error of a reply that *is_final* is ignored."""
+        self.serial = self.serial if reply.serial is None else reply.serial
+        if task.kind == "notify":
+            self.is_refused = reply.is_refused
+        elif self.is_refused and not self.is_current:
+            return
+        self.error = "" if is_final else reply.error
 
 
 class ServerQueue:
@@ -107,6 +121,11 @@ class ServerQueue:
         """The first messages after changes, which go before checks and retries."""
         self._checks: DueTimes[WireName] = DueTimes()
         self._asked = self._failures = 0
+
+    @property
+    def unchecked(self) -> int:
+        """The number of zones whose first SOA query has no result yet."""
+        return len(self.states) - len(self.behind)
 
     @property
     def _free_slots(self) -> int:
@@ -165,30 +184,32 @@ class ServerQueue:
         self._failures = self._failures + 1 if reply.error and not reply.is_refused else 0
         if (state := self.states.get(apex := task.apex)) is None:
             return
-        was_silent, state.error = bool(state.error), "" if is_final else reply.error
-        state.serial = state.serial if reply.serial is None else reply.serial
+        was_silent = bool(state.error)
+        state.record(task, reply, is_final=is_final)
         if state.wanted != task.serial or apex in self._news:
             return  # The zone changed again meanwhile, and a task for that is already scheduled.
         if reply.serial is not None and state.is_current:
             self._settle(apex)
             return
         self.behind.setdefault(apex, now_s)
-        if task.kind == "soa" and not state.told_s:
-            # A new leader's first check found the server behind, or got no serial.
-            state.is_told, state.attempts = False, 0
+        is_retry_due = state.is_refused and now_s >= state.told_s + REFUSED_S
+        if task.kind == "soa" and (is_retry_due or not state.told_s):
+            # The server is behind or gave no serial, and has not accepted a NOTIFY.
+            state.is_told = False
             self._checks.schedule(apex, now_s)
             return
-        if is_final or (reply.is_refused and (task.kind == "soa" or not task.server.is_listed)):
+        hides_serial = reply.is_refused and not state.is_refused
+        if is_final or hides_serial or (reply.is_refused and not task.server.is_listed):
             self._settle(apex)  # It does not reveal its serial, or is not one of our secondaries.
             return
-        if reply.is_refused:
-            state.attempts = max(state.attempts, REFUSED_ATTEMPTS)
+        if state.is_refused:
+            state.is_told = True
         elif task.kind == "notify" and not reply.error:
             state.is_told = True
             state.attempts = 0 if was_silent else state.attempts
         delay_s = min(FIRST_WAIT_S * 2**state.attempts, WAIT_S_MAX)
         state.attempts = min(state.attempts + 1, 8 * RENOTIFY_AFTER_CHECKS)
-        if task.kind == "soa" and state.attempts % RENOTIFY_AFTER_CHECKS == 0:
+        if task.kind == "soa" and not (state.is_refused or state.attempts % RENOTIFY_AFTER_CHECKS):
             state.is_told = False
         self._checks.schedule(apex, now_s + delay_s)
 

@@ -32,9 +32,11 @@ class SecondaryState(Struct, frozen=True):
     """The status of the secondary *server* (address and port), which *node* notifies of changes.
 
     *zones* is the number of zones that it should have, and *behind* the number that are out of
-    date.  *behind_since_ms* is the Unix time when the first of these fell behind.  *serials* lists
-    a sample of the zones: the outdated ones first, then the most recently changed.  *is_listed* is
-    true if the server is in `transfers.notify`, and false if it was found through NS records.
+    date.  *behind_since_ms* is the Unix time when the first of these fell behind.  *unchecked* is
+    the number whose serial is not known yet, because the server or the leader is new.  The server
+    is up to date only if *behind* and *unchecked* are 0.  *serials* lists a sample of the zones:
+    the outdated ones first, then the most recently changed.  *is_listed* is true if the server is
+    in `transfers.notify`, and false if it was found through NS records.
     """
 
     server: _Text
@@ -45,6 +47,7 @@ class SecondaryState(Struct, frozen=True):
     behind_since_ms: _Number | None = None
     last_error: _Text = ""
     serials: Annotated[list[SecondaryZone], Meta(max_length=ZONES_SHOWN)] = []
+    unchecked: _Number = 0
 
     def lag_s(self, now_ms: int) -> int:
         """Return the number of seconds that the server has been behind; 0 if it is up to date."""
@@ -91,6 +94,7 @@ def _describe(
             SecondaryZone(name_text(apex)[:_CHARACTERS_MAX], copy.serial, copy.wanted)
             for apex, copy in islice(shown.items(), ZONES_SHOWN)
         ],
+        queue.unchecked,
     )
 
 

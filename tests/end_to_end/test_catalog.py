@@ -101,6 +101,31 @@ def test_another_server_follows_the_catalog(
     assert not [line for line in lines if CATALOG.rstrip(".") in line and "REFUSED" in line]
 
 
+@pytest.mark.needs("named")
+def test_a_consumer_that_serves_a_new_member_is_not_behind(
+    cluster_of: ClusterOf, tmp_path: Path
+) -> None:
+    def wait_until_current(zones: int) -> None:
+        line = f"zones {zones}, behind 0\n"
+        eventually(lambda: line in cluster.say(0, "STATUS").out, 30, f"{zones} current zones")
+
+    transfers = {"notify_ns": False, "catalog": CATALOG, "rules": ["allow transfer from 127.0.0.1"]}
+    cluster = cluster_of(nodes=1, settings={"transfers": transfers})
+    cluster.start_all(zones=False)
+    cluster.done(0, "ADD:", "www.one.example.", "A", "192.0.2.1")
+    eventually(lambda: "one.example" in cluster.say(0, "EXPORT", CATALOG).out, 20, "the catalog")
+    follower = BindFollower(tmp_path / "follower", cluster.ports[0])
+    follower.start()
+    try:
+        cluster.done(0, "SETTINGS", "transfers.notify", json.dumps([f"127.0.0.1:{follower.port}"]))
+        wait_until_current(2)
+        cluster.done(0, "ADD:", "www.two.example.", "A", "192.0.2.1")
+        eventually(lambda: follower.has("two.example."), 30, "another zone")
+        wait_until_current(3)
+    finally:
+        follower.stop()
+
+
 def test_the_catalog_answers_only_keys_that_may_transfer_it(cluster_of: ClusterOf) -> None:
     cluster = cluster_of(nodes=1, settings={"transfers": {"catalog": CATALOG}})
     cluster.start_all(zones=False)

@@ -1,5 +1,8 @@
 """Telling secondary servers of changes: once for each, until they have them."""
 
+from itertools import pairwise
+
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -157,3 +160,55 @@ def test_a_server_with_serials_of_its_own_is_told_of_each_change():
             notices, lambda t, _: TaskResult(900 if t.kind == "soa" else None), now_s + 9, now_s
         )
         assert [kind for _, kind, _ in sent] == ["notify", "soa"]
+
+
+REFUSAL = TaskResult(error="REFUSED", is_refused=True)
+NO_SUCH_ZONE = TaskResult(error="NOTAUTH", is_refused=True)
+
+
+@pytest.mark.parametrize("cause", ["change", "comparison"])
+@pytest.mark.parametrize("accepts_notify", [True, False])
+def test_a_server_that_gets_a_zone_after_refusing_its_notify_is_soon_current(cause, accepts_notify):
+    def answer(task, now_s):
+        if task.kind == "soa":
+            return TaskResult(7) if now_s >= 1005 else REFUSAL
+        return TaskResult() if now_s >= 1005 and accepts_notify else NO_SUCH_ZONE
+
+    notices = NotifyScheduler()
+    notices.follow(APEX, 7, [NS2], 1000, cause)
+    play(notices, answer, 1005)
+    assert describe_states(notices, "0")[0].behind == 1
+    play(notices, answer, 1010, 1005)
+    (state,) = describe_states(notices, "0")
+    assert (state.behind, state.unchecked, state.last_error) == (0, 0, "")
+
+
+@pytest.mark.parametrize("soa_reply", [REFUSAL, TaskResult(6), TaskResult(900)])
+def test_a_server_that_refuses_notify_and_lacks_the_serial_stays_behind(soa_reply):
+    notices, times = NotifyScheduler(), []
+    notices.follow(APEX, 7, [NS2], 1000)
+    for now_s in range(1000, 9000, 10):
+        sent = play(
+            notices, lambda t, _: soa_reply if t.kind == "soa" else NO_SUCH_ZONE, now_s + 10, now_s
+        )
+        times += [at for at, kind, _ in sent if kind == "notify"]
+        (state,) = describe_states(notices, "0")
+        assert state.behind_since_ms == 1_000_000 and NO_SUCH_ZONE.error in state.last_error
+    gaps = [later - at for at, later in pairwise([*times, 9000])]
+    assert min(gaps[:-1]) >= 60 and max(gaps) <= 901
+
+
+def test_a_zone_is_unchecked_until_its_first_query_has_a_result():
+    def counts():
+        (state,) = describe_states(notices, "0")
+        return state.unchecked, state.behind
+
+    notices = NotifyScheduler()
+    for apex in MANY[:2]:
+        notices.follow(apex, 7, [NS2], 1000, "comparison")
+    first, second = notices.take_due(1000, 9)
+    assert counts() == (2, 0)
+    notices.on_reply(first, TaskResult(7), 1001)
+    assert counts() == (1, 0)
+    notices.on_reply(second, SILENCE, 1003)
+    assert counts() == (0, 1)

@@ -175,10 +175,11 @@ def _backend_row(backend: BackendState, now_ms: int) -> dict[str, Any]:
 
 
 def _secondary_row(secondary: SecondaryState, now_ms: int) -> dict[str, Any]:
-    lag_s = secondary.lag_s(now_ms)
+    behind = f"{secondary.behind} for {secondary.lag_s(now_ms)} s"
     return {
         "zones": secondary.zones,
-        "behind": f"{secondary.behind} for {lag_s} s" if secondary.behind else 0,
+        "behind": behind if secondary.behind else "unknown" if secondary.unchecked else 0,
+        **({"unchecked": secondary.unchecked} if secondary.unchecked else {}),
         **({"error": secondary.last_error} if secondary.last_error else {}),
     }
 

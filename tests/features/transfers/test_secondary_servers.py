@@ -5,6 +5,7 @@ import time
 import pytest
 
 from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US
+from dns_node.features.monitoring.status_lines import status_lines
 from dns_node.features.statistics.readings import Readings, compose_readings, parse_readings
 from dns_node.features.transfers.notify import NotifiedServers
 from dns_node.features.transfers.processes.exchange_control import SecondaryReport
@@ -42,6 +43,17 @@ def test_the_list_says_which_serials_a_server_has(client: Client, node: FakeNode
 
     readings = Readings({}, {}, [0] * (len(LATENCY_BOUNDS_US) + 1), secondaries=list(states))
     assert parse_readings(compose_readings(readings)).secondaries == list(states)
+
+
+def test_an_unchecked_server_is_not_shown_as_up_to_date(client: Client, node: FakeNode) -> None:
+    notices = NotifyScheduler()
+    notices.follow(APEX, 7, [SERVER], 1000.0, "comparison")
+    (state,) = describe_states(notices, "1")
+    node.features.get(NotifiedServers).take(SecondaryReport(state, is_first=True, is_last=True))
+    (found,) = client.ask("GET", "/v1/secondaries")[1]["secondaries"]
+    assert (found["behind"], found["unchecked"]) == (0, 1)
+    lines = status_lines(node.status(), node.launch.node, node.settings, 0)
+    assert "secondary [2001:db8::53]:53: zones 1, behind unknown, unchecked 1" in lines
 
 
 @pytest.mark.parametrize("lag_s", [60, BEHIND_S_MAX + 10])

@@ -3,7 +3,7 @@
 import asyncio
 import socket
 import time
-from contextlib import closing
+from contextlib import ExitStack, closing
 
 import dns.flags
 import dns.message
@@ -125,3 +125,38 @@ def test_each_zone_is_notified_after_more_changes_than_one_step_reads(tmp_path, 
         secondary.bind(("127.0.0.1", 0))
         secondary.setblocking(False)
         asyncio.run(asyncio.wait_for(fall_behind(), 60))
+
+
+def test_a_change_of_the_list_keeps_the_state_of_the_servers_that_stay(tmp_path, monkeypatch):
+    async def replace_neighbor():
+        reports = asyncio.Queue()
+
+        async def reported(is_ready):
+            while not is_ready(states := {each.server: each for each in await reports.get()}):
+                pass
+            return states
+
+        notifier = Notifier(
+            node.store, "0", CurrentViews(tmp_path), dict, reports.put_nowait, world=WORLD
+        )
+        notifier.obey(NotifyOrders(True, (staying, removed)))
+        running = asyncio.ensure_future(notifier.run())
+        await acknowledge_notify(sockets[0])
+        before = await reported(lambda states: states[staying].behind)
+        notifier.obey(NotifyOrders(True, (staying, added)))
+        after = await reported(lambda states: added in states)
+        running.cancel()
+        return before, after
+
+    with closing(OverlayNode(tmp_path, monkeypatch)) as node, ExitStack() as stack:
+        node.make(add(f"www.{ZONE} A 192.0.2.1"))
+        sockets = [stack.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(3)]
+        for each in sockets:
+            each.bind(("127.0.0.1", 0))
+            each.setblocking(False)
+        staying, removed, added = (f"127.0.0.1:{each.getsockname()[1]}" for each in sockets)
+        before, after = asyncio.run(asyncio.wait_for(replace_neighbor(), 30))
+    assert after.keys() == {staying, added}
+    assert after[staying].behind == 1
+    assert after[staying].behind_since_ms == pytest.approx(before[staying].behind_since_ms, abs=100)
+    assert after[added].unchecked + after[added].behind == 1

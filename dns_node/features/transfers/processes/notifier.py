@@ -88,11 +88,15 @@ class Notifier:
         """Whether the states may have changed since their last report."""
 
     def obey(self, orders: NotifyOrders) -> None:
-        """Apply the configuration *orders*; if it has changed, start over."""
-        if orders != self._orders:
-            self._orders, self._asker.sources = orders, Sources(*orders.sources)
+        """Apply the configuration *orders*. The servers that stay keep their states, unless the
+        source addresses change: a server may treat the new ones differently."""
+        before, self._orders = self._orders, orders
+        if (orders.is_active, orders.sources) != (before.is_active, before.sources):
+            self._asker.sources = Sources(*orders.sources)
             self._start_over()
             self._has_orders.set()
+        elif orders != before:
+            self._changes.compare_all()
 
     def request(self, apex: WireName) -> None:
         """Notify all secondaries of the zone at *apex*, whichever serial they have."""
