@@ -197,6 +197,49 @@ def test_a_secondary_server_is_added_edited_and_removed(
     eventually(lambda: not stored() and not transferred(), 20, "the removal")
 
 
+def test_secondary_servers_with_one_address_share_a_rule(person: Person, api: Ask) -> None:
+    def stored(name: str) -> list[str]:
+        settings = api("GET", "/v1/settings")["settings"]
+        return next(each["value"] for each in settings if each["name"] == f"transfers.{name}")
+
+    def wait_for_servers(*servers: str) -> None:
+        eventually(lambda: sorted(stored("notify")) == sorted(servers), 20, "the change")
+
+    rule, other_rule = (f"allow transfer from 127.0.0.{host}" for host in (8, 9))
+    first, second, third = (f"127.0.0.8:{port}" for port in (5301, 5302, 5303))
+    person.cluster.done(0, "SETTINGS", "transfers.rules", json.dumps([rule]))
+    person.cluster.done(0, "SETTINGS", "transfers.notify", json.dumps([first, second, third]))
+    person.open("cluster")
+    person.choose("Remove", first)
+    person.answer()
+    wait_for_servers(second, third)
+    assert stored("rules") == [rule]
+    person.choose("Edit", second)
+    person.page.get_by_label("IP address").fill("127.0.0.9")
+    person.click("Save")
+    wait_for_servers("127.0.0.9", third)
+    assert stored("rules") == [rule, other_rule]
+    person.choose("Remove", third)
+    person.answer()
+    wait_for_servers("127.0.0.9")
+    assert stored("rules") == [other_rule]
+    for name in ("notify", "rules"):
+        person.cluster.done(0, "SETTINGS", f"transfers.{name}", "[]")
+
+
+def test_an_unchecked_secondary_server_is_not_up_to_date(person: Person) -> None:
+    states = [
+        {"server": "127.0.0.6:53", "zones": 2, "behind": 0, "unchecked": 1},
+        {"server": "127.0.0.7:53", "zones": 2, "behind": 0, "unchecked": 0},
+    ]
+    person.page.route("**/v1/secondaries", lambda way: way.fulfill(json={"secondaries": states}))
+    person.open("cluster")
+    rows = person.page.get_by_role("region", name="Secondary servers").locator("tbody tr")
+    rows.filter(has_text="127.0.0.7").get_by_text("up to date").wait_for()
+    assert "up to date" not in rows.filter(has_text="127.0.0.6").inner_text()
+    person.page.unroute("**/v1/secondaries")
+
+
 def test_a_local_name_is_added_and_removed(person: Person) -> None:
     person.open("resolver")
     part = person.page.get_by_role("region", name="Local names")

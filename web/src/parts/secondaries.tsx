@@ -20,7 +20,7 @@ const PATIENCE_MS = 60_000;
 /** A server's *entry* in NOTIFY, and the *rule* in RULES that admits just its address. */
 type Stored = { entry?: string; rule?: string | undefined };
 /** A row without an entry is a server that the node has found in another way. */
-type Row = Stored & { server: string; key?: string | undefined; zones?: string | undefined; state: Secondary | undefined };
+type Row = Stored & { server: string; key?: string | undefined; zones?: string | undefined; isRuleShared?: boolean; state: Secondary | undefined };
 
 const withoutUsualPort = (server: string) => server.toLowerCase().replace(/^\[(.*)\](?::53)?$|^([\d.]+):53$/, "$1$2");
 
@@ -29,12 +29,22 @@ function ruleFor(server: string, zones?: string): string {
   return `allow transfer${zones ? ` on ${zones}` : ""} from ${address}`;
 }
 
+function parseEntry(entry: string) {
+  const [, server = entry, key, zones] = /^(\S+)(?:\s+key\s+(\S+))?(?:\s+on\s+(\S+))?$/i.exec(entry.trim()) ?? [];
+  return { server, key, zones };
+}
+
+/** Whether the rule of a server also admits another of the *entries*, such as one on a different port. */
+const isShared = ({ entry, rule }: Stored, entries: string[]) =>
+  entries.filter((each) => each !== entry).map(parseEntry).some(({ server, zones }) => ruleFor(server, zones) === rule);
+
 async function load(): Promise<Row[]> {
   const [[entries = [], rules = []], { secondaries }] = await Promise.all([readLists(NOTIFY, RULES), get<{ secondaries: Secondary[] }>("/v1/secondaries")]);
   const listed = entries.map((entry) => {
-    const [, server = entry, key, zones] = /^(\S+)(?:\s+key\s+(\S+))?(?:\s+on\s+(\S+))?$/i.exec(entry.trim()) ?? [];
+    const { server, key, zones } = parseEntry(entry);
     const rule = rules.find((each) => each === ruleFor(server, zones));
-    return { server, entry, rule, key, zones, state: secondaries.find((each) => withoutUsualPort(each.server) === withoutUsualPort(server)) };
+    const state = secondaries.find((each) => withoutUsualPort(each.server) === withoutUsualPort(server));
+    return { server, entry, rule, key, zones, isRuleShared: isShared({ entry, rule }, entries), state };
   });
   const others = secondaries.filter((each) => !listed.some(({ state }) => state === each));
   return [...listed, ...others.map((state) => ({ server: state.server, state }))];
@@ -46,12 +56,13 @@ function replaced(list: string[], before?: string, after?: string): string[] {
   return after && !kept.includes(after) ? [...kept, after] : kept;
 }
 
-/** Replace a server's entry and rule in one change. */
+/** Replace a server's entry and rule in one change. A rule that another server shares stays. */
 const replace = (before: Stored, after: Stored) =>
   insisting(async () => {
     const [entries = [], rules = []] = await readLists(NOTIFY, RULES);
     const edits: Parameters<typeof changeAll>[0] = [[NOTIFY, entries, replaced(entries, before.entry, after.entry)]];
-    if (before.rule !== after.rule) edits.push([RULES, rules, replaced(rules, before.rule, after.rule)]);
+    const ownRule = isShared(before, entries) ? undefined : before.rule;
+    if (ownRule !== after.rule) edits.push([RULES, rules, replaced(rules, ownRule, after.rule)]);
     await changeAll(edits);
   });
 
@@ -64,7 +75,7 @@ export function Secondaries() {
     return () => clearInterval(timer);
   }, [hasRows]);
   const remove = async (row: Row) => {
-    const lines = [row.rule ? texts.removeWithRule : texts.removeMeans];
+    const lines = [row.rule && !row.isRuleShared ? texts.removeWithRule : texts.removeMeans];
     if (await isConfirmed({ title: texts.removeSure(row.server), lines, yes: t.remove })) await replace(row, {}).then(found.reload);
   };
   return (
@@ -103,6 +114,7 @@ function Editor({ edited, onSaved, onClose }: { edited: Row | undefined; onSaved
       <Field name="on" label={texts.zones} value={edited?.zones} placeholder={texts.allZones} hint={texts.zonesHint} pattern="\s*\S*\s*" />
       <Field name="key" label={texts.key} value={key} suggestions={keys} hint={texts.keyHint} onChange={setKey} pattern="\s*\S*\s*" />
       {(!key.trim() || edited?.rule) && <Checkbox name="admit" label={texts.admit} isChecked={!edited || Boolean(edited.rule || edited.key)} />}
+      {edited?.isRuleShared && <small>{texts.ruleIsShared(edited.server)}</small>}
     </FormDialog>
   );
 }
@@ -131,8 +143,8 @@ function State({ of: state }: { of: Secondary }) {
   );
 }
 
-function stateOf({ behind, behind_since_ms, last_error }: Secondary): string {
-  if (!behind) return last_error || t.cluster.current;
+function stateOf({ behind, behind_since_ms, last_error, unchecked }: Secondary): string {
+  if (!behind) return last_error || (unchecked ? texts.checking(t.count(unchecked, "zone")) : t.cluster.current);
   const state = t.backends.behind(behind, behind_since_ms ? time(behind_since_ms) : "");
   return last_error ? `${state}: ${last_error}` : state;
 }
