@@ -10,7 +10,7 @@ from tests.end_to_end.upgrade.cluster import unpack_previous_release
 from tests.end_to_end.upgrade.procedure import UPGRADE
 from tests.end_to_end.upgrade.scenario import SHARED, Outcomes, Scenario, find_scenarios
 
-pytestmark = [pytest.mark.slow, pytest.mark.needs("previous-release")]
+pytestmark = [pytest.mark.slow, pytest.mark.needs("previous-release", "nsd")]
 
 OutcomesOf = Callable[[str], Outcomes]
 

@@ -32,6 +32,8 @@ from tests.interfaces.programs import ZONES, Program
 from tests.work import count_calls
 from tests.worlds import WORLD
 
+LONG_NAME = ".".join(["\\200" * 60] * 3)
+
 
 def listed(*numbers):
     """Return entries in the order in which the setting shows them: by name."""
@@ -110,9 +112,7 @@ def entry_of(node, name):
 
 
 @pytest.mark.parametrize("schema", [18, STORE_SCHEMA])
-@pytest.mark.parametrize(
-    "name", ["Example.COM.", "bücher.example", ".", "\\200" * 60 + "." + "\\201" * 60]
-)
+@pytest.mark.parametrize("name", ["Example.COM.", "bücher.example", ".", LONG_NAME])
 def test_an_entry_is_found_by_its_zone_however_that_is_written(tmp_path, schema, name):
     entry = {"zone": name, "primaries": ["192.0.2.9"]}
     with closing(FakeNode(tmp_path, schema)) as node:
@@ -133,7 +133,7 @@ def test_the_rows_of_release_1_4_get_the_names_of_their_zones_and_keep_their_his
         assert entries(node) == listed(1, 2, 3)
 
         # A restore of an earlier revision reverses the rows of the history one by one.
-        with node.writer.transaction() as transaction:
+        with node.machine.writer.begin() as transaction:
             rewind(transaction, earlier + 1)
             assert json.loads(transaction.setting(SECONDARIES)) == listed(1, 2)
 
