@@ -16,6 +16,8 @@ class AlarmText(str):
     summary: str
     ends_with_command: bool = False
     """Whether the summary ends with a shell command, which a full stop would break."""
+    items: int = 1
+    """The number of failing items, such as zones, that the alarm stands for."""
 
     def __new__(cls, text: str, summary: str = "") -> Self:
         """Return *text* with *summary* attached."""

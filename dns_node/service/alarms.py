@@ -63,6 +63,12 @@ class Urgency(IntEnum):
     """Advice; nothing fails."""
 
 
+RECHECK_S: Final = 1200.0
+"""Time in which a new leader or a restarted node finds a lasting fault again."""
+QUICK_RECHECK_S: Final = 30.0
+"""The same for faults that a working node sees within seconds."""
+
+
 @dataclass(frozen=True, slots=True)
 class AlarmKind:
     """A kind of alarm, declared once as a constant in its feature.
@@ -70,7 +76,8 @@ class AlarmKind:
     *subject* names the alarms in metrics and webhooks; a detail replaces its ``{}``, or else is
     appended. *place* is None if the fault can't be fixed on the web page. A fault that an
     `alarm_check` finds must last for *delay_s*. *ended* is the recovery message, in which ``{}``
-    stands for the detail.
+    stands for the detail. *group* is the subject of the alarm that many items share; see
+    `AlarmGroup`. A node that has lost track of a fault finds it again within *recheck_s*.
     """
 
     subject: str
@@ -79,6 +86,8 @@ class AlarmKind:
     urgency: Urgency = Urgency.NORMAL
     delay_s: float = 0.0
     ended: str = ""
+    group: str = ""
+    recheck_s: float = RECHECK_S
 
     def about(self, detail: str = "", *, name: str | None = None) -> "Subject":
         """Return the subject of the alarm about *detail*, such as a zone. If the kind's place has
@@ -89,6 +98,12 @@ class AlarmKind:
         if "{}" in self.subject:
             return Subject(self.subject.replace("{}", detail), self, place, detail)
         return Subject(f"{self.subject} {detail}" if detail else self.subject, self, place, detail)
+
+    def about_group(self) -> "Subject":
+        """Return the subject of the alarm that many items share."""
+        is_of_zone = self.place is not None and self.place.kind in ("alias", "dnssec", "zone_check")
+        place = Place("zones") if is_of_zone else self.place
+        return Subject(self.group, self, place, "")
 
 
 class Subject(str):
@@ -137,11 +152,13 @@ _FAILURE_PREFIX: Final = "duty "
 
 
 def failure_of(
-    work: str, audience: Audience = Audience.NODE, place: Place | None = None
+    work: str, audience: Audience = Audience.NODE, place: Place | None = None, group: str = ""
 ) -> AlarmKind:
     """Return the kind of alarm for a failure of *work*, such as ``trimming the history``. The
     scheduler does this for tasks; features need it for single items, and for event handlers."""
-    return AlarmKind(_FAILURE_PREFIX + work, audience, place)
+    return AlarmKind(
+        _FAILURE_PREFIX + work, audience, place, group=group and _FAILURE_PREFIX + group
+    )
 
 
 def refusal_text(answer: Refused | Unknown) -> AlarmText:
@@ -163,6 +180,7 @@ DISK: Final = AlarmKind(
     place=Place("cluster"),
     urgency=Urgency.OUTAGE,
     ended="there is space on the disk again: this node accepts changes",
+    recheck_s=QUICK_RECHECK_S,
 ).about()
 
 Result = TypeVar("Result")
@@ -173,7 +191,8 @@ _log = logging.getLogger("dns_node.alarm")
 @dataclass(frozen=True, slots=True)
 class Alarm:
     """A problem with *subject* that began at *since_ms* (Unix time); its text may change.  The
-    *summary* says the same without console commands, for the web page."""
+    *summary* says the same without console commands, for the web page. The alarm of a group stands
+    for several *items*."""
 
     subject: str
     text: str
@@ -181,16 +200,22 @@ class Alarm:
     summary: str
     kind: AlarmKind
     place: Place | None
+    items: int
 
 
 class Alarms:
     """The active alarms, by subject."""
 
     def __init__(self, clock: Clock) -> None:
-        self._clock = clock
+        self.clock = clock
         self._alarms: dict[Subject, Alarm] = {}
         self._announced: set[Subject] = set()
         self._doubted_until_s: dict[Subject, float] = {}
+        self.searched_groups: set[str] = set()
+        """The groups of the kinds whose checks have not seen all items yet; see `note_search`."""
+        self.find_lost: Callable[[], Mapping[str, str]] = dict
+        """Returns the group of each alarm that the webhook's receiver knows, and that this node has
+        lost track of, by subject."""
         self.raised: Event[[Alarm]] = Event()
         self.cleared: Event[[Alarm, str]] = Event()
         """Emitted with a cleared alarm and its recovery message."""
@@ -207,9 +232,16 @@ class Alarms:
         before = self._alarms.pop(subject, None)
         doubted_until_s = None if text else self._doubted_until_s.pop(subject, None)
         if text:
-            since_ms = before.since_ms if before else self._clock.time_ns() // 1_000_000
+            since_ms = before.since_ms if before else self.clock.time_ns() // 1_000_000
+            items = text.items if isinstance(text, AlarmText) else 1
             self._alarms[subject] = Alarm(
-                str(subject), str(text), since_ms, summary_of(text), subject.kind, subject.place
+                str(subject),
+                str(text),
+                since_ms,
+                summary_of(text),
+                subject.kind,
+                subject.place,
+                items,
             )
         if text and not is_quiet and subject not in self._announced:
             self._announced.add(subject)
@@ -217,8 +249,10 @@ class Alarms:
             self.raised.emit(self._alarms[subject])
         elif before is not None and not text and subject in self._announced:
             self._announced.remove(subject)
-            event, ended = self.cleared, ended or subject.kind.ended.replace("{}", subject.detail)
-            if doubted_until_s is not None and self._clock.monotonic() < doubted_until_s:
+            event = self.cleared
+            if subject != subject.kind.group:
+                ended = ended or subject.kind.ended.replace("{}", subject.detail)
+            if doubted_until_s is not None and self.clock.monotonic() < doubted_until_s:
                 event, ended = self.withdrawn, f"{subject}: this node no longer sees the problem"
             ended = ended or f"{subject}: recovered"
             _log.info("%s", ended)
@@ -228,7 +262,13 @@ class Alarms:
         """Announce that this node may lose track of the active alarms that *is_affected* selects,
         for example because it no longer leads. An end within `DOUBT_S` is then no recovery."""
         for subject in filter(is_affected, self._alarms):
-            self._doubted_until_s[subject] = self._clock.monotonic() + DOUBT_S
+            self._doubted_until_s[subject] = self.clock.monotonic() + DOUBT_S
+
+    def note_search(self, *kinds: AlarmKind, is_running: bool) -> None:
+        """Announce whether a long search for the faults of *kinds* is running. Their `recheck_s`
+        counts from its end."""
+        groups = {kind.group for kind in kinds}
+        self.searched_groups = self.searched_groups - groups | (groups if is_running else set())
 
     def replace(self, kind: AlarmKind, texts: Mapping[Subject, str]) -> None:
         """Make *texts* the only active alarms of *kind*."""
@@ -286,7 +326,11 @@ class Alarms:
         only that alarm is returned."""
         if REMOVAL in self._alarms:
             return [self._alarms[REMOVAL]]
-        return sorted(self._alarms.values(), key=lambda alarm: (alarm.kind.urgency, alarm.subject))
+        return sorted(self._alarms.values(), key=_importance)
+
+    def announced(self) -> list[Alarm]:
+        """Return the active alarms that are not quiet, most important first."""
+        return sorted((self._alarms[subject] for subject in self._announced), key=_importance)
 
 
 @dataclass(frozen=True, slots=True)
@@ -334,6 +378,10 @@ class AlarmChecks:
             declared.may_begin and declared.may_begin(check.__self__)
             for declared, check in self._checks
         )
+
+
+def _importance(alarm: Alarm) -> tuple[Urgency, str]:
+    return alarm.kind.urgency, alarm.subject
 
 
 def _may_lack_space(error: BaseException) -> bool:

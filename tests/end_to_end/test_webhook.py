@@ -2,6 +2,7 @@
 
 import base64
 import json
+import socket
 from http.server import BaseHTTPRequestHandler
 
 import pytest
@@ -119,6 +120,25 @@ def test_quiet_mode_does_not_end_the_alarms_of_a_pool(cluster, receiver):
         assert_lasts(receiver, "pool", 15)
     cluster.done(0, "POOL remove www.example.com")
     eventually(lambda: cluster.is_healthy(0), 30, "the end of the alarm")
+
+
+def test_many_pools_share_alarms_that_outlast_a_crash_and_end_with_their_cause(cluster, receiver):
+    port, names = free_ports(1)[0], [f"site{number}.example.com" for number in range(12)]
+    cluster.done(0, "SETTINGS", "quiet", "true")  # All checks begin together.
+    cluster.done(0, "ADD: example.com TXT pools")
+    for name in names:
+        cluster.done(0, f"POOL add {name} 127.0.0.1 check=tcp:{port}")
+    cluster.done(0, "SETTINGS", "quiet", "false")
+    eventually(lambda: len(states(receiver, "pools ")) == 2, 60, "the alarms")
+    cluster.restart_hard(0)
+    assert_lasts(receiver, "pools ", 60)
+    assert not states(receiver, "site")
+    cluster.down(0)
+    with socket.create_server(("127.0.0.1", port), backlog=1000):
+        cluster.start(0)
+        wait_for_ends(receiver, "pools ")
+        for name in names:
+            cluster.done(0, f"POOL remove {name}")
 
 
 class SlowList(Handler):

@@ -7,9 +7,8 @@ from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from dns_node.diagnostics.printable import printable
+from dns_node.service.alarms import RECHECK_S
 
-RECHECK_S: Final = 1200
-"""Time in which a new leader or a restarted node finds a lasting fault again."""
 _SIGNS: Final = {
     "slack": r"/services/T\w*/B\w*/|/api/(v\d+/)?webhooks/\d+/[\w-]+/slack\b",
     "discord": r"/api/(v\d+/)?webhooks/\d+/[\w-]+/?\?",
@@ -20,6 +19,8 @@ _SIGNS: Final = {
 }
 """For each kind of receiver, a pattern for ``HOST/PATH?QUERY``. The first match decides."""
 _DISCORD_NO_PREVIEWS: Final = 4
+_DISCORD_MARKUP: Final = re.compile(r"(?P<url>https?://[\w.:/?=&%@+#-]+)|[\\*_~`|<\[]")
+"""Discord shows a URL as it is, so a backslash would become part of it."""
 
 
 class Notice(NamedTuple):
@@ -41,23 +42,31 @@ def receiver_of(url: str) -> str:
     return next(kind for kind, sign in _SIGNS.items() if re.search(sign, place))
 
 
+def is_discord(url: str) -> bool:
+    """Return whether *url* is a webhook of Discord, in whichever format."""
+    return bool(re.search(r"/api/(v\d+/)?webhooks/\d+/", url)) or receiver_of(url) == "discord"
+
+
 def compose(
-    receiver: str, notice: Notice, node: str, cluster: str, now_ms: int
+    receiver: str, notice: Notice, node: str, cluster: str, now_ms: int, skew_ms: int | None = None
 ) -> tuple[str, bytes]:
-    """Return the media type and the body that tell *receiver* the *notice* of *node*."""
+    """Return the media type and the body that tell *receiver* the *notice* of *node*. The
+    receiver's clock is *skew_ms* ahead of the node's, if that is known."""
     subject, state, text, at_ms, since_ms = notice
     is_firing = state == "firing"
+    # Texts quote other servers, and many chats take these for mentions and links.
+    text = re.sub(
+        r"@(?=(all|channel|everyone|here)\b)|\](?=\()", "\\g<0>\N{ZERO WIDTH SPACE}", text
+    )
     line = printable(f"{'ALARM' if is_firing else 'RESOLVED'} on node {node}: {text}")
     body: Any = {"node": node, "subject": subject, "state": state, "text": text, "at_ms": at_ms}
     match receiver:
         case "slack":
             line = line.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
-            # Other servers that accept Slack's format take these words as mentions.
-            line = re.sub(r"@(?=(all|channel|everyone|here)\b)", "@\N{ZERO WIDTH SPACE}", line)
             body |= {"text": _cut(line, 4000), "mrkdwn": False, "unfurl_links": False}
         case "discord":
-            content = _cut(re.sub(r"[\\*_~`|<\[]", r"\\\g<0>", line), 2000)
-            body = {"content": content, "allowed_mentions": {"parse": []}}
+            line = _DISCORD_MARKUP.sub(lambda found: found["url"] or f"\\{found[0]}", line)
+            body = {"content": _cut(line, 2000), "allowed_mentions": {"parse": []}}
             body["flags"] = _DISCORD_NO_PREVIEWS
         case "gotify":
             body = {"message": _cut(line, 4000), "priority": 8 if is_firing else 4}
@@ -68,9 +77,12 @@ def compose(
             alert = {
                 "labels": labels | {"subject": subject},
                 "annotations": {"summary": text},
-                "startsAt": _time_text(min(since_ms, at_ms, now_ms)),
-                "endsAt": _time_text(now_ms + RECHECK_S * 1000 if is_firing else at_ms),
+                "startsAt": _time_text(min(since_ms, at_ms, now_ms) + (skew_ms or 0)),
             }
+            # By a late clock, an alert would arrive expired. Without an end, it gets a default.
+            if not is_firing or skew_ms is not None:
+                end_ms = now_ms + RECHECK_S * 1000 if is_firing else min(at_ms, now_ms)
+                alert["endsAt"] = _time_text(end_ms + (skew_ms or 0))
             body = [alert]
     return "application/json", json.dumps(body).encode()
 
@@ -82,5 +94,5 @@ def _cut(text: str, octets_max: int) -> str:
     return octets.decode()
 
 
-def _time_text(at_ms: int) -> str:
+def _time_text(at_ms: float) -> str:
     return datetime.fromtimestamp(at_ms / 1000, UTC).isoformat(timespec="milliseconds")

@@ -27,9 +27,11 @@ from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 
 REFUSED: Final = AlarmKind(
-    "refused", place=Place("zones"), ended="the refusal of {} is resolved or was dismissed"
+    "refused",
+    place=Place("zones"),
+    ended="the refusal of {} is resolved or was dismissed",
+    group="more refusals",
 )
-MORE_REFUSED: Final = AlarmKind("more refusals", place=Place("zones")).about()
 
 STORED_MAX: Final = 10_000
 """Beyond this number of keys, all further refusals of an account share one key."""
@@ -170,7 +172,7 @@ class RefusedChanges:
         self._others = set(others)
         if others:
             count = f"Refusals without an alarm of their own: {len(others)}. The newest: "
-            alarms[MORE_REFUSED] = AlarmText.of(count, _describe(*others.popitem()))
+            alarms[REFUSED.about_group()] = AlarmText.of(count, _describe(*others.popitem()))
         return alarms
 
 

@@ -12,6 +12,7 @@ from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.alarm_text import AlarmText, summary_of
 from dns_node.features.statistics.cluster_statistics import MemberReadings
 from dns_node.features.statistics.readings import AlarmDetails, Readings
+from dns_node.service.alarm_groups import AlarmGroup
 from dns_node.service.alarms import (
     Alarm,
     AlarmKind,
@@ -26,7 +27,9 @@ from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 from dns_node.service.status import reports
 
+MORE_SHARED: Final = AlarmKind("{}", group="more alarms")
 SHARED_MAX: Final = 20
+"""Maximum number of alarms that are reported one by one. One further alarm counts the rest."""
 TEXT_MAX: Final = 500
 EVERY_S: Final = 15.0
 """Minimum interval for polling the other members. It grows with the cluster size, so that each
@@ -53,14 +56,17 @@ def _relayed(node: str, subject: str, details: AlarmDetails) -> Subject:
         place = Place(cast(PlaceKind, details.place_kind), details.place_name)
     urgency = Urgency.__members__.get(details.urgency, Urgency.NORMAL)
     ended = f"node {node} no longer reports this alarm, or this node has raised it too"
-    kind = AlarmKind(f"node {node},", place=place, urgency=urgency, ended=ended)
+    kind = AlarmKind(
+        f"node {node},", place=place, urgency=urgency, ended=ended, group=details.group
+    )
     return kind.about(subject, name="")
 
 
-def _details_of(alarm: Alarm) -> AlarmDetails:
-    if alarm.place is None:
-        return AlarmDetails(alarm.kind.urgency.name)
-    return AlarmDetails(alarm.kind.urgency.name, alarm.place.kind, alarm.place.name)
+def _details_of(alarm: Alarm | None) -> AlarmDetails:
+    if alarm is None:
+        return AlarmDetails()
+    place = (alarm.place.kind, alarm.place.name) if alarm.place else ("", "")
+    return AlarmDetails(alarm.kind.urgency.name, *place, alarm.kind.group)
 
 
 class SharedAlarms:
@@ -73,6 +79,9 @@ class SharedAlarms:
         self._reactor, self._api, self._member = reactor, api, member
         self._remote: dict[str, Readings] = {}
         self._next_s = 0.0
+        self._group = AlarmGroup[str](
+            api.alarms, MORE_SHARED, "more alarms are active", own_max=SHARED_MAX
+        )
 
     @property
     def has_news(self) -> bool:
@@ -108,21 +117,27 @@ class SharedAlarms:
     @reports(Readings, "alarms")
     def shared_texts(self) -> dict[str, str]:
         """Return the texts of this node's alarms about cluster-wide tasks, by subject."""
-        return {alarm.subject: alarm.text[:TEXT_MAX] for alarm in self._shared()}
+        return {subject: text[:TEXT_MAX] for subject, text in self._shared().items()}
 
     @reports(Readings, "summaries")
     def shared_summaries(self) -> dict[str, str]:
         """Return the summaries of this node's alarms about cluster-wide tasks, by subject."""
-        return {alarm.subject: alarm.summary[:TEXT_MAX] for alarm in self._shared()}
+        return {subject: summary_of(text)[:TEXT_MAX] for subject, text in self._shared().items()}
 
     @reports(Readings, "alarm_details")
     def shared_details(self) -> dict[str, AlarmDetails]:
         """Return the urgency and the place of the same alarms, by subject."""
-        return {alarm.subject: _details_of(alarm) for alarm in self._shared()}
+        alarms = {alarm.subject: alarm for alarm in self._api.alarms.listed()}
+        return {subject: _details_of(alarms.get(subject)) for subject in self._shared()}
 
-    def _shared(self) -> list[Alarm]:
-        alarms = self._api.alarms.listed()
-        return [alarm for alarm in alarms if alarm.kind.audience is Audience.CLUSTER][:SHARED_MAX]
+    def _shared(self) -> dict[str, str]:
+        texts = {
+            alarm.subject: AlarmText(alarm.text, alarm.summary)
+            for alarm in self._api.alarms.listed()
+            if alarm.kind.audience is Audience.CLUSTER
+        }
+        shared = self._group.texts(texts, texts.__getitem__)
+        return {str(subject): text for subject, text in shared.items()}
 
     def _alarm_free_nodes(self) -> set[str]:
         return {node for node, peer in self._member.links.peers().items() if peer.is_calm}

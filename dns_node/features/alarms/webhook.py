@@ -1,164 +1,211 @@
-"""Decides which alarms are sent to the URL in `alarms.webhook`, and when."""
+"""Compares the active alarms with what the webhook has confirmed, and sends the difference."""
 
-from collections import deque
-from functools import partial
+import logging
+from dataclasses import dataclass
+from math import inf
+from pathlib import Path
 from typing import Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.diagnostics.errors import DnsNodeError, StoreError
+from dns_node.diagnostics.printable import printable
 from dns_node.features.alarms.delivery import SETTING, Delivery
 from dns_node.features.alarms.quiet import QUIET_MODE
-from dns_node.features.alarms.receivers import RECHECK_S, Notice, receiver_of
+from dns_node.features.alarms.receiver_state import ReceiverState, Told
+from dns_node.features.alarms.receivers import Notice, receiver_of
+from dns_node.features.alarms.retries import Retries
 from dns_node.service.alarms import Alarm, AlarmKind, Place, Urgency, failure_of, origin_of
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
 
-TASK: Final = "sending alarms to the webhook"
 _PLACE: Final = Place("setting", SETTING)
+FAILING: Final = failure_of("sending alarms to the webhook", place=_PLACE).about()
+UNSAVED: Final = failure_of("saving the state of the webhook").about()
 REFUSED: Final = AlarmKind("webhook", place=_PLACE, ended="the webhook refuses no more").about()
-NEVER_SENT: Final = (failure_of(TASK).about(), REFUSED, QUIET_MODE)
+NEVER_SENT: Final = (FAILING, REFUSED, QUIET_MODE)
 """Alarms never sent to the webhook: the webhook's own failures, and quiet mode."""
-WAITING_MAX: Final = 100
-"""Maximum number of queued messages; the oldest are dropped first."""
-RETRY_S_MAX: Final = 60.0
-PAUSE_S_MAX: Final = 3600.0
 REPEAT_S: Final = 60.0
 """Interval at which Alertmanager, which lets alerts expire, gets all active alarms again."""
-REFUSED_RETRY_S: Final = 300.0
+GROWN_S: Final = 300.0
+"""Minimum interval between the messages about a group that keeps growing."""
 RELAY_S: Final = 30.0
 """Delay for the end of a relayed alarm, whose node may only have lost track of it briefly."""
+
+_log = logging.getLogger("dns_node.alarm")
 
 
 class WebhookError(DnsNodeError):
     """An alarm could not be delivered to the webhook."""
 
 
+@dataclass(slots=True)
+class _End:
+    """The end of an alarm at *at_ms*. Until *due_s* it is held, because the fault may be found
+    again. None means that it is certain. An alarm *is_lost* if nobody has seen it recover."""
+
+    text: str
+    at_ms: int
+    due_s: float | None
+    is_lost: bool = False
+
+
 class AlarmWebhook:
-    """Tells the webhook, in order, when alarms begin and end, unless the cluster is quiet."""
+    """Keeps the webhook's receiver in step with the alarms, unless the cluster is quiet."""
 
     def __init__(self, api: NodeApi, delivery: Delivery):
         self._api, self._delivery, self._seconds = api, delivery, api.clock.monotonic
+        self._state = ReceiverState(Path(api.launch.node.data_dir))
         self._url: str | None = None
-        self._waiting: deque[Notice] = deque(maxlen=WAITING_MAX)
-        self._open: dict[str, Alarm] = {}
-        """The alarms whose end has not been queued, by subject."""
-        self._told: set[str] = set()
-        """The subjects of the open alarms that have been queued."""
-        self._held: dict[str, tuple[float, str]] = {}
-        """The due time and text of each end that waits while the fault may be found again."""
-        self._refused: dict[str, str] = {}
-        """The receiver's answers by subject, until an alarm gets through or no longer matters."""
-        self._repeated_s = self._paused_until_s = 0.0
-        self._failure = ""
-        api.alarms.raised.add_listener(self._begin)
-        api.alarms.cleared.add_listener(self._end)
-        api.alarms.withdrawn.add_listener(partial(self._end, hold_s=RECHECK_S))
+        self._retries = Retries()
+        self._ends: dict[str, _End] = {}
+        """The told alarms that are no longer active, by subject."""
+        self._confirmed_s: dict[str, float] = {}
+        """When the receiver last accepted each told alarm, unless that was before the start."""
+        api.alarms.raised.add_listener(lambda alarm: self._ends.pop(alarm.subject, None))
+        api.alarms.cleared.add_listener(self._note_end)
+        api.alarms.find_lost = self._find_lost
 
     def has_work(self) -> bool:
         """Return whether a message waits, or may become due."""
-        return bool(self._waiting or self._told)
+        api = self._api
+        return bool(api.settings.alarms.webhook and (self._state.told or api.alarms.announced()))
 
-    @task(TASK, interval_s=1.0, has_work=has_work, retry_s_max=RETRY_S_MAX, place=_PLACE)
+    @task("following alarms for the webhook", interval_s=1.0, has_work=has_work, place=_PLACE)
     async def send(self) -> bool:
-        """Send the oldest message, and return whether more are waiting."""
-        self._release_ends()
-        if not (url := self._queue_beginnings()):
+        """Send one message that is due, and return whether there was one."""
+        if (url := self._api.settings.alarms.webhook) != self._url:
+            self._url, self._retries = url, Retries()
+        if url is None or self._api.quiet_reason():
+            self._ends = {s: end for s, end in self._ends.items() if end.due_s is None}
+            self._report({})
             return False
-        self._repeat(REPEAT_S if receiver_of(url) == "alertmanager" else None)
-        if not self._waiting:
-            return False
-        if self._seconds() < self._paused_until_s:
-            raise WebhookError(self._failure)
-        outcome = await self._delivery.post(url, notice := self._waiting[0])
-        if url != self._url:
-            return True
-        if not (outcome.is_accepted or outcome.is_refused):
-            self._failure = outcome.text
-            self._paused_until_s = self._seconds() + min(outcome.wait_s, PAUSE_S_MAX)
-            raise WebhookError(self._failure)
-        if self._waiting and self._waiting[0] is notice:
-            self._waiting.popleft()
-        others = self._open.keys() - {notice.subject}
-        refused = {subject: why for subject, why in self._refused.items() if subject in others}
-        self._note_refused(refused | ({notice.subject: outcome.text} if outcome.is_refused else {}))
-        return bool(self._waiting)
-
-    def _note_refused(self, refused: dict[str, str]) -> None:
-        self._refused, text = refused, ""
-        if refused:
-            subject, why = next(reversed(refused.items()))
-            text = AlarmText.with_hints(
-                f'the webhook has refused the alarm "{subject}": {why} Check alarms.webhook.',
-                console="To try it: WEBHOOK test",
-            )
-        self._api.alarms.note(REFUSED, text)
+        self._state.follow(url)
+        active = {a.subject: a for a in self._api.alarms.announced() if a.subject not in NEVER_SENT}
+        self._follow_ends(active)
+        waiting = self._differences(active, receiver_of(url) == "alertmanager")
+        subject = self._retries.choose(waiting, self._seconds())
+        if subject is not None:
+            await self._post(url, waiting[subject], active.get(subject))
+        self._save()
+        self._report(waiting)
+        return subject is not None
 
     def retry(self) -> None:
-        """Queue the refused alarms that are still active, because the receiver works again."""
-        self._note_refused({s: why for s, why in self._refused.items() if s in self._open})
-        self._repeated_s = self._paused_until_s = -REFUSED_RETRY_S
+        """End all pauses, because the receiver works again."""
+        self._retries = Retries()
 
-    def _begin(self, alarm: Alarm) -> None:
-        if alarm.subject not in NEVER_SENT:
-            self._held.pop(alarm.subject, None)
-            self._open.setdefault(alarm.subject, alarm)
-            self._queue_beginnings()
+    def _find_lost(self) -> dict[str, str]:
+        known = self._state.told if self._api.settings.alarms.webhook else {}
+        return {
+            subject: told.group
+            for subject, told in known.items()
+            if not self._api.alarms.is_on(subject)
+            and (subject not in self._ends or self._ends[subject].is_lost)
+        }
 
-    def _end(self, alarm: Alarm, text: str, hold_s: float = 0.0) -> None:
-        """End *alarm*, and the held alarms that it continues, after *hold_s*."""
+    def _note_end(self, alarm: Alarm, text: str) -> None:
+        """Record the end of *alarm*, and of the held alarms that it has continued."""
         origin = origin_of(alarm.subject)
-        if origin != alarm.subject:
-            hold_s = max(hold_s, RELAY_S)
-        for subject in (alarm.subject, *(each for each in self._held if origin_of(each) == origin)):
-            if hold_s and subject in self._told:
-                self._held[subject] = self._seconds() + hold_s, text
-            else:
-                self._close(subject, text)
+        due_s = None if origin == alarm.subject else self._seconds() + RELAY_S
+        if alarm.subject in self._state.told:
+            self._ends[alarm.subject] = _End(text, self._now_ms(), due_s)
+        for subject, end in self._ends.items():
+            if end.due_s is not None and self._continues(alarm, subject):
+                end.due_s = due_s or self._seconds()
+                end.text = text if origin_of(subject) == origin else end.text
 
-    def _release_ends(self) -> None:
-        alarms, now_s = self._api.alarms.listed(), self._seconds()
-        is_unchecked = any(alarm.kind.urgency <= Urgency.NO_CHANGES for alarm in alarms)
-        lasting = {origin_of(alarm.subject) for alarm in alarms}
-        for subject, (due_s, text) in list(self._held.items()):
-            if is_unchecked or self._api.quiet_reason():
-                self._held[subject] = now_s + RECHECK_S, text
-            elif now_s >= due_s and origin_of(subject) not in lasting:
-                self._close(subject, text)
+    def _continues(self, alarm: Alarm, subject: str) -> bool:
+        """Return whether *alarm* may be about the same fault as the ended alarm *subject*. If
+        another node has taken over, it may have grouped the items differently."""
+        new, old, told = origin_of(alarm.subject), origin_of(subject), self._state.told.get(subject)
+        has_moved = alarm.subject.removesuffix(new) != subject.removesuffix(old)
+        is_regrouped = told is not None and (new == told.group or old == alarm.kind.group)
+        return new == old or (has_moved and is_regrouped and self._ends[subject].is_lost)
 
-    def _close(self, subject: str, text: str) -> None:
-        if subject in self._told:
-            self._queue(subject, "resolved", text)
-        self._told.discard(subject)
-        self._held.pop(subject, None)
-        self._open.pop(subject, None)
+    def _follow_ends(self, active: dict[str, Alarm]) -> None:
+        """Hold the end of each told alarm that has vanished without recovering, as in a restart,
+        until the checks have had time to find it again."""
+        alarms, now_s = self._api.alarms, self._seconds()
+        listed = alarms.listed()
+        is_unchecked = any(alarm.kind.urgency <= Urgency.NO_CHANGES for alarm in listed)
+        ends, self._ends = self._ends, {}
+        for subject, told in self._state.told.items():
+            if subject in active:
+                continue
+            text = f"{subject}: this node no longer sees the problem"
+            due_s = now_s + told.recheck_s
+            end = self._ends[subject] = ends.get(subject) or _End(text, 0, due_s, is_lost=True)
+            if end.due_s is None:
+                continue
+            if is_unchecked or self._api.waiting() or told.group in alarms.searched_groups:
+                end.due_s = due_s
+            elif now_s >= end.due_s and not any(self._continues(each, subject) for each in listed):
+                end.at_ms, end.due_s = self._now_ms(), None
 
-    def _queue_beginnings(self) -> str | None:
-        """Queue the alarms that the receiver does not know. Return its URL if it may be called."""
-        if (url := self._api.settings.alarms.webhook) != self._url:
-            self._url, self._paused_until_s = url, 0.0
-            if url is None:
-                self._waiting.clear()
-            self._told &= {notice.subject for notice in self._waiting}
-            self._note_refused({})
-        if url is None or self._api.quiet_reason():
-            return None
-        for subject in [each for each in self._open if each not in self._told]:
-            self._told.add(subject)
-            self._queue(subject, "firing", self._open[subject].text)
-        return url
+    def _differences(self, active: dict[str, Alarm], is_repeated: bool) -> dict[str, Notice]:
+        """Return the messages that the receiver lacks, by subject, most important first."""
+        now_s, now_ms = self._seconds(), self._now_ms()
+        waiting = {
+            subject: Notice(subject, "firing", alarm.text, alarm.since_ms, alarm.since_ms)
+            for subject, alarm in active.items()
+            if subject not in self._state.told or not self._state.told[subject].is_confirmed
+        }
+        for subject, told in self._state.told.items():
+            end, alarm = self._ends.get(subject), active.get(subject)
+            age_s = now_s - self._confirmed_s.get(subject, -inf)
+            has_grown = alarm is not None and alarm.items > told.items
+            if alarm and subject in self._confirmed_s:
+                told.items = min(told.items, alarm.items)
+            if end and end.due_s is None:
+                waiting[subject] = Notice(subject, "resolved", end.text, end.at_ms, told.since_ms)
+            elif (is_repeated and age_s >= REPEAT_S) or (has_grown and age_s >= GROWN_S):
+                text = alarm.text if alarm else told.text
+                waiting.setdefault(subject, Notice(subject, "firing", text, now_ms, told.since_ms))
+        return waiting
 
-    def _repeat(self, interval_s: float | None) -> None:
-        """Queue all open alarms at *interval_s*, or without one, retry those that were refused."""
-        if not (interval_s or self._refused):
-            self._repeated_s = self._seconds()
-        if self._waiting or self._seconds() - self._repeated_s < (interval_s or REFUSED_RETRY_S):
-            return
-        self._repeated_s, texts = self._seconds(), self._api.alarms.by_subject()
-        self._waiting = deque(maxlen=WAITING_MAX + len(self._open))
-        for subject, alarm in self._open.items():
-            if interval_s or subject in self._refused:
-                self._queue(subject, "firing", texts.get(subject, alarm.text))
+    async def _post(self, url: str, notice: Notice, alarm: Alarm | None) -> None:
+        """Send *notice*. The attempt is saved first, because its reply may never arrive."""
+        subject, told = notice.subject, self._state.told
+        before = told.get(subject)
+        if alarm is not None:
+            text, kind = printable(alarm.text), alarm.kind
+            told[subject] = Told(text, notice.since_ms, kind.group, alarm.items, kind.recheck_s)
+        told[subject].is_confirmed = False
+        self._save()
+        outcome = await self._delivery.post(url, notice)
+        failure = self._retries.note(subject, outcome, self._seconds())
+        is_given_up = notice.state == "resolved" and failure is not None and failure.is_hopeless
+        if is_given_up:
+            _log.warning('the end of the alarm "%s" is not sent again: %s', subject, outcome.text)
+        if outcome.is_accepted and notice.state == "firing":
+            told[subject].is_confirmed, self._confirmed_s[subject] = True, self._seconds()
+        elif outcome.is_accepted or is_given_up or (before is None and outcome.is_rejected):
+            del told[subject]
+            self._confirmed_s.pop(subject, None)
 
-    def _queue(self, subject: str, state: str, text: str) -> None:
-        now_ms = self._api.clock.time_ns() // 1_000_000
-        self._waiting.append(Notice(subject, state, text, now_ms, self._open[subject].since_ms))
+    def _save(self) -> None:
+        """Save the state. If that fails, alarms are sent all the same."""
+        try:
+            self._state.save()
+        except OSError as error:
+            self._api.alarms.note_failure(UNSAVED, StoreError(f"{error}."))
+        else:
+            self._api.alarms.note_failure(UNSAVED, None)
+
+    def _report(self, waiting: dict[str, Notice]) -> None:
+        """Raise the alarms about the *waiting* messages that have failed."""
+        refusal, error = "", None
+        for subject, failure in self._retries.failures.items():
+            if subject in waiting and failure.outcome.is_refused:
+                refusal = AlarmText.with_hints(
+                    f'the webhook has refused the alarm "{subject}": {failure.outcome.text} '
+                    "Check alarms.webhook.",
+                    console="To try it: WEBHOOK test",
+                )
+            elif subject in waiting:
+                error = WebhookError(failure.outcome.text)
+        self._api.alarms.note(REFUSED, refusal)
+        self._api.alarms.note_failure(FAILING, error)
+
+    def _now_ms(self) -> int:
+        return self._api.clock.time_ns() // 1_000_000

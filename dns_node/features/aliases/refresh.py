@@ -23,6 +23,7 @@ from dns_node.features.aliases.alias_records import AliasIndex
 from dns_node.features.aliases.migration import keep_published_names
 from dns_node.features.aliases.routes import RouteFinder
 from dns_node.features.aliases.targets import TARGETS_MAX, Resolved, resolve
+from dns_node.service.alarm_groups import AlarmGroup
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check, refusal_text
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done, Refused
@@ -35,7 +36,7 @@ from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import ALIAS
 
 TASK: Final = "following ALIAS records"
-NOT_FOLLOWED: Final = AlarmKind("alias", Audience.CLUSTER, Place("alias"))
+NOT_FOLLOWED: Final = AlarmKind("alias", Audience.CLUSTER, Place("alias"), group="aliases")
 LEAST_S: Final = 30.0
 """Minimum interval between lookups of a target, regardless of its TTL."""
 NAMES_MAX: Final = 200
@@ -79,6 +80,9 @@ class AliasRefresher:
         self._seconds, self._api = seconds, api
         self._index = AliasIndex()
         self._schedules: dict[ZoneName, _Schedule] = {}
+        self._group = AlarmGroup[WireName](
+            api.alarms, NOT_FOLLOWED, "ALIAS records can't be followed", name_text
+        )
         self._routes_version: int | None = None
         self._compared: tuple[int, object] = -1, None
         """The last structural change and the settings at which the routes were compared."""
@@ -254,12 +258,17 @@ class AliasRefresher:
         """Return alarms, by subject, for records that could not be followed for over `ALARM_S`,
         or that may not use their route."""
         now_s = self._seconds()
-        return {
-            NOT_FOLLOWED.about(name_text(name.owner)): AlarmText.of(
-                f"the ALIAS record at {name_text(name.owner)} can't be followed: ",
-                schedule.problem,
-                "" if schedule.is_routed else ". Its addresses may be outdated or missing.",
-            )
+        failing = {
+            name.owner: schedule
             for name, schedule in self._schedules.items()
             if schedule.is_routed or schedule.failing_s(now_s) > ALARM_S
         }
+        return self._group.texts(failing, lambda owner: _describe(owner, failing[owner]))
+
+
+def _describe(owner: WireName, schedule: _Schedule) -> AlarmText:
+    return AlarmText.of(
+        f"the ALIAS record at {name_text(owner)} can't be followed: ",
+        schedule.problem,
+        "" if schedule.is_routed else ". Its addresses may be outdated or missing.",
+    )

@@ -16,6 +16,7 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.features.blocking.catalog import mirror_of
 from dns_node.resolver.feeds.policy_process import PolicyProcess
 from dns_node.resolver.feeds.policy_settings import feed_zones
+from dns_node.service.alarm_groups import AlarmGroup
 from dns_node.service.alarms import (
     AlarmKind,
     Place,
@@ -30,7 +31,7 @@ from dns_node.service.requests.sealed_settings import UrlSecrets
 from dns_node.service.scheduler import task
 from dns_node.wire.rrset import WireName
 
-POLICY: Final = AlarmKind("policy", place=Place("block_lists"))
+POLICY: Final = AlarmKind("policy", place=Place("block_lists"), group="policy others")
 
 
 def update_row(url: str) -> str:
@@ -49,6 +50,7 @@ class PolicyFeeds:
             api.world, reactor, data_dir, api.node_id, self._zone_version, resolver, api.sources
         )
         self._lacks_password = False
+        self._group = AlarmGroup[str](api.alarms, POLICY, "lists are not updated")
 
     def _zone_version(self, apex: WireName) -> object:
         with suppress(StoreError), self._api.store.snapshot() as snapshot:
@@ -99,8 +101,8 @@ class PolicyFeeds:
     def problems(self) -> dict[Subject, str]:
         """Return the alarm texts about the helper process and its policy zones, by alarm
         subject."""
-        found = self._process.problems()
-        return {recognize(subject, [POLICY]): text for subject, text in found.items()}
+        found = {recognize(each, [POLICY]): text for each, text in self._process.problems().items()}
+        return self._group.fold(found)
 
     @on(NodeEvent.STOP)
     def stop(self) -> None:

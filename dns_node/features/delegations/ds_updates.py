@@ -13,6 +13,7 @@ from dns_node.features.delegations.plans import plan_ds_update, require_cut, sea
 from dns_node.features.delegations.state import find_fault
 from dns_node.features.dnssec.hosted_parent import Cut
 from dns_node.features.dnssec.zone_batches import require_done
+from dns_node.service.alarm_groups import AlarmGroup
 from dns_node.service.alarms import AlarmKind, Audience, Place
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done
@@ -25,12 +26,13 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 TASK: Final = "updating DS records"
-BROKEN_DELEGATION: Final = AlarmKind("delegation", Audience.CLUSTER, Place("dnssec"))
+BROKEN_DELEGATION: Final = AlarmKind(
+    "delegation", Audience.CLUSTER, Place("dnssec"), group="delegation others"
+)
 PAUSE_FACTOR: Final = 20
 """After a check that finds no work, the task pauses this many times as long as the check took."""
 PAUSE_S_MAX: Final = 30.0
 BATCH_ZONES: Final = 50
-ALARMS_MAX: Final = 20
 
 
 class DsUpdater:
@@ -46,6 +48,9 @@ class DsUpdater:
         """Whether a change has not been checked yet."""
         self._zones: set[WireName] = set()
         """The parents and children of the managed delegations."""
+        self._group = AlarmGroup(
+            api.alarms, BROKEN_DELEGATION, "delegations have faults", name_text
+        )
 
     def _reset(self) -> None:
         self._settled, self.has_work = None, False
@@ -127,13 +132,9 @@ class DsUpdater:
         return isinstance(answer, Done) and answer.has_changed
 
     def _update_alarms(self, faults: dict[WireName, Problem]) -> None:
-        """Raise an alarm for each of the first *faults*, and clear all others."""
-        more = len(faults) - ALARMS_MAX
-        rest = f" {more} more delegations have faults." if more > 0 else ""
-        texts = {
-            BROKEN_DELEGATION.about(name_text(apex)): AlarmText(
-                f"DELEGATION: {fault.what} {fault.hint}{rest}", f"{fault.what}{rest}"
-            )
-            for apex, fault in list(faults.items())[:ALARMS_MAX]
-        }
+        def describe(apex: WireName) -> str:
+            fault = faults[apex]
+            return AlarmText(f"DELEGATION: {fault.what} {fault.hint}", fault.what)
+
+        texts = self._group.texts(faults, describe)
         self._api.alarms.replace(BROKEN_DELEGATION, texts)

@@ -7,26 +7,32 @@ from math import inf
 from typing import Final
 
 from dns_node.cluster.operations.needs import secret_name
+from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.dnssec.signing import check_keys
 from dns_node.features.dnssec.signing_plans import plan_renewal
 from dns_node.features.dnssec.validity_faults import overlap, period_of, published_ids
 from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.features.dnssec.zone_batches import ZoneQueue, change_zones
-from dns_node.service.alarms import Audience, Place, failure_of
+from dns_node.service.alarm_groups import AlarmGroup
+from dns_node.service.alarms import Audience, Place, Subject, failure_of
 from dns_node.service.node import NodeApi
 from dns_node.service.requests.request import Edits
 from dns_node.service.scheduler import task
 from dns_node.service.signing.signature_life import lifetime_for
 from dns_node.service.signing.zone_signing import is_due, open_keys
 from dns_node.store.reader import LmdbReader
-from dns_node.wire.names import name_text
+from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.soa import is_later
 
-RENEWAL_FAILS: Final = failure_of("renewing signatures of", Audience.CLUSTER, Place("dnssec"))
-NAMED_MAX: Final = 100
-"""Maximum number of zones with an individual alarm of each kind."""
+RENEWAL_FAILS: Final = failure_of(
+    "renewing signatures of",
+    Audience.CLUSTER,
+    Place("dnssec"),
+    group="renewing signatures of other zones",
+)
 
 RETRY_S: Final = 60.0
 """Interval between checks of a zone that has failed."""
@@ -47,8 +53,9 @@ class SignatureRenewer:
         self._reached: dict[WireName, WireName] = {}
         """The last name that is done in each large zone whose check is not complete."""
         self._step_failures: dict[WireName, Exception] = {}
-        self._failing: set[WireName] = set()
-        """The zones that have the alarm `RENEWAL_FAILS`."""
+        self._group = AlarmGroup(api.alarms, RENEWAL_FAILS, "zones have this problem", name_text)
+        self._failing: set[Subject] = set()
+        """The active alarms of the kind `RENEWAL_FAILS`."""
         check.watch.found_outdated.add_listener(lambda apex: self._renewals.make_due(apex))
 
     def _forget(self) -> None:
@@ -123,8 +130,15 @@ class SignatureRenewer:
         return max(wait_s, ROUND_S), period.expiration_s
 
     def _update_alarms(self) -> None:
-        failed = chain(self._renewals.failures.items(), self._step_failures.items())
-        failures = dict(islice(failed, NAMED_MAX))
-        for apex in self._failing.union(failures):
-            self._api.alarms.note_failure(RENEWAL_FAILS.about(name_text(apex)), failures.get(apex))
-        self._failing = set(failures)
+        failures = {**self._renewals.failures, **self._step_failures}
+
+        def describe(apex: WireName) -> str:
+            return AlarmText.of(f"{name_text(apex)}: ", failures[apex])
+
+        errors = {
+            subject: failures[parse_name(subject.detail)] if subject.detail else DnsNodeError(text)
+            for subject, text in self._group.texts(failures, describe).items()
+        }
+        for subject in self._failing.union(errors):
+            self._api.alarms.note_failure(subject, errors.get(subject))
+        self._failing = set(errors)

@@ -6,14 +6,12 @@ delays the renewal of signatures. A second task checks the DS records of all zon
 
 from collections.abc import Callable, Collection
 from functools import partial
-from itertools import islice
 from math import inf
 from typing import Final
 
 from twisted.internet.defer import ensureDeferred, gatherResults
 
 from dns_node.cluster.operations.needs import secret_name
-from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.features.dnssec.awaited_zones import has_arrived
 from dns_node.features.dnssec.hosted_parent import find_cut, find_managed_cut
 from dns_node.features.dnssec.key_steps import (
@@ -28,7 +26,7 @@ from dns_node.features.dnssec.key_steps import (
     registrar_alarm,
 )
 from dns_node.features.dnssec.parent_lookups import LOOKUPS_MAX, ParentLookups
-from dns_node.features.dnssec.renewal import NAMED_MAX, ROUND_S, SignatureRenewer
+from dns_node.features.dnssec.renewal import ROUND_S, SignatureRenewer
 from dns_node.features.dnssec.server_lag import (
     Lag,
     depends_on_servers,
@@ -41,6 +39,7 @@ from dns_node.features.dnssec.step_findings import NO_FINDINGS, Findings, StepFi
 from dns_node.features.dnssec.validity_faults import describe_wrong_ds, fits_ds
 from dns_node.features.dnssec.zone_batches import ZoneQueue, change_zones
 from dns_node.features.transfers.secondary_serials import SecondarySerials
+from dns_node.service.alarm_groups import AlarmGroup
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check
 from dns_node.service.keys.parent_ds import ParentDs
 from dns_node.service.keys.zone_keys import UNKNOWN, compose_keys
@@ -54,8 +53,7 @@ from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
-ROLLOVER: Final = AlarmKind("rollover", Audience.CLUSTER, Place("dnssec"))
-MORE_ROLLOVERS: Final = AlarmKind("rollover others", Audience.CLUSTER, Place("zones")).about()
+ROLLOVER: Final = AlarmKind("rollover", Audience.CLUSTER, Place("dnssec"), group="rollover others")
 CHECKS_LATE: Final = AlarmKind("DS checks late", Audience.CLUSTER, Place("zones")).about()
 
 ROLLOVER_S: Final = 60.0
@@ -95,6 +93,9 @@ class RolloverSteps:
         self._wrong_ds: dict[WireName, str] = {}
         """The alarm texts of the zones that don't fit the DS records last seen at their parents."""
         self._rounds = ZoneRounds(seconds, self._check_parent, LOOKUPS_MAX)
+        self._group = AlarmGroup(
+            api.alarms, ROLLOVER, "zones have a key rollover that waits", name_text
+        )
         self._is_first_round = True
         self._next_lookup_s: float | None = None
         self._was_quiet = False
@@ -337,10 +338,6 @@ class RolloverSteps:
             self._wrong_ds[apex] = describe_wrong_ds(apex, node)
 
     def _update_alarms(self) -> None:
-        alarms = self._api.alarms
         self._renewer.note_step_failures(self._steps.failures)
-        named = islice(self._waiting.items(), NAMED_MAX)
-        alarms.replace(ROLLOVER, {ROLLOVER.about(name_text(apex)): text for apex, text in named})
-        more = len(self._waiting) - NAMED_MAX
-        what = f"{more} more zones have a key rollover that needs your action, now or soon."
-        alarms.note(MORE_ROLLOVERS, AlarmText(f"ROLLOVER WAITS: {what}", what) if more > 0 else "")
+        texts = self._group.texts(self._waiting, self._waiting.__getitem__)
+        self._api.alarms.replace(ROLLOVER, texts)

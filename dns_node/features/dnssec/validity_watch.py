@@ -7,7 +7,6 @@ within a budget of processor time.
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from heapq import nsmallest
 from itertools import chain, islice
 from math import inf
 from typing import Final
@@ -16,7 +15,6 @@ from dns_node.cluster.event import Event
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.sealing import unseal
-from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.dns.dnssec.validity import Period
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.snapshot import ZoneHeader
@@ -40,7 +38,8 @@ from dns_node.features.dnssec.validity_faults import (
 )
 from dns_node.features.dnssec.work_budget import STEP_S, WorkBudget
 from dns_node.features.dnssec.zone_verification import ZoneVerification, deadline
-from dns_node.service.alarms import AlarmKind, Alarms, Place, Subject, Urgency
+from dns_node.service.alarm_groups import AlarmGroup
+from dns_node.service.alarms import AlarmKind, Alarms, Place, Urgency
 from dns_node.service.changed_zones import ChangedZones
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
@@ -53,9 +52,11 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import Node, WireName
 
 INVALID: Final = AlarmKind(
-    "signatures", place=Place("dnssec"), ended="the signatures of {} are in order again"
+    "signatures",
+    place=Place("dnssec"),
+    ended="the signatures of {} are in order again",
+    group="signatures others",
 )
-MORE_INVALID: Final = AlarmKind("signatures others", place=Place("zones")).about()
 
 ROWS_PER_LOOK: Final = 200
 """Number of zones, and of owner names, read per step. A step blocks the reactor for a few
@@ -66,8 +67,6 @@ BACKLOG_MAX: Final = 50
 """Number of changed zones that may wait to be read at one step per second."""
 UPDATE_S: Final = 10
 """Interval at which the alarms follow the time, and the progress of a long check."""
-NAMED_MAX: Final = 20
-"""Maximum number of zones with an individual alarm; one further alarm counts the rest."""
 SMALL_NAMES_MAX: Final = 30
 """A zone that was signed elsewhere is verified in full after each change, up to this many names."""
 
@@ -99,6 +98,9 @@ class ValidityWatch:
 
     def __init__(self, alarms: Alarms, processor_s: Callable[[], float]):
         self._alarms, self._processor_s = alarms, processor_s
+        self._group = AlarmGroup(
+            alarms, INVALID, "zones don't validate, or soon will not", name_text
+        )
         self._budget = WorkBudget()
         self._verifying: dict[WireName, _Checked] = {}
         """The queue of the zones that were signed elsewhere; `_reading` has the others."""
@@ -376,14 +378,9 @@ class ValidityWatch:
         ends_s = (period.expiration_s for period, _, _ in dated)
         self.expiration_s = min([self._expirations.next_s, *ends_s])
         faulty = {a: period.expiration_s for period, a, each in dated if each.needs_alarm(now_s)}
-        first = nsmallest(NAMED_MAX, faulty, key=lambda apex: (faulty[apex], apex))
-        apexes = list(dict.fromkeys(chain(islice(self._wrong_ds, NAMED_MAX), first)))
-        texts: dict[Subject, str] = {
-            INVALID.about(name_text(apex)): self._describe(apex, now_s)
-            for apex in apexes[:NAMED_MAX]
-        }
+        apexes = dict.fromkeys(chain(self._wrong_ds, sorted(faulty, key=faulty.__getitem__)))
+        texts = self._group.texts(apexes, lambda apex: self._describe(apex, now_s))
         self._alarms.replace(INVALID, texts)
-        self._alarms.note(MORE_INVALID, _describe_rest(len(faulty | self._wrong_ds) - NAMED_MAX))
 
     def _describe(self, apex: WireName, now_s: int) -> str:
         checked = self._alarming.get(apex)
@@ -398,13 +395,6 @@ class ValidityWatch:
         return describe_period(
             apex, checked.period, now_s, is_ours=checked.is_ours, may_change=may_change
         )
-
-
-def _describe_rest(count: int) -> str:
-    if count <= 0:
-        return ""
-    what = f"{count} more zones don't validate, or have signatures that expire within 3 days."
-    return AlarmText(f"SIGNATURES END: {what}", what)
 
 
 class ValidityCheck:

@@ -11,11 +11,15 @@ from typing import Final
 from dns_node.cluster.members.membership import FOLLOWING
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.messages import Hint
-from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency
+from dns_node.service.alarms import QUICK_RECHECK_S, AlarmKind, Place, Subject, Urgency
 from dns_node.service.keys.zone_keys import time_text
 
 MAJORITY: Final = AlarmKind(
-    "majority", place=Place("cluster"), urgency=Urgency.NO_CHANGES, delay_s=2.0
+    "majority",
+    place=Place("cluster"),
+    urgency=Urgency.NO_CHANGES,
+    delay_s=2.0,
+    recheck_s=QUICK_RECHECK_S,
 ).about()
 LEADER: Final = AlarmKind(
     "leader",
@@ -23,8 +27,9 @@ LEADER: Final = AlarmKind(
     urgency=Urgency.NO_CHANGES,
     delay_s=5.0,
     ended="there is a leader again: changes are accepted",
+    recheck_s=QUICK_RECHECK_S,
 ).about()
-MEMBER: Final = AlarmKind("member", place=Place("cluster"), delay_s=5.0)
+MEMBER: Final = AlarmKind("member", place=Place("cluster"), delay_s=5.0, recheck_s=QUICK_RECHECK_S)
 LAG: Final = AlarmKind(
     "lag", place=Place("cluster"), delay_s=5.0, ended="this node has caught up"
 ).about()

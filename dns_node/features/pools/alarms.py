@@ -7,28 +7,45 @@ from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.messages import Hint
 from dns_node.features.pools.stored import StoredPool
 from dns_node.features.pools.votes import Opinion, Verdict, find_dead_families, key_of, verdicts_on
-from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, Urgency
+from dns_node.service.alarms import QUICK_RECHECK_S, AlarmKind, Audience, Place, Subject, Urgency
 
 NAMED_MAX: Final = 5
 
 DOWN: Final = AlarmKind(
-    "pool {} down", place=Place("pool"), ended="pool {}: no checked member is down"
+    "pool {} down",
+    place=Place("pool"),
+    ended="pool {}: no checked member is down",
+    group="pools down",
+    recheck_s=QUICK_RECHECK_S,
 )
 ALL_DOWN: Final = AlarmKind(
     "pool {} all-down",
     place=Place("pool"),
     urgency=Urgency.OUTAGE,
     ended="pool {}: its members are no longer all down",
+    group="pools all-down",
+    recheck_s=QUICK_RECHECK_S,
 )
 CHECKS: Final = AlarmKind(
-    "pool {} checks", place=Place("pool"), ended="pool {}: this node can run all checks again"
+    "pool {} checks",
+    place=Place("pool"),
+    ended="pool {}: this node can run all checks again",
+    group="pools checks",
 )
 RECORDS: Final = AlarmKind(
     "pool {} records",
     Audience.CLUSTER,
     Place("pool"),
     ended="pool {}: its addresses can be published again",
+    group="pools records",
 )
+GROUPS: Final = {
+    DOWN: "pools have members down",
+    ALL_DOWN: "pools serve members that are down, because all of them are",
+    CHECKS: "pools have checks that this node can't run",
+    RECORDS: "pools can't publish their addresses",
+}
+"""What the pools that share an alarm have in common."""
 
 
 def find_alarms(

@@ -24,7 +24,7 @@ from dns_node.features.pools.addresses import (
     addresses_at,
     view_of,
 )
-from dns_node.features.pools.alarms import ALL_DOWN, CHECKS, DOWN, find_alarms
+from dns_node.features.pools.alarms import ALL_DOWN, CHECKS, DOWN, GROUPS, find_alarms
 from dns_node.features.pools.check_scheduler import CheckScheduler
 from dns_node.features.pools.limits import describe_full_load
 from dns_node.features.pools.own_ports import find_known_owners, find_own, settle_owners
@@ -45,6 +45,7 @@ from dns_node.features.pools.votes import (
     target_of,
     verdicts_on,
 )
+from dns_node.service.alarm_groups import AlarmGroup
 from dns_node.service.alarms import (
     AlarmKind,
     Audience,
@@ -108,6 +109,7 @@ class PoolMonitor:
         """The pools and their health when all records were last found up to date."""
         self._failures: dict[str, tuple[float, str]] = {}
         """Time and reason of the last rejected address update, by pool name."""
+        self._groups = [AlarmGroup[str](api.alarms, kind, what) for kind, what in GROUPS.items()]
         self._is_stopped = self._was_leading = False
 
     def has_work(self) -> bool:
@@ -333,12 +335,16 @@ class PoolMonitor:
         """Return the texts of all current alarms about pools, by alarm subject."""
         found: dict[Subject, str] = {}
         opinions = self._checking.opinions() if self._states.pools else {}
-        if text := describe_full_load(each.pool for each in self._states.pools):
-            found[LIMITS] = text
         for stored in self._states.pools:
             _, failure = self._failures.get(stored.name, (0.0, "")) if self._failures else (0.0, "")
             if stored.pool.checked or stored.obstacle or failure:
                 found.update(find_alarms(stored, self._states.verdicts, opinions, failure))
+        for group in self._groups:
+            found = group.fold(found)
+        is_undecided = any(one.state == "unknown" and one.streak <= 0 for one in opinions.values())
+        self._api.alarms.note_search(DOWN, ALL_DOWN, is_running=is_undecided)
+        if text := describe_full_load(each.pool for each in self._states.pools):
+            found[LIMITS] = text
         if self._states.pools and self._was_leading and not self._states.is_evaluated:
             found[REPORTS] = AlarmText.with_hints(
                 "most voters don't report on their checks, so the members of pools stay as they "

@@ -23,6 +23,7 @@ from dns_node.resolver.failure_causes import (
     cause_of_bogus,
 )
 from dns_node.resolver.upstreams.server_sets import DOMAINS_MAX, Result, SetReport
+from dns_node.service.alarm_groups import AlarmGroup
 from dns_node.service.alarms import AlarmKind, Place, Subject, Urgency, alarm_check
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
@@ -57,6 +58,7 @@ NOT_RESOLVED: Final = AlarmKind(
     delay_s=5.0,
     ended="resolver {}: names are resolved again, or nobody has asked for 15 minutes",
 )
+ROUTE_NOT_RESOLVED: Final = replace(NOT_RESOLVED, group="resolver others")
 NOT_RESOLVED_IN_VIEW: Final = replace(NOT_RESOLVED, place=Place("view"))
 RESERVE_IN_USE: Final = AlarmKind(
     "reserve upstreams",
@@ -137,7 +139,7 @@ def _subject(report: SetReport) -> Subject:
     servers = report.route or ("forwarders" if report.are_forwarders else "root")
     if report.view:
         return NOT_RESOLVED_IN_VIEW.about(f"{servers} {report.view}", name=report.view)
-    return NOT_RESOLVED.about(servers)
+    return (ROUTE_NOT_RESOLVED if report.route else NOT_RESOLVED).about(servers)
 
 
 def _lost_text(report: SetReport) -> str:
@@ -193,6 +195,9 @@ class ResolverWatch:
         self._reports: list[SetReport] = []
         self._revoked: list[str] = []
         self._bad_copies: dict[str, str] = {}
+        self._routes = AlarmGroup[str](
+            api.alarms, ROUTE_NOT_RESOLVED, "routes have servers that fail"
+        )
         self._is_marked: bool | None = None
         self._section = api.settings.recursion
 
@@ -231,7 +236,8 @@ class ResolverWatch:
             same = {each.suffix.rstrip(".") for each in set(old.routes).intersection(new.routes)}
             if (old.mode, old.upstreams) == (new.mode, new.upstreams):
                 same |= {"forwarders", "root"}
-            self._api.alarms.doubt(lambda each: each.kind == NOT_RESOLVED and each.detail in same)
+            kinds, same = (NOT_RESOLVED, ROUTE_NOT_RESOLVED), same | {""}  # A group has no detail.
+            self._api.alarms.doubt(lambda each: each.kind in kinds and each.detail in same)
 
     def _mark(self, is_failing: bool) -> None:
         if is_failing != self._is_marked:
@@ -273,4 +279,4 @@ class ResolverWatch:
                 "own servers are asked. Check its primaries. If the zone is private, put its keys "
                 "into recursion.trust_anchors, or list it in recursion.negative_trust_anchors.",
             )
-        return found
+        return self._routes.fold(found)

@@ -49,11 +49,12 @@ _Amount = Annotated[float, Meta(ge=0, le=2**53)]
 
 
 class AlarmDetails(Struct, frozen=True):
-    """The urgency and the place of an alarm, as text, because a later release may add values."""
+    """The urgency, place and group of an alarm, as text, because a later release may add values."""
 
     urgency: _Name = ""
     place_kind: _Name = ""
     place_name: _Subject = ""
+    group: _Name = ""
 
 
 class Readings(Struct, frozen=True):

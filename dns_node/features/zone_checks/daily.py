@@ -7,7 +7,6 @@ the leadership keeps watching its zones, so that no alarm ends while its cause r
 
 from collections.abc import Callable, Container
 from dataclasses import dataclass, field
-from itertools import islice
 from math import inf
 from typing import Final
 
@@ -19,6 +18,7 @@ from dns_node.features.zone_checks.acknowledgements import read_acknowledged
 from dns_node.features.zone_checks.checker import ZoneChecker, has_host_names
 from dns_node.features.zone_checks.findings import Finding, FindingKind, host_text
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.alarm_groups import AlarmGroup
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check
 from dns_node.service.changed_zones import ChangedZones
 from dns_node.service.node import NodeApi
@@ -28,8 +28,9 @@ from dns_node.wire.names import ancestors, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 TASK: Final = "the daily check"
-MISTAKES: Final = AlarmKind("zone check", Audience.CLUSTER, Place("zone_check"))
-MORE_MISTAKES: Final = AlarmKind("zone checks of other zones", Audience.CLUSTER, Place("zones"))
+MISTAKES: Final = AlarmKind(
+    "zone check", Audience.CLUSTER, Place("zone_check"), group="zone checks of other zones"
+)
 INCOMPLETE: Final = AlarmKind("zone checks incomplete", Audience.CLUSTER, Place("zones"))
 LATE: Final = AlarmKind("zone checks late", Audience.CLUSTER, Place("zones"))
 CONFIRM_S: Final = 60.0
@@ -39,8 +40,6 @@ SPACING_S: Final = 10.0
 """If many zones are watched, one of them is checked again at this interval."""
 RUNNING_MAX: Final = 32
 """Number of checks at once. A check of a zone with a dead server takes up to half a minute."""
-ALARMS_MAX: Final = 10
-"""Number of zones that get an alarm of their own; the others share one."""
 MISTAKES_MAX: Final = 100
 """Number of mistakes that are remembered per zone."""
 
@@ -110,6 +109,7 @@ class DailyChecks:
         self._faulty: dict[WireName, list[Finding]] = {}
         self._blocked: dict[WireName, list[Finding]] = {}
         """The mistakes, and the obstacles, that raise alarms."""
+        self._group = AlarmGroup(api.alarms, MISTAKES, "zones have mistakes", name_text)
         self._ignored: set[WireName] = set()
         checker.checked.add_listener(self._on_checked)
 
@@ -197,18 +197,9 @@ class DailyChecks:
     @alarm_check(may_begin=lambda self: bool(self._watched or self._rounds.waiting))
     def problems(self) -> dict[Subject, str]:
         """Return alarms, by subject, for zones with mistakes and zones that can't be checked."""
-        faulty = list(islice(self._faulty.items(), 2 * ALARMS_MAX))
-        alarms: dict[Subject, str] = {
-            MISTAKES.about(name_text(apex)): _describe(apex, mistakes)
-            for apex, mistakes in faulty[:ALARMS_MAX]
-        }
-        if others := faulty[ALARMS_MAX:]:
-            names = ", ".join(host_text(apex) for apex, _ in others)
-            count = counted(len(self._faulty) - ALARMS_MAX, "more zone")
-            alarms[MORE_MISTAKES.about()] = (
-                f"the daily check found mistakes in {count}, among them {names}. Check each of "
-                "them to see what to do."
-            )
+        self._api.alarms.note_search(MISTAKES, is_running=bool(self._rounds.waiting))
+        faulty = self._faulty
+        alarms = self._group.texts(faulty, lambda apex: _describe(apex, faulty[apex]))
         if obstacles := next(iter(self._blocked.values()), None):
             alarms[INCOMPLETE.about()] = (
                 f"the daily check is incomplete for {counted(len(self._blocked), 'zone')}. "

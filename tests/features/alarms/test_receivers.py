@@ -6,13 +6,15 @@ from datetime import datetime
 
 import pytest
 
-from dns_node.features.alarms.receivers import Notice, compose, receiver_of
+from dns_node.features.alarms.receivers import Notice, compose, is_discord, receiver_of
 
 HOSTILE = "<!channel> <@1> @everyone *a* _b_ [c](http://d) `e` & \\\n# f"
 
 
-def body_for(receiver, text=HOSTILE, state="firing", now_ms=9000):
-    return compose(receiver, Notice("disk", state, text, 9000, 1000), "0", "uuid", now_ms)[1]
+def body_for(receiver, text=HOSTILE, state="firing", now_ms=9000, skew_ms=0):
+    return compose(receiver, Notice("disk", state, text, 9000, 1000), "0", "uuid", now_ms, skew_ms)[
+        1
+    ]
 
 
 @pytest.mark.parametrize(
@@ -39,8 +41,31 @@ def test_the_url_names_the_receiver(url, receiver):
 
 
 def test_other_receivers_get_the_alarm_as_it_is():
-    message = {"node": "0", "subject": "disk", "state": "firing", "text": HOSTILE, "at_ms": 9000}
-    assert body_for("json") == json.dumps(message).encode()
+    text = "<a> *b* _c_ me@example.com [::1] & \\\n"
+    message = {"node": "0", "subject": "disk", "state": "firing", "text": text, "at_ms": 9000}
+    assert body_for("json", text) == json.dumps(message).encode()
+
+
+@pytest.mark.parametrize("receiver", ["json", "slack", "discord", "ntfy", "gotify", "alertmanager"])
+def test_no_receiver_gets_a_mention_of_everybody_or_a_disguised_link(receiver):
+    assert not re.search(rb"@everyone|\]\(", body_for(receiver))
+
+
+def test_discord_gets_a_url_as_it_is():
+    content = json.loads(body_for("discord", "a_b https://example.com/a_b?c_d *e*"))["content"]
+    assert content.endswith(r"a\_b https://example.com/a_b?c_d \*e\*")
+
+
+def test_discord_is_recognized_in_the_format_of_slack():
+    assert is_discord("https://discord.com/api/webhooks/1/abc/slack")
+    assert not is_discord("https://hooks.slack.com/services/T01/B02/abc")
+
+
+def test_alertmanager_gets_times_by_its_own_clock_and_no_end_while_that_is_unknown():
+    assert "endsAt" not in json.loads(body_for("alertmanager", skew_ms=None))[0]
+    (resolved,) = json.loads(body_for("alertmanager", state="resolved", skew_ms=3_600_000))
+    times_s = [datetime.fromisoformat(resolved[key]).timestamp() for key in ("startsAt", "endsAt")]
+    assert times_s == [3601, 3609]
 
 
 def test_slack_gets_no_markup_and_no_mention():

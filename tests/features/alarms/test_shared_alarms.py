@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from twisted.internet.task import Clock
 
 from dns_node.cluster.members.hello import Peer
-from dns_node.features.alarms.shared_alarms import EVERY_S, SharedAlarms, merge
+from dns_node.features.alarms.shared_alarms import EVERY_S, SHARED_MAX, SharedAlarms, merge
 from dns_node.features.certificates.tasks import ORDER
 from dns_node.features.statistics.readings import (
     AlarmDetails,
@@ -85,6 +85,16 @@ def test_a_node_shows_what_another_one_says_until_that_is_over(node):
     member.links.peers = lambda: {"1": Peer("1", "key", is_calm=True)}
     run_tasks(node, shared)
     assert not shared.problems(), "it needs no question to end them"
+
+
+def test_more_alarms_than_a_report_holds_are_counted_and_displace_none(node):
+    shared, reported = SharedAlarms(Clock(), node, None, None), set()
+    for number in range(99, 0, -1):
+        node.alarms.note(NOT_REFRESHED.about(f"{number:02}."), "wrong")
+        assert reported <= shared.shared_texts().keys()
+        reported = set(shared.shared_texts())
+    assert len(reported) == SHARED_MAX + 1
+    assert shared.shared_texts()["more alarms"].startswith(str(99 - SHARED_MAX))
 
 
 def test_alarms_for_the_cluster_reach_others_with_their_places(node):

@@ -3,7 +3,7 @@
 import pytest
 
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader
-from dns_node.features.dnssec.validity_watch import NAMED_MAX, ValidityWatch
+from dns_node.features.dnssec.validity_watch import ValidityWatch
 from dns_node.service.alarms import Alarms
 from dns_node.store.history import HistoryRow, ZoneDiff
 from dns_node.store.writer import StoreWriter
@@ -104,10 +104,10 @@ def test_records_that_no_published_key_has_signed_raise_an_alarm(place):
 
 
 def test_many_zones_are_looked_through_in_small_steps_and_told_in_few_alarms(place):
-    for number in range(1, NAMED_MAX + 31):
+    for number in range(1, 51):
         place.put(zone(f"z{number}.", days=1), number)
     texts = place.look()
-    assert len(texts) == NAMED_MAX + 1 and "30 more zones" in texts[0]
+    assert len(texts) == 1 and "50 zones" in texts[0]
     assert place.looks > 2
     # What was read once is known: after a change, only the changed zone is read.
     place.put(UnsignedZone("plain.example."), 99)

@@ -136,7 +136,7 @@ def test_many_faulty_zones_share_an_alarm(run):
         do(run.node, f"ADD: z{number}.example TXT here")
         run.findings[f"z{number}.example."] = [SILENT]
     run.after(0)
-    assert len(run.after(CONFIRM_S)) == 11
+    assert run.after(CONFIRM_S) == {"zone checks of other zones"}
 
 
 def test_an_acknowledgement_from_any_node_stops_the_alarm_for_that_finding_only(run):
