@@ -82,7 +82,7 @@ class AlarmGroup(Generic[Item]):
             text = AlarmText.of(
                 f"{count:,} {self._what}. For example: ",
                 Hint(str(example), page=summary_of(example)),
-                f" (Others: {', '.join(map(self._name, others))}{more}.)",
+                f" (Others: {', '.join(map(self._name, others))}{more})",
             )
         text.items = count
         return text

@@ -213,9 +213,9 @@ class Alarms:
         self._doubted_until_s: dict[Subject, float] = {}
         self.searched_groups: set[str] = set()
         """The groups of the kinds whose checks have not seen all items yet; see `note_search`."""
-        self.find_lost: Callable[[], Mapping[str, str]] = dict
-        """Returns the group of each alarm that the webhook's receiver knows, and that this node has
-        lost track of, by subject."""
+        self.remembered: dict[str, str] = {}
+        """The group of each alarm that the webhook's receiver knows, by subject, unless the alarm
+        has recovered. The webhook keeps this up to date."""
         self.raised: Event[[Alarm]] = Event()
         self.cleared: Event[[Alarm, str]] = Event()
         """Emitted with a cleared alarm and its recovery message."""
@@ -263,6 +263,10 @@ class Alarms:
         for example because it no longer leads. An end within `DOUBT_S` is then no recovery."""
         for subject in filter(is_affected, self._alarms):
             self._doubted_until_s[subject] = self.clock.monotonic() + DOUBT_S
+
+    def find_lost(self) -> dict[str, str]:
+        """Return the `remembered` alarms that this node has lost track of."""
+        return {each: group for each, group in self.remembered.items() if not self.is_on(each)}
 
     def note_search(self, *kinds: AlarmKind, is_running: bool) -> None:
         """Announce whether a long search for the faults of *kinds* is running. Their `recheck_s`

@@ -38,7 +38,8 @@ class ReceiverState:
     def __init__(self, directory: Path):
         self._path = directory / FILE_NAME
         self._outdated_path = self._path.with_suffix(".outdated")
-        self._state, self._octets = _Saved(), b""
+        self._state = _Saved()
+        self._octets = msgspec.json.encode(self._state)
         for path in self._outdated_path, self._path:
             with suppress(OSError, ValueError):  # Without it, the active alarms are sent again.
                 self._state = msgspec.json.decode(path.read_bytes(), type=_Saved)

@@ -57,9 +57,9 @@ class Retries:
 
     def choose(self, waiting: Collection[str], now_s: float) -> str | None:
         """Return the subject, among all that are *waiting*, to send now."""
-        self.failures = failures = {s: each for s, each in self.failures.items() if s in waiting}
         if now_s < self._paused_until_s:
-            return None
+            return None  # The failure that explains the pause is kept.
+        self.failures = failures = {s: each for s, each in self.failures.items() if s in waiting}
         first = next((subject for subject in waiting if subject not in failures), None)
         if first is not None and now_s >= self._first_tries.until_s:
             return first
@@ -71,10 +71,10 @@ class Retries:
     def note(self, subject: str, outcome: Outcome, now_s: float) -> Failure | None:
         """Record the *outcome* of the message about *subject*, and return its failure, if any."""
         before = self.failures.pop(subject, None)
-        self._paused_until_s = inf if outcome.is_gone else now_s + min(outcome.wait_s, PAUSE_S_MAX)
         if outcome.is_accepted:
             self._first_tries, self._retries = _BackOff(), _BackOff()
             return None
+        self._paused_until_s = inf if outcome.is_gone else now_s + min(outcome.wait_s, PAUSE_S_MAX)
         if before or outcome.status not in _ABOUT_MESSAGE:
             (self._retries if before else self._first_tries).extend(now_s)
         since_s = before.since_s if before else now_s

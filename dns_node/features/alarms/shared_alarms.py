@@ -22,6 +22,7 @@ from dns_node.service.alarms import (
     Subject,
     Urgency,
     alarm_check,
+    origin_of,
 )
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
@@ -30,6 +31,7 @@ from dns_node.service.status import reports
 MORE_SHARED: Final = AlarmKind("{}", group="more alarms")
 SHARED_MAX: Final = 20
 """Maximum number of alarms that are reported one by one. One further alarm counts the rest."""
+LOST_MAX: Final = 64
 TEXT_MAX: Final = 500
 EVERY_S: Final = 15.0
 """Minimum interval for polling the other members. It grows with the cluster size, so that each
@@ -92,7 +94,7 @@ class SharedAlarms:
     async def look(self) -> None:
         """Tell the other members whether this node has alarms to share. When a poll is due, also
         fetch the alarms of the nodes that run cluster-wide tasks."""
-        self._member.announce_calm(is_calm=not self._shared())
+        self._member.announce_calm(is_calm=not (self._shared() or self.lost_subjects()))
         if self._remote:
             self._remote = {
                 node: self._remote[node] for node in self._remote.keys() - self._alarm_free_nodes()
@@ -130,6 +132,11 @@ class SharedAlarms:
         alarms = {alarm.subject: alarm for alarm in self._api.alarms.listed()}
         return {subject: _details_of(alarms.get(subject)) for subject in self._shared()}
 
+    @reports(Readings, "lost_alarms")
+    def lost_subjects(self) -> list[str]:
+        """Return the subjects of this node's own alarms that have vanished without recovering."""
+        return [each for each in self._api.alarms.find_lost() if origin_of(each) == each][:LOST_MAX]
+
     def _shared(self) -> dict[str, str]:
         texts = {
             alarm.subject: AlarmText(alarm.text, alarm.summary)
@@ -150,6 +157,12 @@ class SharedAlarms:
             for node, answer in answers.items()
             if node in self._remote or not isinstance(answer, str)
         }
+        lost = {
+            _relayed(node, subject, AlarmDetails())
+            for node, readings in self._remote.items()
+            for subject in readings.lost_alarms
+        }
+        self._api.alarms.doubt(lost.__contains__)
 
     @alarm_check(may_begin=lambda self: self.has_news)
     def problems(self) -> dict[Subject, str]:

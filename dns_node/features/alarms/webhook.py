@@ -13,7 +13,7 @@ from dns_node.features.alarms.delivery import SETTING, Delivery
 from dns_node.features.alarms.quiet import QUIET_MODE
 from dns_node.features.alarms.receiver_state import ReceiverState, Told
 from dns_node.features.alarms.receivers import Notice, receiver_of
-from dns_node.features.alarms.retries import Retries
+from dns_node.features.alarms.retries import Failure, Retries
 from dns_node.service.alarms import Alarm, AlarmKind, Place, Urgency, failure_of, origin_of
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
@@ -63,7 +63,7 @@ class AlarmWebhook:
         """When the receiver last accepted each told alarm, unless that was before the start."""
         api.alarms.raised.add_listener(lambda alarm: self._ends.pop(alarm.subject, None))
         api.alarms.cleared.add_listener(self._note_end)
-        api.alarms.find_lost = self._find_lost
+        self._share_told()
 
     def has_work(self) -> bool:
         """Return whether a message waits, or may become due."""
@@ -75,8 +75,11 @@ class AlarmWebhook:
         """Send one message that is due, and return whether there was one."""
         if (url := self._api.settings.alarms.webhook) != self._url:
             self._url, self._retries = url, Retries()
+        if url is None and not self._api.waiting():
+            self._state.told.clear()
         if url is None or self._api.quiet_reason():
             self._ends = {s: end for s, end in self._ends.items() if end.due_s is None}
+            self._save()
             self._report({})
             return False
         self._state.follow(url)
@@ -87,20 +90,18 @@ class AlarmWebhook:
         if subject is not None:
             await self._post(url, waiting[subject], active.get(subject))
         self._save()
-        self._report(waiting)
+        self._report(self._retries.failures)
         return subject is not None
 
     def retry(self) -> None:
         """End all pauses, because the receiver works again."""
         self._retries = Retries()
 
-    def _find_lost(self) -> dict[str, str]:
-        known = self._state.told if self._api.settings.alarms.webhook else {}
-        return {
+    def _share_told(self) -> None:
+        self._api.alarms.remembered = {
             subject: told.group
-            for subject, told in known.items()
-            if not self._api.alarms.is_on(subject)
-            and (subject not in self._ends or self._ends[subject].is_lost)
+            for subject, told in self._state.told.items()
+            if subject not in self._ends or self._ends[subject].is_lost
         }
 
     def _note_end(self, alarm: Alarm, text: str) -> None:
@@ -113,6 +114,7 @@ class AlarmWebhook:
             if end.due_s is not None and self._continues(alarm, subject):
                 end.due_s = due_s or self._seconds()
                 end.text = text if origin_of(subject) == origin else end.text
+        self._share_told()
 
     def _continues(self, alarm: Alarm, subject: str) -> bool:
         """Return whether *alarm* may be about the same fault as the ended alarm *subject*. If
@@ -185,6 +187,7 @@ class AlarmWebhook:
 
     def _save(self) -> None:
         """Save the state. If that fails, alarms are sent all the same."""
+        self._share_told()
         try:
             self._state.save()
         except OSError as error:
@@ -192,17 +195,17 @@ class AlarmWebhook:
         else:
             self._api.alarms.note_failure(UNSAVED, None)
 
-    def _report(self, waiting: dict[str, Notice]) -> None:
-        """Raise the alarms about the *waiting* messages that have failed."""
+    def _report(self, failures: dict[str, Failure]) -> None:
+        """Raise the alarms about the *failures* of messages."""
         refusal, error = "", None
-        for subject, failure in self._retries.failures.items():
-            if subject in waiting and failure.outcome.is_refused:
+        for subject, failure in failures.items():
+            if failure.outcome.is_refused:
                 refusal = AlarmText.with_hints(
                     f'the webhook has refused the alarm "{subject}": {failure.outcome.text} '
                     "Check alarms.webhook.",
                     console="To try it: WEBHOOK test",
                 )
-            elif subject in waiting:
+            else:
                 error = WebhookError(failure.outcome.text)
         self._api.alarms.note(REFUSED, refusal)
         self._api.alarms.note_failure(FAILING, error)

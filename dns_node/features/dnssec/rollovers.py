@@ -94,7 +94,7 @@ class RolloverSteps:
         """The alarm texts of the zones that don't fit the DS records last seen at their parents."""
         self._rounds = ZoneRounds(seconds, self._check_parent, LOOKUPS_MAX)
         self._group = AlarmGroup(
-            api.alarms, ROLLOVER, "zones have a key rollover that waits", name_text
+            api.alarms, ROLLOVER, "zones have keys that need attention", name_text
         )
         self._is_first_round = True
         self._next_lookup_s: float | None = None

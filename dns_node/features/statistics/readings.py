@@ -95,6 +95,9 @@ class Readings(Struct, frozen=True):
     alarm_details: Annotated[dict[_Subject, AlarmDetails], Meta(max_length=64)] = {}
     """The urgency and the place of `alarms`, by subject. Older releases send none."""
 
+    lost_alarms: Annotated[list[_Subject], Meta(max_length=64)] = []
+    """The subjects of alarms that the node has lost track of, so their faults may last."""
+
     def latency_us(self, quantile: float) -> int | None:
         """Return the given *quantile* of the recent reply latencies; None if there were no
         replies."""
@@ -123,6 +126,7 @@ def parse_readings(octets: bytes) -> Readings:
             alarms=found.alarms,
             summaries=found.summaries,
             alarm_details=found.alarm_details,
+            lost_alarms=found.lost_alarms,
         )
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
         raise WireError(f"malformed statistics: {error}") from error

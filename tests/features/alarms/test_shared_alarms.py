@@ -87,6 +87,23 @@ def test_a_node_shows_what_another_one_says_until_that_is_over(node):
     assert not shared.problems(), "it needs no question to end them"
 
 
+def test_an_alarm_that_its_node_has_lost_track_of_is_no_recovery_on_another(node):
+    node.alarms.remembered, withdrawn = {str(COPY): ""}, []
+    member = member_with(Peer("1", "key"))
+
+    async def ask(nodes):
+        sent = replace(add_readings(()), lost_alarms=shared.lost_subjects())
+        return {"1": parse_readings(compose_readings(sent))}
+
+    shared = SharedAlarms(Clock(), node, member, SimpleNamespace(ask=ask))
+    (relayed,) = merge({}, {"1": replace(add_readings(()), alarms={COPY: "wrong"})})
+    node.alarms.withdrawn.add_listener(lambda alarm, _: withdrawn.append(alarm.subject))
+    node.alarms.note(relayed, "wrong")
+    run_tasks(node, shared)
+    node.alarms.note(relayed, "")
+    assert withdrawn == [relayed] and member.said == [False]
+
+
 def test_more_alarms_than_a_report_holds_are_counted_and_displace_none(node):
     shared, reported = SharedAlarms(Clock(), node, None, None), set()
     for number in range(99, 0, -1):

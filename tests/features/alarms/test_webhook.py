@@ -153,11 +153,13 @@ def test_a_webhook_that_is_gone_is_not_called_until_a_test_succeeds(hook):
     for subject in "ab":
         hook.note(subject, "wrong")
         hook.wait(GIVE_UP_S, 3600)
+    hook.note("a", "")
+    hook.send()
     assert hook.tries == 1 and hook.alarms.is_on(REFUSED)
     hook.status, hook.is_gone = 200, False
     hook.webhook.retry()
     hook.send()
-    assert hook.firing() == {"a", "b"}
+    assert hook.firing() == {"b"}
 
 
 def test_a_restart_repeats_nothing_and_resolves_only_what_is_not_found_again(hook):
@@ -213,6 +215,13 @@ def test_a_new_receiver_gets_the_active_alarms_and_no_ends_of_others(hook):
     hook.note("ends", "")
     hook.send()
     assert hook.taken == [("lasts", "firing", "wrong")]
+
+
+def test_a_node_without_a_webhook_writes_no_file(hook):
+    hook.url = None
+    hook.note("disk", "wrong")
+    hook.send()
+    assert not hook.file.exists()
 
 
 def test_a_group_is_sent_again_when_it_has_grown(hook):

@@ -146,7 +146,7 @@ def test_a_dead_parent_is_not_asked_for_each_of_its_zones(node):
     assert len(set(node.parents.asked).intersection(dead)) == LOOKUPS_MAX
     node.parents.update(dict.fromkeys(dead, WRONG))
     pass_seconds(node, 300)
-    assert len(node.alarms.texts()) == len(dead) + 1
+    assert all(f"{zone}." in " ".join(node.alarms.texts()) for zone in dead)
 
 
 class TurnCounter(InlineReactor):

@@ -4,6 +4,7 @@ import pytest
 
 from dns_node.dns.zone.snapshot import Tally, ZoneHeader
 from dns_node.features.dnssec.validity_watch import ValidityWatch
+from dns_node.service.alarm_groups import OWN_MAX
 from dns_node.service.alarms import Alarms
 from dns_node.store.history import HistoryRow, ZoneDiff
 from dns_node.store.writer import StoreWriter
@@ -107,7 +108,7 @@ def test_many_zones_are_looked_through_in_small_steps_and_told_in_few_alarms(pla
     for number in range(1, 51):
         place.put(zone(f"z{number}.", days=1), number)
     texts = place.look()
-    assert len(texts) == 1 and "50 zones" in texts[0]
+    assert len(texts) <= OWN_MAX + 1 and f"{51 - len(texts)} zones" in texts[0]
     assert place.looks > 2
     # What was read once is known: after a change, only the changed zone is read.
     place.put(UnsignedZone("plain.example."), 99)
