@@ -77,11 +77,11 @@ def compose(
             alert = {
                 "labels": labels | {"subject": subject},
                 "annotations": {"summary": text},
-                "startsAt": _time_text(min(since_ms, at_ms, now_ms) + (skew_ms or 0)),
             }
-            # By a late clock, an alert would arrive expired. Without an end, it gets a default.
+            # By a wrong clock, an alert would arrive expired, or be refused. Times are optional.
             if not is_firing or skew_ms is not None:
                 end_ms = now_ms + RECHECK_S * 1000 if is_firing else min(at_ms, now_ms)
+                alert["startsAt"] = _time_text(min(since_ms, at_ms, now_ms) + (skew_ms or 0))
                 alert["endsAt"] = _time_text(end_ms + (skew_ms or 0))
             body = [alert]
     return "application/json", json.dumps(body).encode()

@@ -61,8 +61,8 @@ def test_discord_is_recognized_in_the_format_of_slack():
     assert not is_discord("https://hooks.slack.com/services/T01/B02/abc")
 
 
-def test_alertmanager_gets_times_by_its_own_clock_and_no_end_while_that_is_unknown():
-    assert "endsAt" not in json.loads(body_for("alertmanager", skew_ms=None))[0]
+def test_alertmanager_gets_times_by_its_own_clock_and_none_while_that_is_unknown():
+    assert set(json.loads(body_for("alertmanager", skew_ms=None))[0]) == {"labels", "annotations"}
     (resolved,) = json.loads(body_for("alertmanager", state="resolved", skew_ms=3_600_000))
     times_s = [datetime.fromisoformat(resolved[key]).timestamp() for key in ("startsAt", "endsAt")]
     assert times_s == [3601, 3609]
