@@ -29,7 +29,7 @@ REPEAT_S: Final = 60.0
 GROWN_S: Final = 300.0
 """Minimum interval between the messages about a group that keeps growing."""
 RELAY_S: Final = 30.0
-"""Delay for the end of a relayed alarm, whose node may only have lost track of it briefly."""
+"""Delay for the end of an alarm that another node has reported, and may report again."""
 
 _log = logging.getLogger("dns_node.alarm")
 
@@ -107,7 +107,8 @@ class AlarmWebhook:
     def _note_end(self, alarm: Alarm, text: str) -> None:
         """Record the end of *alarm*, and of the held alarms that it has continued."""
         origin = origin_of(alarm.subject)
-        due_s = None if origin == alarm.subject else self._seconds() + RELAY_S
+        is_relayed = any(each != origin == origin_of(each) for each in self._state.told)
+        due_s = self._seconds() + RELAY_S if is_relayed else None
         if alarm.subject in self._state.told:
             self._ends[alarm.subject] = _End(text, self._now_ms(), due_s)
         for subject, end in self._ends.items():

@@ -407,6 +407,16 @@ def test_a_relayed_alarm_does_not_end_when_this_node_raises_it_too(hook):
     assert hook.states(RELAYED) == ["firing"]
 
 
+def test_an_own_alarm_does_not_end_when_the_relayed_one_returns(hook):
+    for subject in RELAYED, WORK, RELAYED:
+        hook.alarms.note(subject, "wrong")
+        hook.send(RELAY_S)
+        assert subject in hook.firing()
+        hook.alarms.note(subject, "")
+        hook.send()
+    assert hook.states(RELAYED) == hook.states(WORK) == ["firing"]
+
+
 def test_a_short_gap_in_a_relayed_alarm_is_no_end(hook):
     for text in ("wrong", "", "wrong"):
         hook.alarms.note(RELAYED, text)
