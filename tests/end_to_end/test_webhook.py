@@ -164,6 +164,21 @@ def test_an_alarm_about_the_leaders_work_outlasts_its_process_and_its_term(clust
     wait_for_ends(receiver, "copy.example")
 
 
+@pytest.mark.soak
+@pytest.mark.parametrize("cluster", [3], indirect=True)
+def test_the_alarms_of_a_pool_outlast_the_leader(cluster, receiver):
+    cluster.done(0, "ADD: example.com TXT pool")
+    cluster.done(0, f"POOL add shop.example.com 127.0.0.1 check=tcp:{free_ports(1)[0]}")
+    eventually(lambda: len(states(receiver, "shop")) == 6, 60, "word from all nodes")
+    leader = int(cluster.status(0)["leader"])
+    cluster.down(leader)
+    assert_lasts(receiver, "shop", 60)
+    cluster.restart(leader)
+    assert_lasts(receiver, "shop", 60)
+    cluster.done(0, "POOL remove shop.example.com")
+    wait_for_ends(receiver, "shop")
+
+
 class Proxy(Handler):
     """Takes the messages for one host on the Internet, and can't reach any other."""
 

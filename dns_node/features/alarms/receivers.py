@@ -74,7 +74,7 @@ def compose(
             return "text/plain; charset=utf-8", _cut(line, 4000).encode()
         case "alertmanager":
             labels = {"alertname": "DnsNodeAlarm", "cluster_id": cluster, "node": node}
-            alert = {
+            alert: dict[str, object] = {
                 "labels": labels | {"subject": subject},
                 "annotations": {"summary": text},
             }

@@ -134,7 +134,7 @@ class DsUpdater:
     def _update_alarms(self, faults: dict[WireName, Problem]) -> None:
         def describe(apex: WireName) -> str:
             fault = faults[apex]
-            return AlarmText(f"DELEGATION: {fault.what} {fault.hint}", fault.what)
+            return AlarmText(f"DELEGATION: {fault.what} {fault.hint}", str(fault.what))
 
         texts = self._group.texts(faults, describe)
         self._api.alarms.replace(BROKEN_DELEGATION, texts)
