@@ -6,7 +6,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from hypothesis import given, seed
+from hypothesis import example, given, seed
 from hypothesis import strategies as st
 
 from dns_node.config.cluster_settings import QUIET
@@ -263,6 +263,8 @@ STEPS = st.one_of(
 
 
 @seed(1)
+@example([("status", LOST_REPLY), ("zones", "a"), ("zones", ""), ("restart", 0)])
+@example([("zones", "a"), ("status", LOST_REPLY), ("zones", ""), ("zones", "a"), ("restart", 0)])
 @given(st.lists(STEPS, min_size=8, max_size=30))
 def test_the_receiver_ends_with_the_active_alarms_and_gets_no_end_of_one_that_lasts(steps):
     with tempfile.TemporaryDirectory() as directory:

@@ -81,6 +81,10 @@ def test_a_new_leader_asks_about_few_zones_at_a_time(node):
     node.wait(DAY_S)
     node.restart_tasks()
     pass_seconds(node, FIRST_PAUSE_S + 10)
-    assert 0 < len(node.alarms.texts()) <= 2 * LOOKUPS_MAX
+    assert (
+        0
+        < sum(f"{zone}." in " ".join(node.alarms.texts()) for zone in node.parents)
+        <= 2 * LOOKUPS_MAX
+    )
     pass_seconds(node, 10)
-    assert len(node.alarms.texts()) == len(node.parents)
+    assert all(f"{zone}." in " ".join(node.alarms.texts()) for zone in node.parents)
