@@ -2,6 +2,7 @@
 
 from collections import Counter
 from itertools import islice
+from math import inf
 from typing import Annotated, Final
 
 from msgspec import Meta, Struct
@@ -59,11 +60,12 @@ def describe_states(
     notices: NotifyScheduler, node: str, unix_offset_s: float = 0.0
 ) -> list[SecondaryState]:
     """Return the replication status of up to `SERVERS_SHOWN` secondary servers in *notices*,
-    starting with those that are behind.  Adding *unix_offset_s* to a time of the scheduler gives
-    Unix time."""
+    starting with those that have been behind longest.  Adding *unix_offset_s* to a time of the
+    scheduler gives Unix time."""
     found = notices.servers
     views = Counter(shown for shown, _ in {(show_server(one), one.view_name) for one in found})
-    first = sorted(found, key=lambda one: (not found[one].behind, not one.is_listed, one))
+    since_s = {one: next(iter(queue.behind.values()), inf) for one, queue in found.items()}
+    first = sorted(found, key=lambda s: (not found[s].behind, not s.is_listed, since_s[s], s))
     states = []
     for server in first[:SERVERS_SHOWN]:
         name = show_server(server)

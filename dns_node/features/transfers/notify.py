@@ -10,12 +10,15 @@ from dns_node.features.transfers.processes.exchange_control import (
     SecondaryReport,
 )
 from dns_node.service.access.rules import known_rules
+from dns_node.service.alarm_groups import AlarmGroup
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject
 from dns_node.service.node import NodeApi
 from dns_node.service.status import NodeStatus, reports
 from dns_node.transfers.secondary_state import SERVERS_SHOWN, SecondaryState, describe_delay
 
-BEHIND: Final = AlarmKind("secondary", Audience.CLUSTER, Place("cluster"))
+BEHIND: Final = AlarmKind(
+    "secondary", Audience.CLUSTER, Place("cluster"), group="secondary servers"
+)
 
 
 class NotifiedServers:
@@ -25,6 +28,7 @@ class NotifiedServers:
         self._api, self._member = api, member
         self._states: list[SecondaryState] = []
         self._coming: list[SecondaryState] = []
+        self._group = AlarmGroup[str](api.alarms, BEHIND, "secondary servers are behind")
         self._unix_offset_s = 0.0
         """Unix time minus monotonic time when the states arrived."""
 
@@ -79,11 +83,9 @@ class NotifiedServers:
         known only from NS records raise no alarm, because they may be run by third parties."""
         # A jump of the clock since the states arrived must not count as a delay.
         now_ms = int((self._api.clock.monotonic() + self._unix_offset_s) * 1000)
-        return {
-            BEHIND.about(state.server): describe_delay(state, now_ms)
-            for state in self._states
-            if state.is_listed
-        }
+        listed = (state for state in self._states if state.is_listed)
+        texts = {each.server: text for each in listed if (text := describe_delay(each, now_ms))}
+        return self._group.texts(texts, texts.__getitem__)
 
 
 def allows_transfers(rules: tuple[str, ...]) -> bool:
