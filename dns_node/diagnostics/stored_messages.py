@@ -191,8 +191,8 @@ class Reason(Wording):
 
     SECONDARY_ZONE = (
         "zone {zone:name} belongs to {source}, and is changed there.",
-        "ZONE promote {zone} makes it a zone of this cluster.",
-        "To make it a zone of this cluster, take it out of that list, and resume it.",
+        "ZONE primaries {zone} none makes it a zone of this cluster.",
+        "To make it a zone of this cluster, remove its primaries.",
     )
     SECONDARY_ZONE_BEFORE_20 = (
         "zone {zone:name} belongs to {source}, and is changed there. To make it a zone of this "
@@ -374,6 +374,7 @@ class Event(Wording):
 
     ZONE_FILE = "zone file {path} of node {node:word} for {zone:name}: {mode:word}"
     NEW_OWNER = "zone {zone:name} comes from {owner} now"
+    FORMER_OWNER = "zone {zone:name} came from {owner} before"
     SECRET_CHANGED = "secret {name} changed"
     SIGNATURES_EXPIRED = "the renewed signatures are not kept any more"
     DETAILS_EXPIRED = "the details of this large change are not kept any more"

@@ -7,24 +7,12 @@ from dns_node.config.cluster_settings import ClusterSetting
 from dns_node.config.recursion_default import uses_own_default, with_own_default
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import ALL, is_in_file
-from dns_node.dns.zone.owner import Owner, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.service.status import MemberStatus
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ROOT, parent
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import DS, RRSIG, SOA
-
-
-@dataclass(frozen=True, slots=True)
-class ZoneSummary:
-    """One entry in a listing of zones."""
-
-    apex: WireName
-    serial: int
-    records: int
-    owner: Owner
-    is_suspended: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,14 +33,6 @@ class MemberSummary:
     role: str
     raft_loc: str
     status: MemberStatus | None
-
-
-def list_zones(snapshot: StoreSnapshot) -> Iterator[ZoneSummary]:
-    """Yield all zones in canonical order."""
-    for apex, header in snapshot.zones():
-        yield ZoneSummary(
-            apex, header.serial, header.records, owner_of(header), header.is_suspended
-        )
 
 
 def find_holder(

@@ -208,6 +208,12 @@ class HistoryRow(msgspec.Struct, frozen=True, array_like=True):
         """Return an event for each zone file that this revision imported or stopped tracking."""
         return [event for event in map(parse_event, self.others) if isinstance(event, FileEvent)]
 
+    def former_owners(self) -> dict[WireName, str]:
+        """Return the stored former owner of each zone that became, or ceased to be, a secondary
+        zone without a change of its records."""
+        events = filter(None, map(Event.FORMER_OWNER.parse, self.others))
+        return {parse_name(zone): owner for zone, owner in events}
+
     def about(self, apex: WireName) -> "HistoryRow | None":
         """Return this row with the changes to other zones and to their zone files removed; None if
         the row does not concern the zone at *apex*."""
@@ -260,9 +266,9 @@ def has_line(value: bytes, line: str) -> bool:
 
 def zone_filter(apex: WireName) -> Callable[[bytes], bool]:
     """Return a fast prefilter for encoded history rows. It passes every row that concerns the zone
-    at *apex*, its files or its comments, and may pass others."""
-    text = f" {name_text(apex)}".encode()
-    return lambda value: apex in value or text in value
+    at *apex*, its files, comments or primaries, and may pass others."""
+    text, entry = f" {name_text(apex)}".encode(), msgspec.json.encode(name_text(apex))
+    return lambda value: apex in value or text in value or entry in value
 
 
 def parse_outline(value: bytes) -> HistoryOutline:

@@ -134,6 +134,9 @@ def rewind(
             before_undo(zone.apex)
             _undo_zone_diff(transaction, number, zone)
             rewound.add(zone.apex)
+        for apex, owner in row.former_owners().items():
+            if header := transaction.zone(apex):
+                transaction.put_zone(apex, msgspec.structs.replace(header, origin=owner))
         for key in row.keys:
             transaction.put_value(key.key, key.before)
         settings = (each for each in row.settings if each.key != LEARNT_KEYS)

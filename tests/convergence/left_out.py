@@ -64,7 +64,8 @@ LEFT_OUT = {
         "PUT /v1/certificate", "DELETE /v1/certificate", "POST /v1/certificate/renew",
         "POST /v1/certificate/account-key", "GET /v1/copied-zones", "POST /v1/imports",
         "POST /v1/copied-zones/{zone}/retransfer", "POST /v1/zones/{zone}/check", "GET /v1/events",
-        "POST /v1/alarms/test", "POST /v1/copied-zones/{zone}/promote",
+        "POST /v1/alarms/test", "DELETE /v1/zones/{zone}/primaries",
+        "PUT /v1/zones/{zone}/primaries", "add_secondary_zone",
         "POST /v1/held-removals/{id}/approve",
     ),
     "The oracle knows neither state; tests/features/records/test_zone_states.py covers them.": (

@@ -135,7 +135,7 @@ def test_a_notice_to_any_node_brings_the_new_version_to_all(
 
 def test_a_zone_that_is_copied_is_changed_by_nobody_else(site: Site) -> None:
     refused = site.cluster.say(2, "ADD:", "x.nsd.example.", "A", "192.0.2.5")
-    assert refused.status == 1 and "ZONE promote" in refused.out
+    assert refused.status == 1 and "ZONE primaries" in refused.out
     assert "secondary" in site.cluster.done(2, "ZONES").out
 
 

@@ -22,12 +22,12 @@ def serials(cluster):
 @on_lone_node
 def test_an_unlisted_zone_returns_with_its_entry_and_is_promoted_without_a_gap(site):
     primary, cluster = site.follow_primary(), site.cluster
-    assert "ZONE promote" in cluster.done(0, f"SETTINGS transfers.secondaries remove {COPY}").out
+    assert "ZONE primaries" in cluster.done(0, f"SETTINGS transfers.secondaries remove {COPY}").out
     eventually(lambda: serials(cluster) == {None}, 5, "the suspension")
     primary.is_down = True
     site.do(f"ZONE add-secondary {COPY} {primary.address}")
     eventually(lambda: serials(cluster) == {primary.serial}, 5, "the stored version")
-    site.do(f"ZONE promote {COPY}", f"ADD: www.{COPY} A 192.0.2.1")
+    site.do(f"ZONE primaries {COPY} none", f"ADD: www.{COPY} A 192.0.2.1")
     always(lambda: cluster.values(0, f"www.{COPY}") == ["192.0.2.1"], 3, "the zone is served")
     assert COPY not in cluster.done(0, "SETTINGS transfers.secondaries").out
 

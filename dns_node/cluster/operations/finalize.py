@@ -28,7 +28,13 @@ from dns_node.cluster.operations.time_serials import has_time_serials
 from dns_node.diagnostics.stored_messages import Event, Note, Reason, StoredWarning
 from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
-from dns_node.dns.zone.owner import has_own_serials, has_panel_rules, is_secondary, owner_of
+from dns_node.dns.zone.owner import (
+    CONVERSION_SINCE,
+    has_own_serials,
+    has_panel_rules,
+    is_secondary,
+    owner_of,
+)
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import AUTO, SUSPENDED, ZoneHeader, ZoneSnapshot
@@ -185,6 +191,8 @@ def _hand_over(draft: Draft, zone: DraftZone) -> None:
         header = msgspec.structs.replace(published, origin=zone.origin, flags=zone.flags)
         draft.effects.zones.append(ZoneChange(zone.apex, header, None))
         draft.others.append(Event.NEW_OWNER.line(name_text(zone.apex), zone.origin))
+        if draft.meta.schema >= CONVERSION_SINCE and is_secondary(zone) != is_secondary(published):
+            draft.others.append(Event.FORMER_OWNER.line(name_text(zone.apex), published.origin))
 
 
 def _difference(zone: DraftZone) -> tuple[dict[WireName, dict[int, RRset]], list[RRsetDiff]]:

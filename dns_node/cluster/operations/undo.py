@@ -22,17 +22,19 @@ from dns_node.cluster.operations.note_keys import is_conflict_key, zone_key
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
+from dns_node.cluster.operations.undo_secondaries import SecondariesUndo
 from dns_node.cluster.operations.undo_settings import MERGED, SettingsUndo
 from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.config.cluster_settings import parse_setting
 from dns_node.config.secondary_list import SECONDARIES
-from dns_node.config.shared_settings import find_setting, read_shared
+from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
 from dns_node.store.history import (
+    FileEvent,
     HistoryRow,
     KeyDiff,
     OverlayDiff,
@@ -48,7 +50,7 @@ from dns_node.store.past_zone import PastZone, search_rows
 from dns_node.store.rewind import RESTORE_MARK, check_history_covers, revision_before
 from dns_node.store.rows import StoreSnapshot, compose_u64
 from dns_node.store.setting_entries import access_name
-from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import SOA
 from dns_node.wire.spelling import spell_like
@@ -74,7 +76,6 @@ def undo_command_parts(
     if row.is_expired:
         what = f"revision {revision} was a large change, and its details are not kept any more."
         raise _refusal(what, "Get the earlier data from a backup.")
-    _check_released(snapshot, row)
     return _reverse(snapshot, row)
 
 
@@ -94,7 +95,11 @@ def can_undo(snapshot: LmdbSnapshot, row: HistoryRow) -> bool:
         return False
     for zone in row.zones[:CHECKED_MAX]:
         header = snapshot.zone(zone.apex)
-        if header is not None and is_secondary(header):
+        if (
+            header is not None
+            and is_secondary(header)
+            and SECONDARIES not in row.changed_settings()
+        ):
             return False
         if zone.zone_id_before and zone.zone_id_after and _changes_keys_of(row, zone.apex):
             return False
@@ -107,9 +112,9 @@ def can_undo(snapshot: LmdbSnapshot, row: HistoryRow) -> bool:
     if is_long or len(row.settings) > CHECKED_MAX:
         return any(snapshot.setting(each.key) != each.before for each in row.settings)
     try:
-        _check_released(snapshot, row)
         # Drop the import events, to avoid reading the records of all zone files.
-        operations, preconditions = _reverse(snapshot, replace(row, others=()), is_quick=True)
+        others = tuple(each for each in row.others if not isinstance(parse_event(each), FileEvent))
+        operations, preconditions = _reverse(snapshot, replace(row, others=others), is_quick=True)
         for name, value in changed_settings(operations).items():
             if name in MERGED and value is not None:
                 parse_setting(find_setting(name), value)
@@ -133,8 +138,8 @@ def _with_signatures(snapshot: StoreSnapshot, condition: Precondition) -> Precon
 def _reverse(
     snapshot: LmdbSnapshot, row: HistoryRow, *, is_quick: bool = False
 ) -> tuple[tuple[Operation, ...], tuple[Precondition, ...]]:
-    operations: list[Operation] = []
-    preconditions: list[Precondition] = []
+    secondaries = SecondariesUndo(snapshot, row, is_quick=is_quick)
+    operations, preconditions = secondaries.operations, secondaries.preconditions
     for zone in row.zones:
         _undo_zone(snapshot, row, zone, operations, preconditions)
         operations += _undo_in_sources(snapshot, row, zone)
@@ -168,26 +173,6 @@ def _reverse(
 def _undone_keys(row: HistoryRow) -> Iterator[KeyDiff]:
     """Yield the keys that UNDO restores. A conflict stays, because UNDO does not edit the file."""
     return (each for each in row.keys if not (each.after and is_conflict_key(each.key)))
-
-
-def _check_released(snapshot: StoreSnapshot, row: HistoryRow) -> None:
-    """Raise InputError if *row* made a secondary zone editable. Restoring the setting alone would
-    list a zone that is never transferred."""
-    if row.zones or not row.others:
-        return  # A new owner is recorded as an event, not as a change of the zone.
-    for setting in (each for each in row.setting_changes() if each.key == SECONDARIES):
-        before, after = (
-            {parse_name(one.zone) for one in read_shared(setting.key, text) if not one.own_catalog}
-            for text in (setting.before, setting.after)
-        )
-        for apex in sorted(before - after):
-            if (header := snapshot.zone(apex)) and not is_secondary(header):
-                what = Message.error(
-                    "was_secondary",
-                    "UNDO can't make {zone:zone} a secondary zone again.",
-                    zone=name_text(apex),
-                )
-                raise _refusal(what, "Delete the zone, and add it as a secondary zone.")
 
 
 def _key_is(snapshot: StoreSnapshot, key: str, value: str | None) -> KeyIs:

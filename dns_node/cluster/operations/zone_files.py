@@ -12,7 +12,7 @@ from dns_node.cluster.operations.draft import Draft, DraftZone
 from dns_node.cluster.operations.effects import SourceChange
 from dns_node.cluster.operations.foreign_zones import may_replace_zone
 from dns_node.cluster.operations.key_values import set_key
-from dns_node.cluster.operations.needs import AuthorizationContext, Need, ZoneFound
+from dns_node.cluster.operations.needs import AuthorizationContext, Need, ZoneFound, plain
 from dns_node.cluster.operations.operation import ITEM_OCTETS, SLOW, LogOperation, NewZone
 from dns_node.cluster.operations.records import add_to, put_soa, remove_from
 from dns_node.cluster.operations.well_formed import find_bad_row, is_name, is_source
@@ -22,7 +22,10 @@ from dns_node.dns.zone import apex as zone_apex
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.owner import (
+    CONVERSION_SINCE,
+    PROVISIONAL,
     Owner,
+    Secondary,
     compose_owner,
     has_own_serials,
     has_panel_rules,
@@ -77,7 +80,7 @@ class Import(LogOperation, frozen=True, tag="import"):
     - ``copy``: replace the zone's contents with *adds*
     - ``follow``: delete the RRsets in *removes*, and write those in *adds* whole
     - ``hand-over``: keep the contents, and make the source the zone's owner; this also works for a
-      zone of DirectAdmin
+      zone of DirectAdmin, and makes a zone of the cluster a secondary zone
 
     *digest* is the 32-octet set digest of the source's new contents.  *has_serial* means that the
     file states the zone's serial, which is used unless a later one was published.  *is_listed* is
@@ -112,6 +115,14 @@ class Import(LogOperation, frozen=True, tag="import"):
     @property
     def may_lack_ns(self) -> bool:
         return True
+
+    @property
+    def new_owner(self) -> Owner | None:
+        """The owner to which a ``hand-over`` gives the zone; None in the other modes."""
+        return parse_owner(self.source.path) if self.mode == "hand-over" else None
+
+    def needed_schema(self) -> int:
+        return CONVERSION_SINCE if self.new_owner == PROVISIONAL else self.since
 
     def validation_error(self) -> str:
         if not _is_source_key(self.source):
@@ -204,6 +215,8 @@ class Import(LogOperation, frozen=True, tag="import"):
     def needs(self, authorization: AuthorizationContext) -> Iterator[Need]:
         if self.mode != "undo":  # No zone changes by this alone.
             yield from authorization.zone_needs(self.source.origin)
+        if self.new_owner == PROVISIONAL:
+            yield Need("drop", plain(self.source.origin))
 
     def preparation_octets(
         self, snapshot: StoreSnapshot, *, is_evaluated: bool, is_forced: bool
@@ -494,7 +507,9 @@ def _copy_zone(draft: Draft, change: Import) -> None:
         zone.create(draft.new_zone_id(), 0, change.source.path)
         zone.is_imported = True
         draft.note_zone_set_changed(zone)
-    elif not zone.is_there or not (is_secondary(zone) or is_renaming):
+    elif not zone.is_there or not (
+        is_secondary(zone) or is_renaming or _is_conversion(draft, change)
+    ):
         draft.refuse(f"zone {name_text(zone.apex)} is not copied from a primary server by now")
         return
     if change.mode == "hand-over":
@@ -513,6 +528,10 @@ def _copy_zone(draft: Draft, change: Import) -> None:
         draft.edit(zone, owner).pop(rrset.rrtype, None)
     for owner, rrset in change.adds:
         draft.edit(zone, owner)[rrset.rrtype] = rrset
+
+
+def _is_conversion(draft: Draft, change: Import) -> bool:
+    return draft.meta.schema >= CONVERSION_SINCE and isinstance(change.new_owner, Secondary)
 
 
 def _is_unsigned_part(draft: Draft, zone: DraftZone, change: Import) -> bool:

@@ -8,6 +8,7 @@ from dns_node.cluster.operations.needs import AuthorizationContext, Need, ZoneFo
 from dns_node.cluster.operations.operation import ITEM_OCTETS, RECORDS_MIN, SLOW, LogOperation
 from dns_node.cluster.operations.well_formed import U32_MAX, find_bad_row, is_name
 from dns_node.diagnostics.stored_messages import Reason
+from dns_node.dns.zone.owner import CONVERSION_SINCE, has_own_serials, is_secondary, owner_of
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import RRset, WireName
@@ -81,6 +82,8 @@ class RestoreZone(LogOperation, frozen=True, tag="restore"):
         if not may_replace_zone(draft, zone):
             return
         zone.restore(dead.header)
+        if draft.meta.schema >= CONVERSION_SINCE:  # A secondary zone keeps its primary's serial.
+            zone.is_copy = is_secondary(zone) and not has_own_serials(owner_of(zone))
         draft.note_zone_set_changed(zone)
 
     def needs(self, authorization: AuthorizationContext) -> Iterator[Need]:

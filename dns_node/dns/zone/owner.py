@@ -97,6 +97,9 @@ Owner: TypeAlias = Cluster | File | Secondary | Panel | BlockList | OwnCatalog
 
 RELEASED: Final = Cluster("transfers")
 """The owner of a former secondary zone."""
+PROVISIONAL: Final = Secondary(is_provisional=True)
+CONVERSION_SINCE: Final = 21
+"""From this schema on, a zone can be handed over to primaries with its records, and back."""
 
 
 class _Zone(Protocol):
@@ -110,7 +113,7 @@ def parse_owner(stored: str) -> Owner:
     if stored.startswith("/"):
         return File(stored)
     if stored == _PROVISIONAL:
-        return Secondary(is_provisional=True)
+        return PROVISIONAL
     first, *words = stored.split(" ")
     if first == SECONDARY and len(words) >= 2:
         catalog, *label, serial = words

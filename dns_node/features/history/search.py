@@ -9,9 +9,12 @@ from msgspec.structs import replace
 
 from dns_node.cluster.operations.comments import shown_zone_of, zone_of
 from dns_node.cluster.operations.note_keys import parse_key
+from dns_node.config.secondary_list import SECONDARIES
+from dns_node.diagnostics.stored_messages import Event
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.features.history.entries import EntryHistory
 from dns_node.service.access.read_filter import ReadFilter
+from dns_node.store.entry_lists import is_row, setting_of
 from dns_node.store.history import (
     DETAILS_EXPIRED,
     HistoryOutline,
@@ -26,6 +29,7 @@ from dns_node.store.history import (
     zone_filter,
 )
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.setting_entries import zone_of_entry
 from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import Node, WireName
 
@@ -133,13 +137,21 @@ def _is_candidate(
 
 
 def _about_zone(row: HistoryRow, apex: WireName) -> HistoryRow | None:
-    """Return the part of *row* that concerns the zone at *apex*, including the zone's metadata in
-    the key-value store, such as comments. Return None if there is no such part."""
+    """Return the part of *row* that concerns the zone at *apex*, including its primaries and its
+    metadata in the key-value store, such as comments. Return None if there is no such part."""
     notes = tuple(key for key in row.keys if shown_zone_of(key) == apex)
     part = row.about(apex)
-    if part is None and not notes:
+    rows = (
+        each for each in row.settings if is_row(each.key) and setting_of(each.key) == SECONDARIES
+    )
+    entries = tuple(
+        e for e in rows if apex in (zone_of_entry(e.before or ""), zone_of_entry(e.after or ""))
+    )
+    owner = row.former_owners().get(apex)
+    if part is None and not notes and not entries and owner is None:
         return None
-    return replace(part or replace(row, zones=(), others=()), keys=notes, settings=())
+    others = () if owner is None else (Event.FORMER_OWNER.line(name_text(apex), owner),)
+    return replace(part or replace(row, zones=(), others=others), keys=notes, settings=entries)
 
 
 class _NameHistory:

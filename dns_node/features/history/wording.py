@@ -12,8 +12,9 @@ from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.private_zones import PRIVATE_PREFIX
 from dns_node.config.route_names import DOMAIN_SETS
 from dns_node.config.setting_changes import describe_setting_change
+from dns_node.diagnostics.stored_messages import Event
 from dns_node.dns.zone.differences import HIDDEN
-from dns_node.dns.zone.owner import File, is_upload
+from dns_node.dns.zone.owner import File, Secondary, is_upload, parse_owner
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.features.history.entries import ENTRY_SETTINGS
@@ -80,7 +81,10 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
             yield f"    setting {setting.key}: {_values(setting)}"
         else:
             yield from _entry_lines(setting, row.renames_in(setting.key))
+    converted = set(map(name_text, row.former_owners()))
     for other in row.others:
+        if (owner := Event.NEW_OWNER.parse(other)) and owner[0] in converted:
+            continue
         yield f"    {_describe_event(other if has_json else with_account_name(other))}"
 
 
@@ -109,6 +113,9 @@ def _entry_lines(setting: KeyDiff, renamed: dict[str, str]) -> Iterator[str]:
 
 def _describe_event(line: str) -> str:
     """Return the stored *line*, without the internal path of an upload."""
+    if former := Event.FORMER_OWNER.parse(line):
+        kind = "primary" if isinstance(parse_owner(former[1]), Secondary) else "secondary"
+        return f"{former[0]} became a {kind} zone"
     event = parse_event(line)
     if isinstance(event, FileEvent) and is_upload(File(event.source.path), event.source.origin):
         return f"contents of {name_text(event.source.origin)}: {event.mode}"

@@ -24,6 +24,7 @@ from dns_node.features.records.zone_records import (
     open_zone,
 )
 from dns_node.features.records.zones import find_zone
+from dns_node.features.transfers.secondary_listing import AWAITED, SecondaryListing
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
@@ -85,31 +86,39 @@ class RecordSetQuery(msgspec.Struct, forbid_unknown_fields=True):
     disabled: bool = False
 
 
-@action(
-    "GET /v1/zones/{zone}/rrsets",
-    RecordSets,
-    right=to_read_zone,
-    query=RecordQuery,
-    is_search=True,
-)
-async def list_records(call: Call[RecordQuery]) -> RecordSets:
-    """List the records of a zone in canonical order."""
-    query = call.query
-    with call.api.store.snapshot() as snapshot:
-        apex, header = find_zone(call, snapshot)
-        sections = find_view_sections(call, snapshot)
-        zone = open_zone(
-            snapshot,
-            sections,
-            apex,
-            header,
-            query.view or "",
-            is_differences_only=query.differences,
-            has_disabled=query.disabled,
-        )
-        found, last = await _search(call, [(zone, read_name(query.after))], _row_filter(query))
-    views = [] if query.view else [overlay.name for overlay in view_overlays(header)]
-    return RecordSets(found, last and name_text(last[1]), views or UNSET)
+class RecordListing:
+    """Lists the records of one zone."""
+
+    def __init__(self, secondaries: SecondaryListing):
+        self._secondaries = secondaries
+
+    @action(
+        "GET /v1/zones/{zone}/rrsets",
+        RecordSets,
+        right=to_read_zone,
+        query=RecordQuery,
+        is_search=True,
+    )
+    async def list_records(self, call: Call[RecordQuery]) -> RecordSets:
+        """List the records of a zone in canonical order."""
+        query = call.query
+        with call.api.store.snapshot() as snapshot:
+            if self._secondaries.header(snapshot, call.name("zone")) is AWAITED:
+                return RecordSets([])
+            apex, header = find_zone(call, snapshot)
+            sections = find_view_sections(call, snapshot)
+            zone = open_zone(
+                snapshot,
+                sections,
+                apex,
+                header,
+                query.view or "",
+                is_differences_only=query.differences,
+                has_disabled=query.disabled,
+            )
+            found, last = await _search(call, [(zone, read_name(query.after))], _row_filter(query))
+        views = [] if query.view else [overlay.name for overlay in view_overlays(header)]
+        return RecordSets(found, last and name_text(last[1]), views or UNSET)
 
 
 class HasView(Protocol):

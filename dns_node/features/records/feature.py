@@ -15,6 +15,7 @@ from dns_node.features.records import (
     zone_text,
     zones,
 )
+from dns_node.features.records.actions import RecordListing
 from dns_node.features.records.name_server_reminder import NameServerWatch
 from dns_node.features.records.zones import ZoneListing
 from dns_node.service.features import Feature
@@ -27,6 +28,7 @@ FEATURE = Feature(
         search_verb,
         served_addresses,
         hiding_guard,
+        RecordListing,
         actions,
         changes,
         entries,

@@ -25,6 +25,7 @@ from dns_node.features.records.zone_records import (
     find_zone_of,
     open_zone,
 )
+from dns_node.features.transfers.awaited_zones import awaited_message
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import action
@@ -243,6 +244,8 @@ async def export(call: Call[ExportZone]) -> VerbReply:
     with call.api.store.snapshot() as snapshot:
         seen = OverlayReader(snapshot, value.view_name)
         header, seen_header = snapshot.zone(value.apex), seen.zone(value.apex)
+        if what := awaited_message(snapshot, call.api.settings, value.apex):
+            return VerbReply((str(what),), REFUSED)
         if header is None or seen_header is None:
             name = name_text(value.apex)
             near = suggest_zone(snapshot, name)

@@ -16,6 +16,8 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.records.lowered_ttls import read_lowering
 from dns_node.features.records.zone_times import ZoneTimes
+from dns_node.features.transfers.awaited_zones import awaited_message
+from dns_node.features.transfers.secondary_listing import SecondaryListing
 from dns_node.service.access.zone_access import NO_ACCESS, ZoneAccess, existing_keys, read_access
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
@@ -55,7 +57,10 @@ class ZoneQuery(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def _search(
-    call: Call[ZoneQuery], snapshot: LmdbReader, after: WireName | None = None
+    call: Call[ZoneQuery],
+    snapshot: LmdbReader,
+    listing: SecondaryListing,
+    after: WireName | None = None,
 ) -> Iterator[_Found | None]:
     """Yield, in name order, the matching zones that the account may read. Yields None for each
     skipped zone, so that the caller can pause."""
@@ -65,7 +70,7 @@ def _search(
     is_backwards = query.descending and query.sort == "name"
     # An A-label keeps the ASCII letters of its U-label in their order.
     part = octets_in(wanted) if wanted.isascii() else b"xn--"
-    for zone in snapshot.search_zones(part, after, is_backwards=is_backwards):
+    for zone in listing.search(snapshot, part, after, is_backwards=is_backwards):
         if zone is not None:
             apex, header = zone
             is_right = not wanted or wanted in name_text(apex) or wanted in display_name(apex)
@@ -93,28 +98,29 @@ def _source(apex: WireName, owner: Owner) -> tuple[str, str | None]:
 class ZoneListing:
     """Lists and describes zones, with the times of their last changes."""
 
-    def __init__(self, zone_times: ZoneTimes):
-        self._zone_times = zone_times
+    def __init__(self, zone_times: ZoneTimes, secondaries: SecondaryListing):
+        self._zone_times, self._secondaries = zone_times, secondaries
 
     @action("GET /v1/zones", Zones, right=Access.FILTERED, query=ZoneQuery, is_search=True)
     async def list_zones(self, call: Call[ZoneQuery]) -> Zones:
         """List the zones that the account may read."""
         with call.api.store.snapshot() as snapshot:
             await self._zone_times.follow(snapshot)
+            await self._secondaries.follow(snapshot)
             if call.query.sort == "name":
                 return await self._list_by_name(call, snapshot)
             return await self._list_by_number(call, snapshot)
 
     async def _list_by_name(self, call: Call[ZoneQuery], snapshot: LmdbReader) -> Zones:
         query = call.query
-        found, private = Zones([]), find_private(snapshot, call.api.settings)
-        zones = _search(call, snapshot, read_name(query.after))
+        found, last = list[_Found](), None
+        zones = _search(call, snapshot, self._secondaries, read_name(query.after))
         async for zone in in_slices(zones, call.api.reactor):
-            if len(found.zones) == query.limit:
-                found.next = found.zones[-1].name
+            if len(found) == query.limit:
+                last = name_text(found[-1][0])
                 break
-            found.zones.append(self.describe_zone(call, snapshot, *zone, private))
-        return found
+            found.append(zone)
+        return Zones(await self._describe(call, snapshot, found), last)
 
     async def _list_by_number(self, call: Call[ZoneQuery], snapshot: LmdbReader) -> Zones:
         """Return a page sorted by a numeric column. There is no index, so every zone is scanned."""
@@ -122,7 +128,7 @@ class ZoneListing:
         sign, after = -1 if query.descending else 1, read_place(query.after)
 
         def places() -> Iterator[tuple[tuple[int, bytes], _Found] | None]:
-            for zone in _search(call, snapshot):
+            for zone in _search(call, snapshot, self._secondaries):
                 if zone is None:
                     yield None
                     continue
@@ -130,10 +136,7 @@ class ZoneListing:
                 yield (place, zone) if after is None or place > after else None
 
         found = await find_smallest(places(), query.limit + 1, call.api.reactor)
-        private = find_private(snapshot, call.api.settings)
-        page = Zones(
-            [self.describe_zone(call, snapshot, *zone, private) for _, zone in found[: query.limit]]
-        )
+        page = Zones(await self._describe(call, snapshot, [z for _, z in found[: query.limit]]))
         if len(found) > query.limit:
             (number, _), (apex, _) = found[query.limit - 1]
             page.next = compose_place(number, apex)
@@ -147,7 +150,15 @@ class ZoneListing:
                 return header.records
         return self._zone_times.changed_at_ms(apex) or 0
 
-    def describe_zone(
+    async def _describe(self, call: Call, snapshot: LmdbReader, zones: list[_Found]) -> list[Zone]:
+        private, described = find_private(snapshot, call.api.settings), []
+        states = await self._secondaries.describe(snapshot, zones, call.read_filter())
+        async for apex, header in in_slices(zones, call.api.reactor):
+            described.append(self._describe_zone(call, snapshot, apex, header, private))
+            described[-1].secondary = states.get(apex, UNSET)
+        return described
+
+    def _describe_zone(
         self,
         call: Call,
         snapshot: LmdbReader,
@@ -183,16 +194,15 @@ class ZoneListing:
     async def show_zone(self, call: Call) -> Zone:
         """Return the serial, the size and the source of a zone."""
         with call.api.store.snapshot() as snapshot:
-            zone = find_zone(call, snapshot)
+            apex = call.name("zone")
+            header = self._secondaries.header(snapshot, apex) or find_zone(call, snapshot)[1]
             await self._zone_times.follow(snapshot)
-            found = self.describe_zone(
-                call, snapshot, *zone, find_private(snapshot, call.api.settings)
-            )
-            if snapshot.value(ttls_key(zone[0])) is not None:
-                read = partial(read_lowering, apex=zone[0], now=call.api.store.signing_time())
+            (found,) = await self._describe(call, snapshot, [(apex, header)])
+            if snapshot.value(ttls_key(apex)) is not None:
+                read = partial(read_lowering, apex=apex, now=call.api.store.signing_time())
                 lowering = await call.api.store.plan(call.actor.name, read)
                 found.old_ttls_expire_at_ms = lowering.expire_at_ms or UNSET
-            access = read_access(snapshot, zone[0])
+            access = read_access(snapshot, apex)
             if access != NO_ACCESS and call.read_filter().may_read_all:
                 found.grants = _describe_grants(snapshot, access)
             return found
@@ -211,9 +221,11 @@ def _describe_grants(snapshot: LmdbReader, access: ZoneAccess) -> ZoneGrants:
 
 def find_zone(call: Call, snapshot: LmdbReader) -> _Found:
     """Return the apex and header of the zone named in the request's URL path. Raises ActionError
-    (404) if the zone does not exist."""
+    if the zone does not exist (404), or awaits its first transfer."""
     apex = call.name("zone")
     header = snapshot.zone(apex)
+    if what := awaited_message(snapshot, call.api.settings, apex):
+        raise ActionError.of(Code.CONFLICT, what)
     if header is None:
         raise ActionError.of(Code.NOT_FOUND, f"There is no zone {name_text(apex)}")
     return apex, header

@@ -1,4 +1,4 @@
-"""Ends the life of a secondary zone on request: makes the cluster its primary, or deletes it."""
+"""Makes the cluster the primary of a secondary zone, or of the members of a catalog."""
 
 from dataclasses import replace
 from functools import partial
@@ -7,29 +7,28 @@ from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import KeyIs, Precondition, ZoneIsFrom
 from dns_node.cluster.operations.key_values import DeleteKey
 from dns_node.cluster.operations.needs import Need, plain
-from dns_node.cluster.operations.zone_files import Import, hand_over
-from dns_node.cluster.operations.zones import DropZone
+from dns_node.cluster.operations.zone_files import hand_over
 from dns_node.config.schema import Settings
 from dns_node.config.secondary_list import SECONDARIES
-from dns_node.config.shared_settings import effective_value
+from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import RELEASED, Secondary, owner_of
+from dns_node.features.transfers.awaited_zones import awaited_message, entries_of
+from dns_node.features.transfers.primaries import replace_entries
 from dns_node.features.transfers.secondary_zone_changes import TOGETHER_MAX, is_internal_copy
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of
-from dns_node.service.actions.settings_draft import SettingsDraft
-from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.reports.answer import Answer, Done
 from dns_node.service.requests.request import Edits, Options
 from dns_node.service.requests.resources import Resource
 from dns_node.service.slices import in_slices
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.suspension import UNLISTED_SECONDARY_NOTE, suspension_key
-from dns_node.wire.names import name_text, parse_name
+from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
 _STILL_LISTED = Message.note(
@@ -45,31 +44,14 @@ def _secondary_owner(snapshot: LmdbSnapshot, apex: WireName) -> Secondary | None
 
 def is_unlisted(snapshot: LmdbSnapshot, settings: Settings, apex: WireName) -> bool:
     """Return whether the zone at *apex* is a secondary zone whose entry is gone."""
-    if (owner := _secondary_owner(snapshot, apex)) is None:
+    if _secondary_owner(snapshot, apex) is None:
         return False
     if snapshot.value(suspension_key(apex)) == UNLISTED_SECONDARY_NOTE:
         return True
-    name = name_text(owner.catalog or apex)
-    entries = effective_value(settings, SECONDARIES, snapshot.setting(SECONDARIES))
-    return all(each.zone != name for each in entries)
+    return entries_of(settings).source(snapshot, apex) is None
 
 
-@rewrite
-@only_for(DropZone)
-def release_before_deletion(change: PendingChange) -> Edits:
-    """Let an unlisted secondary zone be deleted like a zone of the cluster."""
-    operations = change.edits.operations
-    released = {each.source.origin for each in operations if isinstance(each, Import)}
-    dropped = (each.apex for each in operations if isinstance(each, DropZone))
-    added = tuple(
-        hand_over(apex, RELEASED)
-        for apex in dict.fromkeys(dropped)
-        if apex not in released and is_unlisted(change.snapshot, change.settings, apex)
-    )
-    return replace(change.edits, operations=added + operations) if added else change.edits
-
-
-def _plan_promotion(snapshot: LmdbSnapshot, apexes: list[WireName]) -> Edits:
+def plan_promotion(snapshot: LmdbSnapshot, apexes: list[WireName]) -> Edits:
     """Return the change that makes the secondary zones among *apexes* zones of the cluster, and
     serves those that were suspended as unlisted. It leaves out copies of catalogs and the root."""
     operations: list[Operation] = []
@@ -85,7 +67,7 @@ def _plan_promotion(snapshot: LmdbSnapshot, apexes: list[WireName]) -> Edits:
 
 def plan_resumption(snapshot: LmdbSnapshot, apex: WireName) -> Edits:
     """Return the change that serves an unlisted secondary zone again, as a zone of the cluster."""
-    edits, resume = _plan_promotion(snapshot, [apex]), DeleteKey(suspension_key(apex))
+    edits, resume = plan_promotion(snapshot, [apex]), DeleteKey(suspension_key(apex))
     note = Message.note("promoted", "the zone has no primary, and is now a zone of this cluster.")
     return replace(edits, operations=(*edits.operations[:1], resume), notes=(note,))
 
@@ -95,32 +77,30 @@ def _to_promote(call: Call) -> list[Need]:
     return [Need("settings"), Need("apex", zone), Need("update", zone)]
 
 
-@action("POST /v1/copied-zones/{zone}/promote", Changed, right=_to_promote, query=ChangeOptions)
+@action("DELETE /v1/zones/{zone}/primaries", Changed, right=_to_promote, query=ChangeOptions)
 async def promote_zone(call: Call[ChangeOptions]) -> Answer:
     """Make the cluster the primary of a secondary zone, or of all members of a catalog, without
     interrupting their answers. The entry in `transfers.secondaries` is removed."""
     store, apex, options = call.api.store, call.name("zone"), options_of(call, call.query)
+    settings = call.api.settings
     members = await _find_members(call, apex)
     # The entry goes last, so that no member is unlisted meanwhile.
     while len(members) > TOGETHER_MAX:
         some, members = members[-TOGETHER_MAX:], members[:-TOGETHER_MAX]
-        edits = _plan_promotion(store.shared_snapshot(), some)
+        edits = plan_promotion(store.shared_snapshot(), some)
         answer = await store.change(call.actor, edits, Options(is_dry_run=options.is_dry_run))
         if not isinstance(answer, Done):
             return answer
 
     def plan(snapshot: LmdbSnapshot) -> Edits:
-        edits = _plan_promotion(snapshot, members or [apex])
+        edits = plan_promotion(snapshot, members or [apex])
         if not edits.operations:
             what = f"{name_text(apex)} is not a secondary zone that can be promoted."
-            raise ActionError.of(Code.CONFLICT, what)
-        draft = SettingsDraft(snapshot, call.api.settings)
-        entries = [] if draft.is_in_file(SECONDARIES) else draft[SECONDARIES]
-        if len(kept := [e for e in entries if parse_name(e["zone"]) != apex]) < len(entries):
-            draft[SECONDARIES] = kept
-        elif not is_unlisted(snapshot, call.api.settings, members[0] if members else apex):
-            return replace(edits, notes=(_STILL_LISTED,))
-        removal = draft.edits()
+            raise ActionError.of(Code.CONFLICT, awaited_message(snapshot, settings, apex) or what)
+        if is_in_file(settings, SECONDARIES) or not snapshot.secondary_entry(apex):
+            is_gone = is_unlisted(snapshot, settings, members[0] if members else apex)
+            return edits if is_gone else replace(edits, notes=(_STILL_LISTED,))
+        removal = replace_entries(snapshot, settings, [apex])
         return Edits(
             removal.operations + edits.operations, removal.preconditions + edits.preconditions
         )

@@ -4,9 +4,20 @@ from dns_node.features.zone_files import decisions, merging, verbs, withdrawal, 
 from dns_node.features.zone_files.actions import ZoneUploads
 from dns_node.features.zone_files.file_alarms import FileAlarms
 from dns_node.features.zone_files.verbs import FileVerbs
+from dns_node.features.zone_files.zone_verbs import ZoneTable
 from dns_node.service.features import Feature
 
 FEATURE = Feature(
     "zone_files",
-    (ZoneUploads, FileVerbs, FileAlarms, merging, withdrawal, decisions, verbs, zone_verbs),
+    (
+        ZoneUploads,
+        ZoneTable,
+        FileVerbs,
+        FileAlarms,
+        merging,
+        withdrawal,
+        decisions,
+        verbs,
+        zone_verbs,
+    ),
 )

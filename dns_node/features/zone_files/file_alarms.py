@@ -110,7 +110,7 @@ class FileAlarms:
         if self._secondary:
             facts = f"transfers.secondaries has no entry for {_examples(self._secondary)}."
             texts[WITHOUT_ENTRY] = AlarmText(
-                f"ZONES SUSPENDED: {facts} Add it again, or run ZONE promote or ZONE remove.",
+                f"ZONES SUSPENDED: {facts} Add it again, or run ZONE resume or ZONE remove.",
                 f"Zones are suspended: {facts} Add the entry again, or resume or delete the zone.",
             )
         return texts

@@ -389,7 +389,7 @@ class ZoneFileReader:
         what = owned.replace(template=f"nothing was loaded. {owned.template}")
         if is_secondary(zone):
             goal = "To make it a zone of this cluster"
-            hint = Hint(f"{goal}, run ZONE promote first.", f"{goal}, promote it first.")
+            hint = Hint(f"{goal}, run ZONE primaries ZONE none.", f"{goal}, remove its primaries.")
             return Problem(key.path, what, hint)
         how = "add force" if load.mode else f"run LOAD {key.path} replace force"
         hint = Hint(

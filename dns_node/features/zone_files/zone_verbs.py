@@ -7,12 +7,13 @@ from typing import Annotated, Final
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.messages import warning_line
 from dns_node.dns.zone.entered_names import read_zone_name
-from dns_node.dns.zone.owner import Owner, Secondary, compose_owner, is_upload
+from dns_node.dns.zone.owner import Owner, Secondary, compose_owner, is_upload, owner_of
 from dns_node.dns.zone.record_line import parse_ttl
 from dns_node.features.records import zone_states
 from dns_node.features.records.change_verbs import change_records
 from dns_node.features.records.lowered_ttls import expiry_text
 from dns_node.features.records.zones import ZoneListing, ZoneQuery
+from dns_node.features.transfers.secondary_listing import SecondaryListing
 from dns_node.features.views.actions import ClearQuery, delete_differences
 from dns_node.features.views.privacy import publish_zone, unpublish_zone
 from dns_node.features.zone_files.actions import ZoneUploads
@@ -30,11 +31,11 @@ from dns_node.service.actions.replies import REFUSED, OkLine, VerbReply, refused
 from dns_node.service.actions.results import Change, options_of
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
+from dns_node.service.keys.zone_keys import time_text
 from dns_node.service.known_views import find_private
-from dns_node.service.reading import list_zones
 from dns_node.service.reports.answer import Unknown
 from dns_node.service.requests.request import FORCE
-from dns_node.service.slices import Slices
+from dns_node.service.slices import in_slices
 from dns_node.store.suspension import parse_unlisted_file, suspension_key
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -90,8 +91,9 @@ ZONE: Final = Verb(
     "list, create, publish, suspend or delete zones, or lower their TTLs",
     "A new zone gets SOA and NS records, and the records of a template from the setting "
     "zone_templates. Repeat ns= for each name server. A network such as 192.0.2.0/24 stands for "
-    "its reverse zone. To create a zone from a file, use LOAD. Secondary (slave) zones are "
-    "kept in the setting transfers.secondaries, which explains their options.\n\n"
+    "its reverse zone. To create a zone from a file, use LOAD. HELP transfers.secondaries explains "
+    "the options of secondary (slave) zones. With primaries, key=none and tls=none remove these "
+    "options, and a zone of the cluster becomes a secondary zone.\n\n"
     "UNDO brings a deleted zone back. With view=NAME, remove keeps the zone and deletes only the "
     "differences of that view; without a zone, its differences in all zones.",
     rank=110,
@@ -106,7 +108,7 @@ DROP: Final = Verb("DROP", "the same as ZONE remove", rank=150, is_collected=Tru
 @form(ZONES, "[list]")
 def list_all() -> Invocation:
     for_json = Invocation(ZoneListing.list_zones, query=ZoneQuery(limit=NO_LIMIT))
-    return Invocation(zones, for_json=for_json)
+    return Invocation(ZoneTable.zones, for_json=for_json)
 
 
 @form(ZONE, "show ZONE", "show a zone's serial, size and source", example="ZONE show example.com")
@@ -269,8 +271,9 @@ def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
         "because": zone.unlisted_file and f"{zone.unlisted_file} is no longer listed. {RESUME}",
         "TTLs": expiry and f"lowered; the old ones run out of caches by {expiry}",
         "serial": str(zone.serial),
-        "records": f"{zone.records} (EXPORT {zone.name} prints them)",
+        "records": f"{zone.records} (EXPORT {zone.name} prints them)" if zone.records else "0",
         "source": zone.file or (_CLUSTER if zone.source == "http" else zone.source),
+        **(_secondary_facts(zone.secondary) if zone.secondary else {}),
         "signed": "yes" if zone.signed else "no",
         "views": ", ".join(zone.views or ()),
         "private to": "no view" if zone.private_to == [] else ", ".join(zone.private_to or ()),
@@ -278,6 +281,19 @@ def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
         **(_grant_facts(zone.grants) if isinstance(zone.grants, messages.ZoneGrants) else {}),
     }
     return (f"{label:<12}{value}" for label, value in facts.items() if value)
+
+
+def _secondary_facts(state: messages.SecondaryState) -> dict[str, str | None]:
+    return {
+        "primaries": ", ".join(state.primaries),
+        "key": state.key,
+        "TLS": state.tls,
+        "catalog": "yes" if state.is_catalog else state.catalog,
+        "state": _trouble(state),
+        "checked": time_text(state.checked_at_ms) if state.checked_at_ms else "",
+        "next check": time_text(state.next_check_at_ms) if state.next_check_at_ms else "",
+        "problem": state.problem,
+    }
 
 
 def _grant_facts(grants: messages.ZoneGrants) -> dict[str, str]:
@@ -302,37 +318,51 @@ def _render_created(made: messages.Changed, call: Call) -> Iterator[str]:
     yield OkLine(serials, made.revision, more)
 
 
-@action(right=Need("read"))
-async def zones(call: Call) -> VerbReply:
-    """List each zone's name, serial, record count and source, and its views if it is private."""
-    heads = ("zone", "serial", "records", "source")
-    widths = list(map(len, heads))
-    with call.api.store.snapshot() as snapshot:
-        rows, slices = [], Slices(call.api.reactor)
-        private = find_private(snapshot, call.api.settings)
-        for zone in list_zones(snapshot):
-            await slices.rest()
-            name, source = name_text(zone.apex), _owner_text(zone.owner, zone.apex)
-            if zone.apex in private:
-                source += f" (private to {', '.join(private[zone.apex]) or 'no view'})"
-            if zone.is_suspended and parse_unlisted_file(snapshot.value(suspension_key(zone.apex))):
-                source += " (suspended: its file is no longer listed; see ZONE show)"
-            elif zone.is_suspended:
-                source += " (suspended)"
-            rows.append((name, str(zone.serial), str(zone.records), source))
-            widths = list(map(max, widths, map(len, rows[-1])))
-    lines = []
-    for line in table(heads, rows, widths):
-        await slices.rest()
-        lines.append(line)
-    return VerbReply(tuple(lines))
+class ZoneTable:
+    """Prints the list of zones."""
+
+    def __init__(self, secondaries: SecondaryListing):
+        self._secondaries = secondaries
+
+    @action(right=Need("read"))
+    async def zones(self, call: Call) -> VerbReply:
+        """List each zone's name, serial, size and source, and its views if it is private."""
+        heads, reactor = ("zone", "serial", "records", "source"), call.api.reactor
+        rows, widths = [], list(map(len, heads))
+        with call.api.store.snapshot() as snapshot:
+            await self._secondaries.follow(snapshot)
+            zones = [each async for each in in_slices(self._secondaries.search(snapshot), reactor)]
+            states = await self._secondaries.describe(snapshot, zones, call.read_filter())
+            private = find_private(snapshot, call.api.settings)
+            async for apex, zone in in_slices(zones, reactor):
+                source = _owner_text(owner_of(zone), apex, states.get(apex))
+                if apex in private:
+                    source += f" (private to {', '.join(private[apex]) or 'no view'})"
+                if zone.is_suspended and parse_unlisted_file(snapshot.value(suspension_key(apex))):
+                    source += " (suspended: its file is no longer listed; see ZONE show)"
+                elif zone.is_suspended:
+                    source += " (suspended)"
+                rows.append((name_text(apex), str(zone.serial), str(zone.records), source))
+                widths = list(map(max, widths, map(len, rows[-1])))
+        lines = in_slices(table(heads, rows, widths), reactor)
+        return VerbReply(tuple([line async for line in lines]))
 
 
-def _owner_text(owner: Owner, apex: WireName) -> str:
+def _owner_text(owner: Owner, apex: WireName, state: messages.SecondaryState | None) -> str:
     """Return the listed text for a zone's *owner* (the source that manages the zone), or
     "-" if it has none."""
-    match owner:
-        case Secondary(catalog, _, serial):
-            listing = "secondary" if catalog is None else f"secondary {name_text(catalog)}"
-            return listing if serial is None else f"{listing}, serial {serial} there"
-    return _CLUSTER if is_upload(owner, apex) else compose_owner(owner) or "-"
+    if state is None or not isinstance(owner, Secondary):
+        return _CLUSTER if is_upload(owner, apex) else compose_owner(owner) or "-"
+    text = f"secondary {state.catalog}" if state.catalog else "secondary"
+    if owner.primary_serial is not None:
+        text += f", serial {owner.primary_serial} there"
+    if state.primaries:
+        text += f", from {' '.join(state.primaries)}"
+    trouble = _trouble(state) or (state.problem and "the last check failed")
+    return f"{text} ({trouble})" if trouble else text
+
+
+def _trouble(state: messages.SecondaryState) -> str:
+    if state.is_expired:
+        return "expired"
+    return "" if state.is_transferred else "not transferred yet"

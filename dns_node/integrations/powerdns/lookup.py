@@ -21,9 +21,10 @@ from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.records.search import RowFilter
 from dns_node.features.transfers.processes.current_views import views_in_force
+from dns_node.features.transfers.secondary_listing import AWAITED
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.notes import search_noted_variants
-from dns_node.integrations.powerdns.secondaries import AWAITED, is_awaited, read_entries
+from dns_node.integrations.powerdns.secondaries import is_awaited, read_entries
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError

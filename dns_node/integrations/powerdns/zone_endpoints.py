@@ -64,9 +64,9 @@ from dns_node.integrations.powerdns.notes import read_zone_note, search_keys
 from dns_node.integrations.powerdns.rrsets import keep_hidden_comments, read_rrsets
 from dns_node.integrations.powerdns.secondaries import (
     is_awaited,
-    plan_release,
     plan_secondary,
     read_entries,
+    require_rights,
 )
 from dns_node.integrations.powerdns.signing_fields import apply_signing_orders, read_signing_orders
 from dns_node.integrations.powerdns.support import check_fields
@@ -446,12 +446,10 @@ async def delete_zone(call: Call[ZoneQuery]) -> HttpReply:
             Code.INVALID, what, "Delete them first, or add force=true to the query."
         )
     removal = Edits((DropZone(apex), *keys))
-
-    def plan(snapshot: LmdbReader) -> Edits:
-        return joined(plan_release(call, snapshot, apex), removal)
-
     if is_secondary(header):
-        await make_planned(call, Resource.zone(apex), plan, _SECONDARIES)
+        require_rights(call, apex)
+        call.require(Need("drop", plain(apex)))
+        await make_planned(call, Resource.zone(apex), lambda _: removal, _SECONDARIES)
     else:
         await make(call, removal.operations)
     while len(keys) == NOTES_AT_ONCE:

@@ -10,6 +10,7 @@ from dns_node.cluster.operations.record_notes import write
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import OwnCatalog, owner_of
 from dns_node.dns.zone.signed import is_signed
+from dns_node.features.transfers.secondary_listing import AWAITED
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.access_metadata import master_key_edits, master_key_ids
 from dns_node.integrations.powerdns.changes import joined
@@ -18,7 +19,6 @@ from dns_node.integrations.powerdns.lookup import Variant, refuse_signing
 from dns_node.integrations.powerdns.new_zones import check_primary, check_supported, note_of
 from dns_node.integrations.powerdns.notes import read_zone_note
 from dns_node.integrations.powerdns.secondaries import (
-    AWAITED,
     KEY_IDS,
     SECONDARY_KINDS,
     Entries,

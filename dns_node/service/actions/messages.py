@@ -79,6 +79,27 @@ class ZoneGrants(Struct):
     notify: list[str]
 
 
+class SecondaryState(Struct):
+    """Where a secondary zone comes from, and its last check as the responding node knows it.
+
+    *catalog* is the catalog that lists the zone, if the account may read it; the *primaries*, *key*
+    and *tls* are then those of the catalog. *is_transferred* is false until the first transfer.
+    *checked_at_ms* is the Unix time at which a primary last confirmed the zone, and *problem* says
+    why the last check failed. If *is_expired*, the zone is not served.
+    """
+
+    primaries: list[str]
+    key: str | None
+    tls: str | None
+    catalog: str | None
+    is_catalog: bool
+    is_transferred: bool
+    checked_at_ms: int | None
+    next_check_at_ms: int | None
+    problem: str
+    is_expired: bool
+
+
 class Zone(Struct):
     """Summary of a zone; *records* is the number of records.
 
@@ -94,6 +115,7 @@ class Zone(Struct):
     *suspended* is true if the zone is not served. If that is because its file is no longer listed,
     accounts that may read everything get the path as *unlisted_file*. A single zone whose TTLs are
     lowered has *old_ttls_expire_at_ms*, the Unix time by which the old TTLs have run out of caches.
+    A secondary zone has *secondary*, and is listed with serial 0 until it has records.
     """
 
     name: str
@@ -112,6 +134,7 @@ class Zone(Struct):
     suspended: bool | UnsetType = UNSET
     old_ttls_expire_at_ms: int | UnsetType = UNSET
     unlisted_file: str | UnsetType = UNSET
+    secondary: SecondaryState | UnsetType = UNSET
 
 
 class Zones(Struct):

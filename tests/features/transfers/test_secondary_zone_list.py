@@ -181,9 +181,9 @@ def test_the_promotion_of_a_catalog_covers_all_its_members(site):
     site.node.settings = replace(site.node.settings, given=())
     run(site.node, "ZONE add-secondary catalog.invalid 192.0.2.1 catalog")
     before = site.stored()
-    run(site.node, "ZONE promote catalog.invalid dry-run")
+    run(site.node, "ZONE primaries catalog.invalid none dry-run")
     assert site.stored() == before
-    run(site.node, "ZONE promote catalog.invalid")
+    run(site.node, "ZONE primaries catalog.invalid none")
     assert "catalog.invalid" not in run(site.node, "SETTINGS transfers.secondaries")
     site.configure([])
     assert not site.look() and not site.suspended()

@@ -29,22 +29,12 @@ def test_a_key_that_does_not_exist_gets_a_warning(console, node, change):
     assert is_warned()
 
 
-def warns(console, line):
-    reply = ask(console, line)
-    assert reply.exit_status == 0, reply
-    return any(each.startswith("warning") for each in reply.lines)
-
-
-def test_a_secondary_zone_that_exists_here_gets_a_warning(console):
-    assert ask(console, "ADD: www.example.org A 192.0.2.1").exit_status == 0
-    assert not warns(console, "ZONE add-secondary example.org 192.0.2.53 own-catalog dry-run")
-    assert warns(console, "ZONE add-secondary Example.org 192.0.2.53 dry-run")
-    assert warns(console, "ZONE add-secondary example.org 192.0.2.53")
-    assert not warns(console, "ZONE add-secondary example.net 192.0.2.53")
-
-
-def test_the_verb_adds_an_item_to_the_setting(console):
-    warns(console, "ZONE add-secondary example.org 192.0.2.53 [2001:db8::1]:54 key=xfer catalog")
+def test_the_verb_adds_an_item_to_the_setting(console, node):
+    node.store.keys = lambda: first_keyring()[1]
+    line = "ZONE add-secondary example.org 192.0.2.53 [2001:db8::1]:54 key=xfer catalog"
+    assert ask(console, line).exit_status == 1
+    assert ask(console, "ACCOUNT add xfer tsig allow notify").exit_status == 0
+    assert ask(console, line).exit_status == 0
     shown = ask(console, "SETTINGS transfers.secondaries").lines[-1]
     assert json.loads(shown.split(" ", 2)[2]) == [
         {
