@@ -14,6 +14,7 @@ from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.store.domain_sets import SET_ROW_PREFIX, join_changes
 from dns_node.store.entry_changes import KeyDiff as KeyDiff
 from dns_node.store.entry_changes import by_setting, excerpt
+from dns_node.store.entry_lists import MARK, zone_path
 from dns_node.store.item_edits import WITH_IDS, ItemEdit, complete_edits, renames
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import Node, RRset, WireName
@@ -267,7 +268,7 @@ def has_line(value: bytes, line: str) -> bool:
 def zone_filter(apex: WireName) -> Callable[[bytes], bool]:
     """Return a fast prefilter for encoded history rows. It passes every row that concerns the zone
     at *apex*, its files, comments or primaries, and may pass others."""
-    text, entry = f" {name_text(apex)}".encode(), msgspec.json.encode(name_text(apex))
+    text, entry = f" {name_text(apex)}".encode(), (MARK + zone_path(apex)).encode()
     return lambda value: apex in value or text in value or entry in value
 
 

@@ -80,7 +80,8 @@ def search_history(
     """
     apex, name = wanted.apex, wanted.name
     may_read = cache(shown.may_read_in_zone)
-    is_either = wanted.may_be_name and not name and apex is not None and not snapshot.zone(apex)
+    is_no_zone = apex is not None and not (snapshot.zone(apex) or snapshot.secondary_entry(apex))
+    is_either = wanted.may_be_name and not name and is_no_zone
     if is_either:
         name = apex
     of_name = None if name is None else _NameHistory(snapshot, name)

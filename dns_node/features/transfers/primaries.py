@@ -98,8 +98,9 @@ async def _change(
     store, apex, options = call.api.store, call.name("zone"), options_of(call, call.query)
 
     def plan(snapshot: LmdbSnapshot) -> Edits:
-        edits = plan_primaries(call, snapshot, apex, fields, is_forced=options.is_forced)
         entry = stored_entry(snapshot, apex)
+        written = fields if entry or not is_new else {"zone": call.path["zone"], **fields}
+        edits = plan_primaries(call, snapshot, apex, written, is_forced=options.is_forced)
         is_other = any(entry.get(name) != value for name, value in fields.items())
         if is_new and entry and is_other and not options.is_forced:
             name = name_text(apex)

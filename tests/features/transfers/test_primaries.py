@@ -1,0 +1,160 @@
+"""A secondary zone is listed, changed, deleted and undone like any other zone."""
+
+import asyncio
+import json
+
+import pytest
+
+from dns_node.dns.zone.owner import PROVISIONAL, Secondary, compose_owner, owner_of
+from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.wire.names import parse_name
+from tests.cluster.operations.keyrings import first_keyring
+from tests.cluster.operations.test_zone_files import whole, zone_file
+from tests.interfaces.fake_node import ask
+
+APEX = parse_name("example.com")
+ADD = "ZONE add-secondary example.com 192.0.2.53"
+ROUTE = "/v1/zones/example.com/primaries"
+
+
+@pytest.fixture
+def do(console, node):
+    """Run lines that must end with *status*, and return the store's revision."""
+    node.store.keys = lambda: first_keyring()[1]
+
+    def run(*lines, status=0):
+        for line in lines:
+            reply = ask(console, line)
+            assert reply.exit_status == status, (line, reply)
+        return node.store.shared_snapshot().revision()
+
+    return run
+
+
+def transfer(node):
+    key = SourceKey("", compose_owner(Secondary()), APEX)
+    asyncio.run(node.apply(whole(zone_file(9, "www A 192.0.2.9"), "copy", key)))
+
+
+def stored(node):
+    """Return the owner of example.com and the primaries in its entry, each None if it is absent."""
+    snapshot = node.store.shared_snapshot()
+    header, entry = snapshot.zone(APEX), snapshot.secondary_entry(APEX)
+    return header and owner_of(header), entry and json.loads(entry)["primaries"]
+
+
+def pages(client, query):
+    names, after = [], ""
+    while after is not None:
+        page = client.ask("GET", f"/v1/zones?limit=2&{query}" + (after and f"&after={after}"))[1]
+        names += (zone["name"] for zone in page["zones"])
+        after = page["next"]
+    return names
+
+
+def test_awaited_zones_are_listed_in_order_among_the_others(client, do, node):
+    do(*(f"ZONE add-secondary {name} 192.0.2.53" for name in ("z.net", "a.com", "b.a.com")), ADD)
+    do("ZONE add d.com ns=ns.invalid", "ZONE add a.net ns=ns.invalid")
+    transfer(node)
+    names = ["a.com.", "b.a.com.", "d.com.", "example.com.", "a.net.", "z.net."]
+    assert pages(client, "") == names
+    assert pages(client, "descending=true") == names[::-1]
+    assert pages(client, "search=a.") == ["a.com.", "b.a.com.", "a.net."]
+    assert pages(client, "source=secondary&sort=serial") == [*names[:2], "z.net.", "example.com."]
+    do("ZONE remove a.com")
+    assert pages(client, "") == names[1:]
+
+
+def test_an_awaited_zone_has_primaries_and_no_records(client, console, do):
+    do(ADD)
+    zone = client.ask("GET", "/v1/zones/example.com")[1]
+    assert (zone["serial"], zone["secondary"]["is_transferred"]) == (0, False)
+    assert client.ask("GET", "/v1/zones/example.com/rrsets")[1]["rrsets"] == []
+    for line in "ZONE list", "ZONE show example.com", "HISTORY example.com":
+        assert "192.0.2.53" in str(ask(console, line).lines)
+    do("ZONE add example.com ns=ns.invalid", "ADD: www.example.com A 192.0.2.1", status=1)
+
+
+def test_absent_fields_keep_their_values(client, do):
+    def put(**fields):
+        status = client.ask("PUT", ROUTE, fields)[0]
+        state = client.ask("GET", "/v1/zones/example.com")[1].get("secondary", {})
+        return status, state.get("primaries"), state.get("key")
+
+    assert put(primaries=["192.0.2.53"], key="xfer")[1] is None
+    do("ACCOUNT add xfer tsig allow notify")
+    assert put(key="xfer")[1] is None
+    assert put(primaries=["192.0.2.53"], key="xfer") == (200, ["192.0.2.53"], "xfer")
+    assert put(primaries=["192.0.2.54"]) == (200, ["192.0.2.54"], "xfer")
+    assert put(key=None) == (200, ["192.0.2.54"], None)
+
+
+def test_adding_a_zone_again_changes_its_primaries_only_with_force(do, node):
+    assert do(ADD) == do(ADD) == do(f"{ADD} 192.0.2.54", status=1)
+    do("ZONE add-secondary example.com 192.0.2.54 force")
+    assert stored(node) == (None, ["192.0.2.54"])
+
+
+@pytest.mark.parametrize("is_transferred", [False, True])
+def test_adding_and_deleting_can_be_undone(do, node, is_transferred):
+    added = do(ADD)
+    if is_transferred:
+        transfer(node)
+        do(f"UNDO {added + 1}", status=1)
+    before, deletion = stored(node), do("ZONE remove example.com")
+    assert stored(node) == (None, None)
+    do(f"UNDO {deletion}")
+    assert stored(node) == before
+    do(f"UNDO {added}")
+    assert stored(node) == (None, None)
+
+
+@pytest.mark.parametrize("is_transferred", [False, True])
+@pytest.mark.parametrize(
+    "line",
+    [
+        ADD,
+        "ZONE primaries example.com 192.0.2.53",
+        'SETTINGS transfers.secondaries [{"zone": "example.com", "primaries": ["192.0.2.53"]}]',
+    ],
+)
+def test_undoing_a_conversion_brings_back_the_zone(console, do, node, line, is_transferred):
+    do("ADD: old.example.com A 192.0.2.1")
+    before, conversion = stored(node), do(line)
+    assert stored(node) == (PROVISIONAL, ["192.0.2.53"])
+    assert "192.0.2.1" in str(ask(console, "EXPORT example.com").lines)
+    do("ADD: new.example.com A 192.0.2.2", status=1)
+    if is_transferred:
+        transfer(node)
+    do(f"UNDO {conversion}", "ADD: new.example.com A 192.0.2.2")
+    assert stored(node) == before
+    records = str(ask(console, "EXPORT example.com").lines)
+    assert "192.0.2.1" in records and "192.0.2.9" not in records
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        ["DNSSEC example.com on"],
+        ["VIEW add lab 10.0.0.0/8", "ADD: www.example.com A 10.0.0.1 view=lab"],
+    ],
+)
+def test_a_zone_with_keys_or_views_is_not_converted(do, lines):
+    assert do("ADD: www.example.com A 192.0.2.1", *lines) == do(ADD, status=1)
+
+
+def test_a_removed_entry_does_not_return_for_a_zone_of_the_cluster(do):
+    do(ADD)
+    removal = do("ZONE remove example.com")
+    do("ADD: www.example.com A 192.0.2.1")
+    do(f"UNDO {removal}", status=1)
+
+
+def test_the_history_offers_to_undo_a_promotion(client, do, node):
+    do(ADD)
+    transfer(node)
+    promotion = do("ZONE primaries example.com none")
+    latest = client.ask("GET", "/v1/history?zone=example.com")[1]["revisions"][0]
+    assert (latest["revision"], latest["undoable"]) == (promotion, True)
+    do(f"UNDO {promotion}")
+    assert stored(node) == (Secondary(), ["192.0.2.53"])
