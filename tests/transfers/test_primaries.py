@@ -1,6 +1,7 @@
 """Zones that become secondary zones, change their primaries and become primary zones again."""
 
 import json
+import re
 
 import pytest
 
@@ -79,6 +80,21 @@ def test_a_deleted_secondary_zone_returns_and_follows_its_primary(site):
     served_until(site, 8)
 
 
+@on_lone_node
+def test_a_restore_keeps_a_conversion_or_goes_back_before_it(site):
+    primary = Primary("203.0.113.11")
+    primary.is_down = True
+    before = site.do(f"ADD: www.{COPY} A 192.0.2.1")
+    site.do(f"ZONE primaries {COPY} {primary.address}")
+    files = site.back_up("converted")
+    site.restore(files, as_of=before)
+    site.do(f"ADD: new.{COPY} A 192.0.2.2")
+    site.restore(files)
+    assert not state(site)["is_transferred"]
+    primary.is_down = False
+    served_until(site, 7)
+
+
 class CatalogPrimary(Primary):
     """Also has a catalog that lists example.org."""
 
@@ -111,8 +127,7 @@ def test_the_members_of_a_catalog_are_transferred_again_after_undo(site, line):
     eventually(lambda: serial(site) == 7, 30, "the member")
     assert state(site)["catalog"] == f"{CATALOG}."
     assert site.cluster.say(0, f"ZONE remove {COPY}").status == 1
-    revision = site.revision() + 1
-    site.do(line)
+    revision = re.search(r"revision (\d+)", site.cluster.done(0, line).out)[1]
     eventually(lambda: not site.header(CATALOG), 30, "the end of the catalog")
     site.do(f"UNDO {revision}")
     eventually(lambda: site.header(CATALOG) and serial(site) == 7, 30, "the catalog")

@@ -7,6 +7,7 @@ from typing import Final
 
 from dns_node.cluster.operations.secrets import TSIG_SECRETS
 from dns_node.cluster.operations.zone_files import Import
+from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.secondary_servers import parse_secondary
 from dns_node.config.shared_settings import is_in_file, read_shared
@@ -56,12 +57,16 @@ def tell_of_suspension(change: AcceptedChange) -> Iterator[Message]:
     """Yield a note for each secondary zone or catalog whose entry *change* removes."""
     if change.history is None or is_in_file(change.settings, SECONDARIES):
         return
-    if any(isinstance(each, Import) for each in change.command.operations):
-        return  # The zones are promoted or deleted by the same change.
+    operations = change.command.operations
+    has_hand_over = any(isinstance(each, Import) for each in operations)
+    dropped = {name_text(each.apex) for each in operations if isinstance(each, DropZone)}
     for diff in (each for each in change.history.settings if each.key == SECONDARIES):
         kept = {each.zone for each in read_shared(SECONDARIES, diff.after)}
         gone = (each for each in read_shared(SECONDARIES, diff.before) if each.zone not in kept)
-        stored = (e for e in gone if e.zone != "." and change.snapshot.zone(parse_name(e.zone)))
+        if has_hand_over:  # The zones are promoted or deleted, but not a deleted catalog's members.
+            stored = (e for e in gone if e.is_list and e.zone in dropped)
+        else:
+            stored = (e for e in gone if e.zone != "." and change.snapshot.zone(parse_name(e.zone)))
         for each in islice(stored, ITEMS_NAMED):
             what = "the members of {zone:name} are" if each.is_list else "{zone:name} is"
             console = f"ZONE primaries {each.zone} none makes the cluster the primary."
