@@ -267,11 +267,18 @@ def test_the_addresses_of_an_old_alias_target_are_not_published(tmp_path, monkey
         assert is_rejected(leader, command)
 
 
-@pytest.mark.parametrize("rival", ["SETTINGS transfers.secondaries []", "ZONE add example.com"])
+@pytest.mark.parametrize("rival", ["SETTINGS transfers.secondaries []", "ZONE remove example.com"])
 def test_a_first_transfer_is_rejected_if_it_is_no_longer_wanted(node, tmp_path, rival):
     node.run(f"SETTINGS transfers.secondaries {LISTED}")
     command = delay(node, take, SecondaryZoneWriter(node), tmp_path / "zone", BASE)
     node.run(rival)
+    assert is_rejected(node, command)
+
+
+def test_a_first_transfer_does_not_replace_a_zone_of_the_cluster(node, tmp_path):
+    node.run(f"SETTINGS transfers.secondaries {LISTED}")
+    command = delay(node, take, SecondaryZoneWriter(node), tmp_path / "zone", BASE)
+    import_zone(node, RELEASED)
     assert is_rejected(node, command)
 
 

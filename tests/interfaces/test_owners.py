@@ -186,8 +186,8 @@ INTERFACES: dict[str, tuple[Interface, set[str]]] = {
     "secondaries": (copy(OWNERS["a primary"]), ALL - {"a primary"}),
     "secondaries of a catalog": (copy(OWNERS["a catalog"]), ALL - {"a catalog"}),
     # to take a zone over, drop it first
-    "DROP": (line(f"DROP {NAME}"), COPIED),
-    "DELETE": (http("DELETE", f"/v1/zones/{NAME}"), COPIED),
+    "DROP": (line(f"DROP {NAME}"), {"a catalog"}),
+    "DELETE": (http("DELETE", f"/v1/zones/{NAME}"), {"a catalog"}),
     "PowerDNS DELETE": (http("DELETE", f"{ZONES}/{NAME}."), {"a catalog"}),
     "DirectAdmin delete": (panel(action="delete"), ALL),
     "UNDO": (undo, COPIED),
@@ -225,6 +225,7 @@ class OwnersTest(FileCase):
         mode = "copy" if origin.startswith("secondary") else "new"
         if isinstance(owner := parse_owner(origin), Secondary):
             entry = {"zone": name_text(owner.catalog or APEX), "primaries": ["192.0.2.53"]}
+            entry["catalog"] = owner.catalog is not None
             await self.node.apply(PutSetting("transfers.secondaries", json.dumps([entry])))
         await self.node.apply(Import(SourceKey(node, origin, APEX), mode, rows, (), b""))
 

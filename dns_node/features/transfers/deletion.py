@@ -58,20 +58,15 @@ def release_before_deletion(change: PendingChange) -> Edits:
         raise NotQuickError
     if listed:
         removal = replace_entries(snapshot, settings, listed)
-    awaited = [apex for apex in listed if snapshot.zone(apex) is None]
-    released = (
-        hand_over(a, RELEASED) for a in dict.fromkeys(listed + unlisted) if a not in awaited
-    )
-    kept = (
-        each
-        for each in edits.operations
-        if not isinstance(each, DropZone) or each.apex not in awaited
-    )
-    absent = (ZoneIs(apex, None) for apex in awaited)
+    headers = {apex: snapshot.zone(apex) for apex in listed + unlisted}
+    released = (hand_over(apex, RELEASED) for apex, header in headers.items() if header)
+    awaited = {apex for apex, header in headers.items() if header is None}
+    kept = (e for e in edits.operations if not (isinstance(e, DropZone) and e.apex in awaited))
+    same = (ZoneIs(apex, header.zone_id if header else None) for apex, header in headers.items())
     return replace(
         edits,
         operations=(*released, *kept, *removal.operations),
-        preconditions=(*edits.preconditions, *removal.preconditions, *absent),
+        preconditions=(*edits.preconditions, *removal.preconditions, *same),
     )
 
 

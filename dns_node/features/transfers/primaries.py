@@ -79,7 +79,7 @@ def plan_primaries(
         either = Hint(f"{hint}, or add force to give the zone its own.", page=f"{hint}.")
         raise ActionError.of(Code.INVALID, belonging(apex, source.owner), either)
     entry = {"zone": name_text(apex)} | entry | dict(fields)
-    entry = {name: value for name, value in entry.items() if value not in (None, False)}
+    entry = {name: value for name, value in entry.items() if value is not None}
     if not entry.get("primaries"):
         raise ActionError.of(Code.INVALID, "A secondary zone needs the address of a primary.")
     checked = parse_setting(find_setting(SECONDARIES), compose_value([entry]))

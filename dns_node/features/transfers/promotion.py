@@ -44,11 +44,11 @@ def _secondary_owner(snapshot: LmdbSnapshot, apex: WireName) -> Secondary | None
 
 def is_unlisted(snapshot: LmdbSnapshot, settings: Settings, apex: WireName) -> bool:
     """Return whether the zone at *apex* is a secondary zone whose entry is gone."""
-    if _secondary_owner(snapshot, apex) is None:
+    if (owner := _secondary_owner(snapshot, apex)) is None:
         return False
     if snapshot.value(suspension_key(apex)) == UNLISTED_SECONDARY_NOTE:
         return True
-    return entries_of(settings).source(snapshot, apex) is None
+    return entries_of(settings).find(snapshot, owner.catalog or apex) is None
 
 
 def plan_promotion(snapshot: LmdbSnapshot, apexes: list[WireName]) -> Edits:

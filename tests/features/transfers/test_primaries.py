@@ -4,9 +4,15 @@ import asyncio
 import json
 
 import pytest
+from msgspec import structs
 
+from dns_node.cluster.operations.settings import PutSetting
+from dns_node.config.secondary_list import SECONDARIES
 from dns_node.dns.zone.owner import PROVISIONAL, Secondary, compose_owner, owner_of
 from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.service.access.rules import known_rules
+from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.requests.request import Actor, Edits
 from dns_node.wire.names import parse_name
 from tests.cluster.operations.keyrings import first_keyring
 from tests.cluster.operations.test_zone_files import whole, zone_file
@@ -158,3 +164,18 @@ def test_the_history_offers_to_undo_a_promotion(client, do, node):
     assert (latest["revision"], latest["undoable"]) == (promotion, True)
     do(f"UNDO {promotion}")
     assert stored(node) == (Secondary(), ["192.0.2.53"])
+
+
+def test_a_zone_of_a_listed_file_is_not_converted(do, node):
+    loaded = whole(zone_file(9, "www A 192.0.2.9"), "new", SourceKey("0", "/zones/a.zone", APEX))
+    asyncio.run(node.apply(structs.replace(loaded, is_listed=True)))
+    assert do() == do(ADD, status=1)
+
+
+def test_an_account_converts_only_the_zones_that_it_may_delete(node, do):
+    do("ADD: www.example.com A 192.0.2.1")
+    rules = known_rules(("allow settings", "allow update", "allow apex"))
+    entries = PutSetting(SECONDARIES, '[{"zone":"example.com","primaries":["192.0.2.53"]}]')
+    for more, outcome in ((), Refused), (known_rules(("allow drop",)), Done):
+        change = node.store.change(Actor("http", "a", (*rules, *more)), Edits((entries,)))
+        assert isinstance(asyncio.run(change), outcome)

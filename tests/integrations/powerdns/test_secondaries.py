@@ -49,12 +49,13 @@ def test_changing_the_kind_keeps_the_records(program, node):
     assert not entries(node) and not kinds(program)
 
 
-def test_undo_of_a_change_of_kind_is_refused_whole(program, node):
+def test_a_change_of_kind_can_be_undone(program, node):
     for body in (SLAVE, {"kind": "Native"}):
+        before = entries(node), kinds(program)
         program.ask("PUT", f"{ZONES}/{A}", body)
-        before = entries(node)
-        assert ask(session_at(node), f"UNDO {node.machine.writer.reader().revision()}").exit_status
-        assert entries(node) == before and kinds(program) == {A: body["kind"]}
+        ask(session_at(node), f"UNDO {node.machine.writer.reader().revision()}")
+        assert (entries(node), kinds(program)) == before
+        assert program.ask("PUT", f"{ZONES}/{A}", body)[0] == 204
 
 
 def test_undo_restores_a_deleted_zone_together_with_its_primaries(program, node):
