@@ -125,5 +125,7 @@ class SecondariesUndo:
 
 
 def _refusal(apex: WireName, what: str, hint: str | Hint) -> InputError:
-    message = Message.error("zone_changed", f"{{zone:zone}} {what}.", zone=name_text(apex))
+    message = Message.error(
+        "zone_changed", "{zone:zone} {what:public}.", zone=name_text(apex), what=what
+    )
     return InputError([Problem("", message, hint)])

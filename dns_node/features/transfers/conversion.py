@@ -117,6 +117,6 @@ def _would_be_suspended(change: PendingChange, apex: WireName, owner: Secondary)
 
 
 def _refusal(apex: WireName, why: str, hint: str | Hint) -> InputError:
-    text = f"{{zone:zone}} can't become a secondary zone, because it {why}."
-    what = Message.error("not_convertible", text, zone=name_text(apex))
+    text = "{zone:zone} can't become a secondary zone, because it {why:public}."
+    what = Message.error("not_convertible", text, zone=name_text(apex), why=why)
     return InputError([Problem("", what, hint)])

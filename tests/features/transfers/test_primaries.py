@@ -7,6 +7,7 @@ import pytest
 from msgspec import structs
 
 from dns_node.cluster.operations.settings import PutSetting
+from dns_node.cluster.operations.zone_files import hand_over
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.dns.zone.owner import PROVISIONAL, Secondary, compose_owner, owner_of
 from dns_node.dns.zone.snapshot import SourceKey
@@ -179,3 +180,8 @@ def test_an_account_converts_only_the_zones_that_it_may_delete(node, do):
     for more, outcome in ((), Refused), (known_rules(("allow drop",)), Done):
         change = node.store.change(Actor("http", "a", (*rules, *more)), Edits((entries,)))
         assert isinstance(asyncio.run(change), outcome)
+
+
+def test_a_conversion_waits_for_the_upgrade_of_all_members():
+    assert hand_over(APEX, PROVISIONAL).needed_schema() > 18
+    assert hand_over(APEX, Secondary()).needed_schema() <= 18
