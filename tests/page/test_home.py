@@ -1,4 +1,4 @@
-"""Home, the header, the buttons that block a name, and new secondary zones."""
+"""Home, the header, and the buttons that block a name."""
 
 import socketserver
 import subprocess
@@ -6,12 +6,9 @@ import threading
 from collections.abc import Iterator
 from typing import Any
 
-import dns.flags
 import dns.message
 import dns.query
 import dns.rcode
-import dns.rrset
-import dns.tsig
 import pytest
 
 from tests.end_to_end import dns_client
@@ -24,7 +21,6 @@ from tests.page.test_resolver import Upstream
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
 
 OWN_LISTS, NO_LISTS, NO_VIEW = "127.0.1.1", "127.0.2.1", "127.0.3.1"
-SECRET = "6vJQ0gBT9U3qKHpZ0xcTtHtFZ8nVCWyJmR5n4yq0s2c="  # noqa: S105
 
 
 def serve(server: socketserver.BaseServer) -> Iterator[str]:
@@ -38,30 +34,6 @@ def serve(server: socketserver.BaseServer) -> Iterator[str]:
 def upstream() -> Iterator[str]:
     """A server that answers every name."""
     yield from serve(socketserver.UDPServer(("127.0.0.1", 0), Upstream))
-
-
-class Primary(socketserver.BaseRequestHandler):
-    """Sends any zone to those who have the key."""
-
-    def handle(self) -> None:
-        key = dns.tsig.Key("ns2.", SECRET)
-        query, _ = dns.query.receive_tcp(self.request, keyring={key.name: key})
-        reply, apex = dns.message.make_response(query), query.question[0].name
-        soa = dns.rrset.from_text(apex, 300, "IN", "SOA", "ns.test. h.test. 42 600 600 9999 60")
-        reply.flags |= dns.flags.AA
-        if not query.had_tsig:
-            reply.set_rcode(dns.rcode.REFUSED)
-        elif query.question[0].rdtype == soa.rdtype:
-            reply.answer = [soa]
-        else:
-            reply.answer = [soa, dns.rrset.from_text(apex, 300, "IN", "NS", "ns.test."), soa]
-        dns.query.send_tcp(self.request, reply)
-
-
-@pytest.fixture
-def primary() -> Iterator[str]:
-    """The address of a `Primary`."""
-    yield from serve(socketserver.TCPServer(("127.0.0.1", 0), Primary))
 
 
 @pytest.fixture(scope="module")
@@ -175,26 +147,6 @@ def test_the_page_says_for_as_long_as_reads_may_be_behind(person: Person) -> Non
     person.page.locator(".notice.stale").wait_for()
     person.page.unroute_all(behavior="wait")
     person.page.locator(".notice.stale").wait_for(state="detached")
-
-
-def test_a_secondary_zone_shows_why_its_transfer_fails_and_can_be_corrected(
-    person: Person, primary: str
-) -> None:
-    page = person.page
-    person.open("zones")
-    person.click("New zone")
-    page.get_by_label("Secondary").check()
-    page.get_by_label("Name", exact=True).fill(" copy.test ")
-    page.get_by_label("Primary servers").fill(primary)
-    person.click("Create")
-    page.locator("dialog .problems", has_text="REFUSED").wait_for()
-    page.get_by_label("TSIG key").select_option(index=1)
-    page.get_by_label("Key name").fill("ns2")
-    page.get_by_label("Secret").fill(SECRET)
-    assert not person.find_barriers()
-    person.click("Save and try again")
-    page.locator("dialog [role=status]", has_text="42").wait_for()
-    assert person.cluster.values(0, "copy.test", "NS") == ["ns.test."]
 
 
 def test_the_header_is_one_row_on_a_phone_and_has_few_tab_stops(person: Person) -> None:

@@ -55,7 +55,7 @@ function linkTo({ kind, name = "" }: Place): [label: string, address: string] | 
     case "pool":
       return name ? [words.pool, link("pools", name)] : [words.pools, link("pools")];
     case "secondary_zone":
-      return [words.primaries, settingLink("transfers.secondaries")];
+      return [words.zone, link("zones", name)];
     case "setting":
       return [name ? words.setting : words.settings, settingLink(name)];
     case "upstreams":

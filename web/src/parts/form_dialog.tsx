@@ -33,12 +33,21 @@ type Props = {
   children: ComponentChildren;
 };
 
-export function FormDialog(props: Props) {
+export function FormDialog({ title, isWide = false, ...props }: Props) {
+  return (
+    <Dialog title={title} onClose={props.onClose} isWide={isWide}>
+      <DialogForm {...props} />
+    </Dialog>
+  );
+}
+
+/** The form alone, for a dialog that has more than one. */
+export function DialogForm(props: Omit<Props, "title" | "isWide">) {
   const form = useRef<HTMLFormElement>(null);
   const [problems, setProblems] = useState<Located[]>([]);
   const [isBusy, setBusy] = useState(false);
   useLayoutEffect(() => {
-    const first = form.current?.querySelector("input");
+    const first = form.current?.querySelector<HTMLInputElement>("input, textarea");
     first?.setAttribute("autofocus", "");
     first?.select();
   }, []);
@@ -63,21 +72,19 @@ export function FormDialog(props: Props) {
     }
   };
   return (
-    <Dialog title={props.title} onClose={props.onClose} isWide={props.isWide ?? false}>
-      <form ref={form} onSubmit={submit}>
-        <FormProblems.Provider value={problems}>{props.children}</FormProblems.Provider>
-        <Problems of={problems.filter(({ field }) => !field)} />
-        <fieldset class="form-buttons" disabled={isBusy}>
-          <button type="submit" class="main">
-            {props.submit ?? t.save}
-          </button>
-          {props.buttons}
-          <button type="button" class="quiet" onClick={props.onClose}>
-            {t.cancel}
-          </button>
-        </fieldset>
-      </form>
-    </Dialog>
+    <form ref={form} onSubmit={submit}>
+      <FormProblems.Provider value={problems}>{props.children}</FormProblems.Provider>
+      <Problems of={problems.filter(({ field }) => !field)} />
+      <fieldset class="form-buttons" disabled={isBusy}>
+        <button type="submit" class="main">
+          {props.submit ?? t.save}
+        </button>
+        {props.buttons}
+        <button type="button" class="quiet" onClick={props.onClose}>
+          {t.cancel}
+        </button>
+      </fieldset>
+    </form>
   );
 }
 

@@ -33,6 +33,22 @@ export function useLoad<T>(load: () => Promise<T>, inputs: unknown[]): Loaded<T>
   return { ...found, reload };
 }
 
+const REFRESH_MS = 3000;
+
+/** If *isWanted*, call *reload* a few seconds after each load, while the tab is in sight. Each load
+ * ends with a new list of *problems*, so a slow one is never cut short. */
+export function useRefresh(isWanted: boolean, { reload, problems }: Loaded<unknown>): void {
+  useEffect(() => {
+    if (!isWanted) return;
+    const timer = setInterval(() => {
+      if (document.hidden) return;
+      clearInterval(timer);
+      reload();
+    }, REFRESH_MS);
+    return () => clearInterval(timer);
+  }, [isWanted, problems]);
+}
+
 /** Load what has failed again, once there is a connection to the node. */
 export function useReturn(reload: () => void, hasFailed: boolean): void {
   useEffect(() => {

@@ -10,7 +10,7 @@ import { texts } from "../texts/home";
 import { useDelegationOffer } from "./delegation";
 import { Dialog } from "./dialog";
 import { Problems, useAction, useLoad } from "./loading";
-import { SecondaryZoneForm } from "./secondary_zone";
+import { PrimariesForm } from "./primaries";
 import { VERBATIM } from "./verbatim";
 
 const DEFAULT = "default";
@@ -34,10 +34,10 @@ export function NewZone({ onClose, initialName = "" }: { onClose: () => void; in
   const servers = typed ?? usual?.name_servers.join("\n") ?? "";
   const offer = useDelegationOffer(name || inFile?.name || "");
   const { problems, isBusy, run } = useAction();
-  const readName = async (own?: string) => {
+  const readName = async () => {
     const found = await readZone({ name, ...(file && !isSecondary && { file }) });
     if (found.problems.length || !found.name) throw new ApiError(422, found.problems);
-    if (found.exists && found.name !== own) throw new ApiError(409, [{ detail: texts.newZone.exists(found.display_name ?? found.name) }]);
+    if (found.exists) throw new ApiError(409, [{ detail: texts.newZone.exists(found.display_name ?? found.name) }]);
     return { zone: found.name, warnings: found.warnings.map(({ detail }) => detail) };
   };
   const create = (event: SubmitEvent) => {
@@ -52,6 +52,11 @@ export function NewZone({ onClose, initialName = "" }: { onClose: () => void; in
       warned.value = { warnings };
       open("zones", zone);
     });
+  };
+  const readSecondaryName = async () => {
+    const { zone, warnings } = await readName();
+    warned.value = { warnings };
+    return zone;
   };
   const take = async (given: File | undefined) => {
     if (!given) return;
@@ -80,7 +85,7 @@ export function NewZone({ onClose, initialName = "" }: { onClose: () => void; in
           <label><input type="radio" name="kind" checked={isSecondary} onChange={() => setSecondary(true)} /> {texts.newZone.secondary}</label>
         </fieldset>
       )}
-      {isSecondary && <SecondaryZoneForm readName={readName}>{nameField}</SecondaryZoneForm>}
+      {isSecondary && <PrimariesForm zone={readSecondaryName} onClose={onClose}>{nameField}</PrimariesForm>}
       {!isSecondary && <form onSubmit={create} onDrop={drop} onDragOver={(event) => event.preventDefault()}>
         {nameField}
         {!file && Object.keys(templates).length > 1 && (

@@ -31,7 +31,7 @@ export function PastForm({ zone }: { zone: string }) {
   );
 }
 
-export function PastZone({ zone, at }: { zone: string; at: string }) {
+export function PastZone({ zone, at, isSecondary }: { zone: string; at: string; isSecondary: boolean }) {
   const path = `/v1/zones/${encodeURIComponent(zone)}`;
   const found = useLoad(() => get<Differences>(`${path}/differences`, { from: at, limit: SHOWN_MAX }), [zone, at]);
   const { problems, isBusy, run } = useAction();
@@ -53,7 +53,7 @@ export function PastZone({ zone, at }: { zone: string; at: string }) {
             <div class="tools">
               <a href={link("zones", zone, "history")}>{t.past.back}</a>
               <button onClick={() => run(() => download(`${path}/file?at=${encodeURIComponent(at)}`, `${zone}zone`))}>{t.past.download}</button>
-              {may("update", zone) && rrsets.length + others.length > 0 && (
+              {may("update", zone) && !isSecondary && rrsets.length + others.length > 0 && (
                 <button class="main" disabled={isBusy} onClick={bringBack}>
                   {t.past.bringBack}
                 </button>

@@ -15,6 +15,7 @@ import { ClientField, clientIn, Explanation } from "./explanation";
 import { FoundEntries, NO_ENTRIES, searchEntries, type Entries } from "./found_entries";
 import { Problems, problemsOf, useLoad } from "./loading";
 import { ReplaceForm, type Hit } from "./replace_form";
+import { SecondaryBadge, SecondaryFailure } from "./secondary_zone";
 
 export const isSearching = signal(false);
 const close = () => (isSearching.value = false);
@@ -176,7 +177,7 @@ function Results({ of: { zones, entries, records, isDone, problems }, text, isAl
       {zones.length > 0 && <h3>{t.search.zones}</h3>}
       {zones.map((zone) => (
         <a class="result" key={zone.name} href={link("zones", zone.name)} onClick={close}>
-          {nameOf(zone)}
+          {nameOf(zone)} <SecondaryBadge zone={zone} /> <SecondaryFailure zone={zone} />
         </a>
       ))}
       {records.length > 0 && <Records key={text} of={records.slice(0, FOUND_MAX)} text={text} isEditable={isEditable} />}

@@ -9,7 +9,7 @@ import { Checkbox, Field, FormDialog, textOf } from "./form_dialog";
 import { useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { time } from "./revision";
-import { listKeys } from "./secondary_zone";
+import { listKeys } from "./primaries";
 
 const NOTIFY = "transfers.notify";
 const RULES = "transfers.rules";

@@ -4,10 +4,12 @@ import { nameOf } from "../reading";
 import { texts } from "../texts/zone_states";
 import { Problems, useAction } from "./loading";
 import { isConfirmed } from "./question";
+import { SecondaryBadge } from "./secondary_zone";
 
 export function StateBadges({ zone }: { zone: Zone }) {
   return (
     <>
+      <SecondaryBadge zone={zone} />
       {zone.suspended && <span class="badge">{texts.suspended}</span>}
       {zone.old_ttls_expire_at_ms && <span class="badge">{texts.lowered}</span>}
     </>

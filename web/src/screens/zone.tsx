@@ -3,11 +3,13 @@ import { ask, download, get, may, type Changed, type Zone } from "../api";
 import { ZoneText } from "../drafts/zone_text";
 import { changes } from "../live";
 import { ZoneDelegation } from "../parts/delegation";
-import { Contents, Problems, useAction, useLoad } from "../parts/loading";
+import { Contents, Problems, useAction, useLoad, useRefresh } from "../parts/loading";
 import { PastForm, PastZone } from "../parts/past_zone";
+import { maySetPrimaries, PrimariesButton } from "../parts/primaries";
 import { ReverseRecords } from "../parts/reverse_records";
 import { Changes } from "../parts/revision";
 import { isConfirmed } from "../parts/question";
+import { SecondaryState } from "../parts/secondary_zone";
 import { RecordTable } from "../table/record_table";
 import { SignButton, ZoneSigning } from "../parts/signing";
 import { ZoneCheck } from "../parts/zone_check";
@@ -16,41 +18,54 @@ import { describe } from "../preview";
 import { nameOf } from "../reading";
 import { link, open, route } from "../route";
 import { t } from "../texts";
+import { texts } from "../texts/secondary_zone";
 import { knownViews } from "../views";
 
 const TABS = ["records", "text", "history", "dnssec", "check", "settings"] as const;
+
+/** Return the tabs that *zone* has. Before its first transfer, a secondary zone has no records. */
+function tabsOf({ secondary, records }: Zone): (typeof TABS)[number][] {
+  if (!secondary) return [...TABS];
+  return records ? TABS.filter((tab) => tab !== "text") : ["records", "history", "settings"];
+}
 
 export function ZoneScreen({ name }: { name: string }) {
   // The records of a view are at #/zones/ZONE/view/VIEW/FILTER.
   const [, , part = "records", ...rest] = route.value;
   const view = part === "view" ? rest.shift() : undefined;
-  const [tab, filter = ""] = [part === "view" ? "records" : part, ...rest];
+  const [wanted, filter = ""] = [part === "view" ? "records" : part, ...rest];
   const zone = useLoad(() => get<Zone>(`/v1/zones/${encodeURIComponent(name)}`), [name, changes.value[0]?.revision]);
+  useRefresh(Boolean(zone.value?.secondary), zone);
+  const tabs = zone.value ? tabsOf(zone.value) : [];
+  const tab = tabs.find((each) => each === wanted) ?? "records";
   return (
     <Contents of={zone}>
       {(found) => (
         <section class="screen">
           <header>
             <h1 title={found.name}>{nameOf(found)}</h1>
-            <span class="dim">
-              {found.signed ? t.zone.withSignatures(found.records) : t.count(found.records, "record")} · {t.zones.serial} {found.serial}
-            </span>
+            {found.records > 0 && (
+              <span class="dim">
+                {found.signed ? t.zone.withSignatures(found.records) : t.count(found.records, "record")} · {t.zones.serial} {found.serial}
+              </span>
+            )}
             <StateBadges zone={found} />
             {found.signed && <span class="badge signed">{t.zones.signed}</span>}
-            {tab === "records" && !view && !found.signed && may("apex", found.name) && <SignButton key={found.name} zone={found.name} />}
+            {tab === "records" && !view && !found.signed && tabs.includes("dnssec") && may("apex", found.name) && <SignButton key={found.name} zone={found.name} />}
             {found.private_to && <span class="badge">{t.views.privateTo(found.private_to.join(", "))}</span>}
-            {tab === "records" && <ViewChoice zone={found} view={view} />}
+            {tab === "records" && found.records > 0 && <ViewChoice zone={found} view={view} />}
             <nav class="tabs" aria-label={t.parts}>
-              {TABS.map((each) => (
+              {tabs.map((each) => (
                 <a key={each} href={link("zones", name, each)} aria-current={tab === each ? "page" : undefined}>
                   {t.zone[each]}
                 </a>
               ))}
             </nav>
           </header>
-          {tab === "records" && <RecordTable key={route.value} zone={found.name} view={view} version={`${found.serial} ${lastChange(found.name)}`} filter={filter} isSigned={Boolean(found.signed)} isSecondary={found.source === "secondary"} />}
+          {(tab === "records" || tab === "settings") && <SecondaryState zone={found} />}
+          {tab === "records" && found.records > 0 && <RecordTable key={route.value} zone={found.name} view={view} version={`${found.serial} ${lastChange(found.name)}`} filter={filter} isSigned={Boolean(found.signed)} isSecondary={found.source === "secondary"} />}
           {tab === "text" && <ZoneText zone={found.name} version={`${found.serial} ${lastChange(found.name)}`} />}
-          {tab === "history" && <History zone={found.name} at={filter} />}
+          {tab === "history" && <History zone={found.name} at={filter} isSecondary={Boolean(found.secondary)} />}
           {tab === "dnssec" && <ZoneSigning zone={found.name} />}
           {tab === "check" && <ZoneCheck key={found.name} zone={found.name} />}
           {tab === "settings" && <ZoneSettings found={found} onChange={zone.reload} />}
@@ -76,8 +91,8 @@ function ViewChoice({ zone, view = "" }: { zone: Zone; view: string | undefined 
   );
 }
 
-function History({ zone, at }: { zone: string; at: string }) {
-  if (at) return <PastZone zone={zone} at={at} />;
+function History({ zone, at, isSecondary }: { zone: string; at: string; isSecondary: boolean }) {
+  if (at) return <PastZone zone={zone} at={at} isSecondary={isSecondary} />;
   return (
     <Changes zone={zone}>
       <PastForm zone={zone} />
@@ -101,14 +116,24 @@ function ZoneSettings({ found, onChange }: { found: Zone; onChange: () => void }
     });
   return (
     <div class="settings">
-      <ReverseRecords zone={zone} />
-      <div class="card action">
-        <p>{t.zones.exportHelp}</p>
-        <button onClick={() => run(() => download(`${path}/file`, `${zone}zone`))}>{t.zones.export}</button>
-      </div>
-      <ZoneDelegation zone={zone} />
-      <ZoneStates zone={found} onChange={onChange} />
-      {may("drop", zone) && (
+      {found.records > 0 && (
+        <>
+          <ReverseRecords zone={zone} />
+          <div class="card action">
+            <p>{t.zones.exportHelp}</p>
+            <button onClick={() => run(() => download(`${path}/file`, `${zone}zone`))}>{t.zones.export}</button>
+          </div>
+          <ZoneDelegation zone={zone} />
+          <ZoneStates zone={found} onChange={onChange} />
+        </>
+      )}
+      {!found.secondary && maySetPrimaries(found) && (
+        <div class="card action">
+          <p>{texts.convertHelp}</p>
+          <PrimariesButton zone={found} />
+        </div>
+      )}
+      {may("drop", zone) && (!found.secondary || maySetPrimaries(found)) && (
         <div class="card action">
           <p>{t.zones.dropHelp}</p>
           <button class="danger" onClick={drop}>

@@ -4,9 +4,10 @@ import { changes, isConnected } from "../live";
 import { DeletedZones } from "../parts/deleted_zones";
 import { ImportZones } from "../parts/import_zones";
 import { List, usePages } from "../parts/list";
-import { Contents, useLoad } from "../parts/loading";
+import { Contents, useLoad, useRefresh } from "../parts/loading";
 import { NewZone } from "../parts/new_zone";
 import { time } from "../parts/revision";
+import { SecondaryFailure } from "../parts/secondary_zone";
 import { StateBadges } from "../parts/zone_states";
 import { nameOf } from "../reading";
 import { link } from "../route";
@@ -60,11 +61,14 @@ export function Zones() {
 
 function AllZones({ search, version }: { search: string; version: string }) {
   const [sort, setSort] = useState<Sort>("name");
+  const [refreshes, setRefreshes] = useState(0);
   const pages = usePages(async (after) => {
     const descending = sort === "name" ? undefined : "true";
     const { zones, next } = await get<Page>("/v1/zones", { search, sort, descending, after, limit: 500 });
     return { rows: zones, next: next ?? null };
-  }, [search, sort], version);
+  }, [search, sort], `${version} ${refreshes}`);
+  // The checks of secondary zones are not among the changes that the node announces.
+  useRefresh(pages.rows.some((zone) => zone.secondary), { problems: pages.problems, reload: () => setRefreshes((count) => count + 1) });
   return (
     <>
       <div class="row-head zone-row">
@@ -94,9 +98,10 @@ function Row({ zone }: { zone: Zone }) {
         <StateBadges zone={zone} />
         {zone.signed && <span class="badge signed">{t.zones.signed}</span>}
         {zone.private_to && <span class="badge" title={t.views.privateTo(zone.private_to.join(", "))}>{t.views.private}</span>}
+        <SecondaryFailure zone={zone} />
       </span>
       <span>{zone.records.toLocaleString("en")}</span>
-      <span>{zone.serial}</span>
+      <span>{zone.records > 0 && zone.serial}</span>
       <span class="dim">{zone.changed_at_ms ? time(zone.changed_at_ms) : ""}</span>
     </a>
   );

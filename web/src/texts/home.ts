@@ -1,4 +1,4 @@
-// Texts of the header, Home, alarms, the buttons for queries, and new secondary zones.
+// Texts of the header, Home, alarms, the buttons for queries, and new zones.
 
 export const texts = {
   header: {
@@ -28,7 +28,7 @@ export const texts = {
     history: "Open the last changes",
     pool: "Open the pool",
     pools: "Open Pools",
-    primaries: "Open its primary servers",
+    zone: "Open the zone",
     record: "Open the record",
     setting: "Open the setting",
     settings: "Open Settings",
@@ -99,24 +99,5 @@ export const texts = {
     secondary: "Secondary: transferred from another server",
     exists: (zone: string) =>
       `The zone ${zone} exists already. Choose another name, or delete that zone first.`,
-    primaries: "Primary servers",
-    primariesHint:
-      "IP addresses, one per line. They must allow transfers to all nodes of this cluster.",
-    key: "TSIG key",
-    noKey: "None",
-    newKey: "Enter the primary server’s key …",
-    md5: "hmac-md5 (obsolete, avoid it)",
-    keyName: "Key name",
-    algorithm: "Algorithm",
-    secret: "Secret",
-    retry: "Save and try again",
-    giveUp: "Remove this secondary zone",
-    transferring: "Transferring the zone …",
-    transferred: (zone: string, serial: number) =>
-      `${zone} was transferred, with serial ${serial}.`,
-    failed: "The zone is set up, but it has not been transferred yet. The cluster keeps trying.",
-    notListed:
-      "This node does not list the zone. Check whether its configuration file sets transfers.secondaries.",
-    open: "Open the zone",
   },
 };
