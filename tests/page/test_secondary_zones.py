@@ -22,8 +22,8 @@ CLOSED = "127.0.0.1:9"
 
 
 class Primary(socketserver.BaseRequestHandler):
-    """Sends any zone, but those below signed.test only with the key. A zone named catalog.test
-    lists member.test, and one named short.test expires within seconds."""
+    """Sends any zone, but signed.test only with the key. The zone catalog.test lists
+    member.test, and short.test expires within seconds."""
 
     refused: set[str] = set()  # noqa: RUF012
 
@@ -65,6 +65,15 @@ def offered(person: Person) -> set[str]:
     return set(person.page.locator("main :is(button, .tabs a)").all_inner_texts())
 
 
+def create(person: Person, zone: str, primary: str) -> None:
+    person.open("zones")
+    person.click("New zone")
+    person.page.get_by_role("radio", name="Secondary").check()
+    person.page.get_by_label("Name", exact=True).fill(zone)
+    person.page.get_by_label("Primary servers").fill(primary)
+    person.click("Create")
+
+
 def enter_key(person: Person, secret: str) -> None:
     person.page.get_by_label("TSIG key").select_option(" new")
     person.page.get_by_label("Key name").fill("ns2")
@@ -79,13 +88,7 @@ def save(person: Person) -> None:
 def test_a_new_secondary_zone_shows_why_its_transfer_fails_and_can_be_corrected(
     person: Person, primary: str
 ) -> None:
-    page = person.page
-    person.open("zones")
-    person.click("New zone")
-    page.get_by_label("Secondary").check()
-    page.get_by_label("Name", exact=True).fill(" signed.test ")
-    page.get_by_label("Primary servers").fill(primary)
-    person.click("Create")
+    create(person, " signed.test ", primary)
     state_of(person).get_by_text("REFUSED").wait_for()
     assert not person.find_barriers()
 
@@ -124,6 +127,13 @@ def test_a_zone_without_a_transfer_is_listed_and_found_and_can_be_deleted(
     assert not api("GET", "/v1/zones?search=never")["zones"]
 
 
+def test_a_new_zone_does_not_replace_one_that_awaits_its_transfer(person: Person, api: Ask) -> None:
+    api("PUT", "/v1/zones/twice.test/primaries", {"primaries": [CLOSED]})
+    create(person, "twice.test", "127.0.0.2:9")
+    person.page.locator("dialog .problems").wait_for()
+    assert api("GET", "/v1/zones/twice.test")["secondary"]["primaries"] == [CLOSED]
+
+
 def test_an_open_screen_follows_failure_expiry_and_recovery(
     person: Person, api: Ask, primary: str
 ) -> None:
@@ -157,6 +167,16 @@ def test_a_zone_is_converted_and_undo_brings_its_records_back(person: Person, pr
         person.answer()
     person.cluster.wait_answer(0, "www.own.test", "A", ["192.0.2.1"])
     page.get_by_role("link", name="Text").wait_for()
+
+
+def test_a_zone_that_is_signed_here_is_not_offered_for_conversion(person: Person, api: Ask) -> None:
+    person.cluster.done(0, "REPLACE", "www.ours.test", "300", "A", "192.0.2.1")
+    person.open("zones", "ours.test.", "settings")
+    button = person.page.get_by_role("button", name="Make it a secondary zone")
+    button.wait_for()
+    api("POST", "/v1/zones/ours.test/dnssec", {"order": "on"})
+    person.page.locator(".card.action", has_text="signatures").wait_for()
+    assert not button.count()
 
 
 def test_a_secondary_zone_becomes_a_primary_zone(person: Person, api: Ask, primary: str) -> None:

@@ -10,6 +10,7 @@ import {
   may,
   ONLY_NEW,
   type Problem,
+  type Signing,
   type Zone,
 } from "../api";
 import { tell } from "../drafts";
@@ -27,9 +28,14 @@ const ALGORITHMS = ["hmac-sha256", "hmac-sha384", "hmac-sha512", "hmac-sha224", 
 /** The value of the choice that asks for a new key; no account can have this name. */
 const NEW_KEY = " new";
 
+/** The sources of zones that can't be handed to a primary server. */
+const FIXED_SOURCES = ["secondary", "directadmin", "block-list", "catalog"];
+
 /** Return whether the account may set the primary servers of *zone*, and no catalog sets them. */
-export const maySetPrimaries = ({ name, secondary }: Zone): boolean =>
-  may("settings") && may("apex", name) && may("update", name) && !secondary?.catalog;
+export const maySetPrimaries = ({ secondary }: Zone): boolean =>
+  may("settings") && !secondary?.catalog;
+
+const mayTakeOver = ({ name }: Zone): boolean => may("apex", name) && may("update", name);
 
 async function listKeyAccounts(): Promise<Account[]> {
   if (!may("accounts")) return [];
@@ -75,7 +81,7 @@ async function promote(zone: Zone): Promise<boolean> {
   return true;
 }
 
-const fieldOf = ({ pointer }: Problem) => pointer?.split("/")[1];
+const fieldOf = ({ path }: Problem) => path?.match(/\.(primaries|key|tls)\b/)?.[1];
 
 type Props = {
   /** The zone to change, or a function that returns the name of the zone to create. */
@@ -87,6 +93,7 @@ type Props = {
 export function PrimariesForm({ zone, onClose, children }: Props) {
   const isNew = typeof zone === "function";
   const before = isNew ? undefined : zone.secondary;
+  const mayPromote = !isNew && before && zone.records > 0 && mayTakeOver(zone);
   // A key that this form has stored stays chosen if the node then refuses another field.
   const [storedKey, setStoredKey] = useState<Pick<Account, "name">>();
   const submit = async (fields: FormData) => {
@@ -101,7 +108,6 @@ export function PrimariesForm({ zone, onClose, children }: Props) {
         .filter(Boolean),
       key: key || null,
       tls: textOf(fields, "tls") || null,
-      catalog: before?.is_catalog ?? false,
     });
     if (isNew) open("zones", name);
     return true;
@@ -110,7 +116,7 @@ export function PrimariesForm({ zone, onClose, children }: Props) {
     <DialogForm
       submit={isNew ? t.create : before ? t.save : texts.convert}
       buttons={
-        before && (
+        mayPromote && (
           <button type="submit" name="promote" formNoValidate>
             {texts.promote}
           </button>
@@ -177,5 +183,25 @@ export function PrimariesButton({ zone }: { zone: Zone }) {
         </Dialog>
       )}
     </>
+  );
+}
+
+/** Offers to make a zone of the cluster a secondary zone, or says what prevents that. */
+export function Conversion({ zone }: { zone: Zone }) {
+  const { name, source, signed } = zone;
+  const path = `/v1/zones/${encodeURIComponent(name)}/dnssec`;
+  const signing = useLoad(async () => (signed ? get<Signing>(path) : undefined), [signed]).value;
+  const isAllowed = maySetPrimaries(zone) && mayTakeOver(zone) && may("drop", name);
+  if (!isAllowed || FIXED_SOURCES.includes(source) || (signed && !signing)) return null;
+  const obstacles = [
+    signing?.signed === "here" && texts.obstacles.signed,
+    (zone.views?.length || zone.pools) && texts.obstacles.overlays,
+    source === "file" && !zone.unlisted_file && texts.obstacles.file,
+  ].filter(Boolean);
+  return (
+    <div class="card action">
+      <p>{[texts.convertHelp, ...obstacles].join(" ")}</p>
+      {!obstacles.length && <PrimariesButton zone={zone} />}
+    </div>
   );
 }

@@ -47,7 +47,7 @@ export function SecondaryState({ zone }: Props) {
   return (
     <section class="card action secondary-state" aria-label={texts.state}>
       <div>
-        <p>
+        <p hidden={!primaries.length}>
           {texts.primaries}: <code>{primaries.join(", ")}</code>{" "}
           {[key && texts.withKey(key), tls && texts.overTls].filter(Boolean).join(", ")}
         </p>

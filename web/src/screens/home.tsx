@@ -9,7 +9,7 @@ import { Command } from "../parts/command";
 import { DailyJobs } from "../parts/daily_jobs";
 import { Family } from "../parts/family";
 import { FirstRun, SetupButton } from "../parts/first_run";
-import { Contents, Empty, Problems, useLoad } from "../parts/loading";
+import { Contents, Empty, Problems, useLoad, useRefresh } from "../parts/loading";
 import { RecentBlocks } from "../parts/recent_blocks";
 import { loadRecentZones, RecentZones } from "../parts/recent_zones";
 import { RefusedClients } from "../parts/refused_clients";
@@ -25,6 +25,7 @@ export function Home() {
   // This follows the history, so that a burst of changes does not multiply the requests.
   const hosted = useLoad(async () => history && Promise.all([loadRecentZones(history), get<Status>("/v1/status")]), [history]);
   const [zones = [], status] = hosted.value ?? [];
+  useRefresh(zones.some((zone) => zone.secondary), hosted);
   // Only a plain name may go into a command for the shell.
   const sample = zones.find(({ name }) => /^\w[\w.-]*$/.test(name));
   const firstQuery = status?.dns.length ? <Command text={digCommand(status, sample ? `${sample.name} SOA` : "example.com")} /> : null;

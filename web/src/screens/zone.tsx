@@ -5,7 +5,7 @@ import { changes } from "../live";
 import { ZoneDelegation } from "../parts/delegation";
 import { Contents, Problems, useAction, useLoad, useRefresh } from "../parts/loading";
 import { PastForm, PastZone } from "../parts/past_zone";
-import { maySetPrimaries, PrimariesButton } from "../parts/primaries";
+import { Conversion, maySetPrimaries } from "../parts/primaries";
 import { ReverseRecords } from "../parts/reverse_records";
 import { Changes } from "../parts/revision";
 import { isConfirmed } from "../parts/question";
@@ -106,11 +106,12 @@ function ZoneSettings({ found, onChange }: { found: Zone; onChange: () => void }
   const path = `/v1/zones/${encodeURIComponent(zone)}`;
   const drop = () =>
     run(async () => {
-      const { serial } = await get<Zone>(path);
+      const { serial, records, secondary } = await get<Zone>(path);
       // What is deleted is what the user was told, also if somebody changes the zone meanwhile.
-      const request = { changes: [{ do: "drop", zone }], preconditions: [{ if: "serial", zone, serial }], force: true };
+      const request = { changes: [{ do: "drop", zone }], preconditions: records ? [{ if: "serial", zone, serial }] : [], force: true };
       const change = await ask<Changed>("POST", "/v1/changes", { ...request, dry_run: true });
-      if (!(await isConfirmed({ title: t.zones.dropSure(zone), lines: describe(change), yes: t.zones.drop }))) return;
+      const lines = [...(records ? describe(change) : [texts.isWaiting]), ...(secondary?.is_catalog ? [texts.dropsMembers] : [])];
+      if (!(await isConfirmed({ title: t.zones.dropSure(zone), lines, yes: t.zones.drop }))) return;
       await ask<Changed>("POST", "/v1/changes", { ...request, wait: "all" });
       open("zones");
     });
@@ -127,15 +128,10 @@ function ZoneSettings({ found, onChange }: { found: Zone; onChange: () => void }
           <ZoneStates zone={found} onChange={onChange} />
         </>
       )}
-      {!found.secondary && maySetPrimaries(found) && (
-        <div class="card action">
-          <p>{texts.convertHelp}</p>
-          <PrimariesButton zone={found} />
-        </div>
-      )}
+      <Conversion zone={found} />
       {may("drop", zone) && (!found.secondary || maySetPrimaries(found)) && (
         <div class="card action">
-          <p>{t.zones.dropHelp}</p>
+          <p>{found.secondary ? texts.dropHelp : t.zones.dropHelp}</p>
           <button class="danger" onClick={drop}>
             {t.zones.drop}
           </button>

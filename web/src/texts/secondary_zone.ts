@@ -18,9 +18,16 @@ export const texts = {
   keepsRecords: "Its own records are served until the first transfer replaces them.",
   change: "Change primaries",
   convert: "Make it a secondary zone",
-  convertHelp: "Transfer this zone from another server, instead of editing it here.",
+  convertHelp: "You can transfer this zone from another server instead of editing it here.",
   convertMeans:
     "The first transfer replaces all records of this zone. Until then, they are served.",
+  obstacles: {
+    signed: "Its signatures must be removed first.",
+    overlays: "Its pools and its records for views must be removed first.",
+    file: "Its file must be taken out of zone_files first.",
+  },
+  dropHelp: "Stop transferring and serving this zone on all nodes.",
+  dropsMembers: "The zones that this catalog lists are no longer served either.",
   promote: "Make it a primary zone",
   promoteSure: (zone: string) => `Make ${zone} a primary zone?`,
   promoteMeans: "Transfers stop. The zone keeps its records, and you edit them here.",
