@@ -25,6 +25,7 @@ from dns_node.features.records.actions import find_view_sections
 from dns_node.features.records.edits import records_of
 from dns_node.features.records.export_remarks import remark_on_export
 from dns_node.features.records.zone_records import ZoneRecords, check_reading, open_zone
+from dns_node.features.transfers.deletion import restore_entry
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call, Stream, Text
 from dns_node.service.actions.errors import ActionError
@@ -427,7 +428,8 @@ async def restore_zone(call: Call[RestoreQuery]) -> Changed:
             *restore_access_list(snapshot, apex, revision),
             *comments_as_at(snapshot, apex, revision),
         )
-        return Edits(operations, (ZoneIs(apex, None),))
+        entry = restore_entry(snapshot, call.api.settings, apex, revision + 1)
+        return Edits(operations + entry.operations, (ZoneIs(apex, None), *entry.preconditions))
 
     edits = await call.api.store.plan(call.actor.name, plan)
     return await make(call, edits, call.query)

@@ -26,6 +26,7 @@ from dns_node.dns.zone.reading_limits import FileLimits, ReadBudget, TooLongErro
 from dns_node.dns.zone.replacement import replace_value
 from dns_node.features.records.display import RecordValue, describe_value
 from dns_node.features.records.entry_lookup import EntryLookup, ReverseRecord
+from dns_node.features.transfers.awaited_zones import awaited_message
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -422,7 +423,7 @@ async def read_entered_zone(call: Call[object, EnteredZone]) -> ReadZone:
     exists = False
     if apex is not None and any(call.may(Need(verb, plain(apex))) for verb in ("read", "create")):
         with call.api.store.snapshot() as snapshot:
-            exists = snapshot.zone(apex) is not None
+            exists = bool(snapshot.zone(apex) or awaited_message(snapshot, call.api.settings, apex))
     return ReadZone(
         name=None if apex is None else name_text(apex),
         display_name=None if apex is None else display_name(apex),

@@ -2,10 +2,13 @@
 
 from dataclasses import replace
 
+import msgspec
+
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.settings import changed_settings
 from dns_node.cluster.operations.zone_files import Import, hand_over
 from dns_node.cluster.operations.zones import DropZone
+from dns_node.config.schema import Settings
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.errors import InputError, Problem
@@ -17,6 +20,9 @@ from dns_node.features.transfers.secondary_entries import Source
 from dns_node.service.changes.derivation import NotQuickError
 from dns_node.service.changes.validation import PendingChange, Stage, guard, only_for, rewrite
 from dns_node.service.requests.request import OWN_INTERFACES, Edits, Undo
+from dns_node.store.entry_lists import setting_of
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.setting_entries import zone_of_entry
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
@@ -79,3 +85,14 @@ def check_deletion(change: PendingChange) -> None:
             raise InputError([Problem("", belonging(apex, owner), "Take it out of that catalog.")])
         if is_in_file(change.settings, SECONDARIES):
             raise InputError([Problem("", IN_FILE, "Remove the zone's entry there first.")])
+
+
+def restore_entry(
+    snapshot: LmdbSnapshot, settings: Settings, apex: WireName, revision: int
+) -> Edits:
+    """Return the change that brings back the entry which *revision* has deleted with its zone."""
+    row = None if snapshot.secondary_entry(apex) else snapshot.history(revision)
+    for diff in row.settings if row else ():
+        if setting_of(diff.key) == SECONDARIES and zone_of_entry(diff.before or "") == apex:
+            return replace_entries(snapshot, settings, (), msgspec.Raw(diff.before or ""))
+    return Edits(())

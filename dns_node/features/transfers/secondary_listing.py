@@ -9,13 +9,13 @@ from typing import Final
 from dns_node.config.list_changes import changed_parts
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.secondary_section import SecondarySection
-from dns_node.config.shared_settings import effective_value
+from dns_node.config.shared_settings import effective_value, is_in_file
 from dns_node.dns.zone.owner import PROVISIONAL, Secondary, compose_owner, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.transfers.processes.zone_tables import ROWS_AT_ONCE
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.service.access.read_filter import ReadFilter
-from dns_node.service.actions.messages import SecondaryState
+from dns_node.service.actions.messages import SecondaryZoneState
 from dns_node.service.node import NodeApi
 from dns_node.service.slices import Slices
 from dns_node.store.layout import compose_zone_key, parse_zone_key
@@ -63,7 +63,7 @@ class SecondaryListing:
         listed, until_s, now = (entries, keys), None, self._api.clock.monotonic
         if any(map(attrgetter("is_list"), entries)):
             started_s = now()
-            members = set(map(compose_zone_key, self._zones.awaited(snapshot))).difference(keys)
+            members = set(map(compose_zone_key, self._zones.awaited_members())).difference(keys)
             keys = sorted([*keys, *members])
             until_s = now() + _REUSE_FACTOR * (now() - started_s)
         self._keys, self._listed, self._reuse_until_s = keys, listed, until_s
@@ -108,7 +108,7 @@ class SecondaryListing:
 
     async def describe(
         self, snapshot: LmdbSnapshot, zones: Iterable[Found], shown: ReadFilter
-    ) -> dict[WireName, SecondaryState]:
+    ) -> dict[WireName, SecondaryZoneState]:
         """Return the state of each secondary zone among *zones*."""
         secondary = [zone for zone in zones if isinstance(owner_of(zone[1]), Secondary)]
         found, slices = {}, Slices(self._api.reactor)
@@ -125,17 +125,17 @@ class SecondaryListing:
     def _state(
         self, snapshot: LmdbSnapshot, apex: WireName, header: ZoneHeader, check: CopyState | None,
         shown: ReadFilter,
-    ) -> SecondaryState:  # fmt: skip
+    ) -> SecondaryZoneState:  # fmt: skip
         is_transferred = header is not AWAITED and owner_of(header) != PROVISIONAL
         if (source := self._zones.source(snapshot, apex)) is None:
             problem = f"it has no entry in {SECONDARIES} on this node"
-            return SecondaryState(
+            return SecondaryZoneState(
                 [], None, None, None, False, is_transferred, None, None, problem, False
             )
         (owner, entry), check = source, check or CopyState(name_text(apex))
         catalog = None if entry.zone == name_text(apex) else owner.catalog
         is_checked = is_transferred and check.serial is not None and not check.is_assumed
-        return SecondaryState(
+        return SecondaryZoneState(
             primaries=list(map(str, entry.primaries)),
             key=entry.key,
             tls=entry.tls,
@@ -146,4 +146,5 @@ class SecondaryListing:
             next_check_at_ms=check.next_ms or None,
             problem=check.problem,
             is_expired=check.is_expired,
+            is_in_file=is_in_file(self._api.settings, SECONDARIES),
         )

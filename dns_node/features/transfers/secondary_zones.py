@@ -267,11 +267,9 @@ class SecondaryZones:
         """Return where the zone at *apex* is transferred from; None if no entry covers it."""
         return self._lists.entries.source(snapshot, apex, self._lists.awaited.get(apex))
 
-    def awaited(self, snapshot: LmdbSnapshot) -> Iterator[WireName]:
-        """Yield the secondary zones that the store lacks, because no transfer has succeeded."""
-        for apex in dict.fromkeys((*self._lists.entries.apexes(snapshot), *self._lists.awaited)):
-            if snapshot.zone(apex) is None and self.source(snapshot, apex):
-                yield apex
+    def awaited_members(self) -> list[WireName]:
+        """Return the members of catalogs that have not been transferred yet."""
+        return list(self._lists.awaited)
 
     def states(self) -> Iterator[CopyState]:
         """Yield the state of each secondary zone, as known to this node."""

@@ -283,7 +283,7 @@ def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
     return (f"{label:<12}{value}" for label, value in facts.items() if value)
 
 
-def _secondary_facts(state: messages.SecondaryState) -> dict[str, str | None]:
+def _secondary_facts(state: messages.SecondaryZoneState) -> dict[str, str | None]:
     return {
         "primaries": ", ".join(state.primaries),
         "key": state.key,
@@ -348,7 +348,7 @@ class ZoneTable:
         return VerbReply(tuple([line async for line in lines]))
 
 
-def _owner_text(owner: Owner, apex: WireName, state: messages.SecondaryState | None) -> str:
+def _owner_text(owner: Owner, apex: WireName, state: messages.SecondaryZoneState | None) -> str:
     """Return the listed text for a zone's *owner* (the source that manages the zone), or
     "-" if it has none."""
     if state is None or not isinstance(owner, Secondary):
@@ -362,7 +362,7 @@ def _owner_text(owner: Owner, apex: WireName, state: messages.SecondaryState | N
     return f"{text} ({trouble})" if trouble else text
 
 
-def _trouble(state: messages.SecondaryState) -> str:
+def _trouble(state: messages.SecondaryZoneState) -> str:
     if state.is_expired:
         return "expired"
     return "" if state.is_transferred else "not transferred yet"

@@ -79,13 +79,14 @@ class ZoneGrants(Struct):
     notify: list[str]
 
 
-class SecondaryState(Struct):
+class SecondaryZoneState(Struct):
     """Where a secondary zone comes from, and its last check as the responding node knows it.
 
     *catalog* is the catalog that lists the zone, if the account may read it; the *primaries*, *key*
     and *tls* are then those of the catalog. *is_transferred* is false until the first transfer.
     *checked_at_ms* is the Unix time at which a primary last confirmed the zone, and *problem* says
-    why the last check failed. If *is_expired*, the zone is not served.
+    why the last check failed. If *is_expired*, the zone is not served. If *is_in_file*, the
+    node's configuration file has the primaries, so requests can't change them.
     """
 
     primaries: list[str]
@@ -98,6 +99,7 @@ class SecondaryState(Struct):
     next_check_at_ms: int | None
     problem: str
     is_expired: bool
+    is_in_file: bool = False
 
 
 class Zone(Struct):
@@ -134,7 +136,7 @@ class Zone(Struct):
     suspended: bool | UnsetType = UNSET
     old_ttls_expire_at_ms: int | UnsetType = UNSET
     unlisted_file: str | UnsetType = UNSET
-    secondary: SecondaryState | UnsetType = UNSET
+    secondary: SecondaryZoneState | UnsetType = UNSET
 
 
 class Zones(Struct):

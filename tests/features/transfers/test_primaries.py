@@ -82,6 +82,14 @@ def test_an_awaited_zone_has_primaries_and_no_records(client, console, do):
     do("ZONE add example.com ns=ns.invalid", "ADD: www.example.com A 192.0.2.1", status=1)
 
 
+def test_a_restored_zone_has_its_primaries_again(client, do, node):
+    do(ADD)
+    transfer(node)
+    do("ZONE remove example.com force")
+    assert client.ask("POST", "/v1/zones/example.com/restore")[0] == 200
+    assert stored(node) == (Secondary(), ["192.0.2.53"])
+
+
 def test_absent_fields_keep_their_values(client, do):
     def put(**fields):
         status = client.ask("PUT", ROUTE, fields)[0]

@@ -37,9 +37,7 @@ export function NewZone({ onClose, initialName = "" }: { onClose: () => void; in
   const readName = async () => {
     const found = await readZone({ name, ...(file && !isSecondary && { file }) });
     if (found.problems.length || !found.name) throw new ApiError(422, found.problems);
-    // `exists` is false for a secondary zone that awaits its first transfer.
-    const exists = found.exists || (isSecondary && (await send("GET", `/v1/zones/${encodeURIComponent(found.name)}`)).ok);
-    if (exists) throw new ApiError(409, [{ detail: texts.newZone.exists(found.display_name ?? found.name) }]);
+    if (found.exists) throw new ApiError(409, [{ detail: texts.newZone.exists(found.display_name ?? found.name) }]);
     return { zone: found.name, warnings: found.warnings.map(({ detail }) => detail) };
   };
   const create = (event: SubmitEvent) => {

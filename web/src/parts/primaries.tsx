@@ -31,9 +31,9 @@ const NEW_KEY = " new";
 /** The sources of zones that can't be handed to a primary server. */
 const FIXED_SOURCES = ["secondary", "directadmin", "block-list", "catalog"];
 
-/** Return whether the account may set the primary servers of *zone*, and no catalog sets them. */
+/** Return whether the account may set the primary servers of *zone*, and no catalog or file does. */
 export const maySetPrimaries = ({ secondary }: Zone): boolean =>
-  may("settings") && !secondary?.catalog;
+  may("settings") && !secondary?.catalog && !secondary?.is_in_file;
 
 const mayTakeOver = ({ name }: Zone): boolean => may("apex", name) && may("update", name);
 
