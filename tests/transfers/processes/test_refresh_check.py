@@ -21,7 +21,7 @@ from dns_node.features.transfers.processes.zone_progress import FAILURES_MIN, Zo
 from dns_node.features.transfers.secondary_zone_changes import change_of
 from dns_node.service.reports.answer import Done
 from dns_node.service.requests.request import Actor, Edits
-from dns_node.transfers.client import Primary, TransferError
+from dns_node.transfers.client import Primary
 from dns_node.transfers.refresh import Version
 from dns_node.wire.edns_codes import EXPIRE
 from dns_node.wire.soa import SoaTimers, is_later
@@ -42,15 +42,12 @@ class Server:
     is_lame: bool = False
     is_authoritative: bool = True
     has_transfers: bool = True
-    is_silent: bool = False
     queries: int = 0
     has_edns: bool = True
     expire_s: int | None = None
 
     def answer(self, octets, _transport):
         self.queries += 1
-        if self.is_silent:
-            return []
         query = dns.message.from_wire(octets)
         is_transfer = query.question[0].rdtype != dns.rdatatype.SOA
         if self.is_lame or (is_transfer and not self.has_transfers):
@@ -80,8 +77,8 @@ class Secondary(SigningSite):
         self.zone = ZoneProgress(APEX, (), 0, serial=5, timers=SoaTimers(1, 1, 600))
         self.schedule.follow(self.zone, 0)
 
-    async def query(self, copy, primary, **options):
-        return self.fetcher.check(WANTED, primary, **options)
+    async def query(self, copy, primary):
+        return self.fetcher.check(WANTED, primary)
 
     async def transfer(self, copy, primary, **options):
         if fetched := self.fetcher.fetch(WANTED, primary, **options):
@@ -176,20 +173,6 @@ def test_a_later_version_that_fails_to_transfer_raises_an_alarm(site):
     assert list(site.schedule.alarms.of_zones(FRESH_S))
     site.refresh(FRESH_S, Server(6, is_lame=True), Server(5))
     assert not list(site.schedule.alarms.of_zones(FRESH_S))
-
-
-@pytest.mark.slow
-def test_a_silent_primary_is_skipped_unless_it_is_needed(site):
-    server = Server(6, is_silent=True)
-    with serve(server.answer) as port:
-        primary = Primary("127.0.0.1", port)
-        for _ in range(2):
-            with pytest.raises(TransferError):
-                site.fetcher.check(WANTED, primary, is_optional=True)
-        assert server.queries == 1
-        server.is_silent = False
-        assert site.fetcher.check(WANTED, primary).serial == 6
-        site.fetcher.streams.close()
 
 
 def test_a_missing_zone_needs_no_soa_query_once_its_primary_has_answered(site):

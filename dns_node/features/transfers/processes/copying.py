@@ -370,10 +370,10 @@ class ZoneRefresher:
             raise ForeignZone(f"this node can't read the TSIG key {name}")
         return ConfiguredSecondaryZone(copy.apex, source.owner.with_primary_serial(None), key)
 
-    async def query(self, copy: ZoneProgress, primary: Primary, *, is_optional: bool) -> Offer:
+    async def query(self, copy: ZoneProgress, primary: Primary) -> Offer:
         """Run `Fetcher.check` in a thread."""
         wanted = self._configured(copy)
-        check = partial(self._fetcher.check, wanted, primary, is_optional=is_optional)
+        check = partial(self._fetcher.check, wanted, primary)
         offer = await asyncio.get_running_loop().run_in_executor(self._threads, check)
         if offer.stored_serial != copy.serial:
             # Another node has stored a new version, which must not be treated as expired.

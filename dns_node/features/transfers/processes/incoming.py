@@ -25,7 +25,6 @@ from dns_node.dns.zone.owner import (
 from dns_node.dns.zone.packed_builder import PackedBuilder
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.transfers.processes.handover import Handover
-from dns_node.features.transfers.processes.refresh_queues import SLOW_FAILURE_S
 from dns_node.features.transfers.processes.signed_copies import (
     compare_whole,
     is_signed_here,
@@ -59,9 +58,6 @@ from dns_node.wire.soa import soa_serial, soa_timers, with_serial
 from dns_node.wire.tsig import TsigKey
 
 CHECK_LIMITS: Final = TransferLimits(silence_s=5.0, time_s=10.0, size_octets=1 << 17)
-UNREACHABLE_S: Final = 60.0
-"""A primary whose SOA query took `SLOW_FAILURE_S` to fail gets no optional queries for this long.
-Otherwise the check of every zone would wait for it."""
 STAGED_NAMES_MIN: Final = 20_000
 """A zone with at least this many names is replicated in chunks, then published in one step."""
 FEW_NAMES: Final = 1000
@@ -148,17 +144,13 @@ class Fetcher:
     def __init__(self, store: SharedStore, world: World):
         self._store, self._world = store, world
         self.limits = TransferLimits()
-        self._unreachable_until_s: dict[Primary, float] = {}
         self._answering: set[Primary] = set()
         """The primaries whose last request succeeded."""
         self.streams = IdleStreams()
 
-    def check(
-        self, wanted: ConfiguredSecondaryZone, primary: Primary, *, is_optional: bool = False
-    ) -> Offer:
-        """Query the SOA at *primary*.  A query that *is_optional* fails at once if the primary was
-        unreachable recently.  Raises TransferError if the query fails, and ForeignZone if the
-        stored zone has a different owner."""
+    def check(self, wanted: ConfiguredSecondaryZone, primary: Primary) -> Offer:
+        """Query the SOA at *primary*.  Raises TransferError if the query fails, and ForeignZone if
+        the stored zone has a different owner."""
         with self._store.snapshot() as snapshot:
             header = snapshot.zone(wanted.apex)
         if header is not None and not is_listed_as(header, wanted.owner):
@@ -167,17 +159,12 @@ class Fetcher:
             raise ForeignZone(AlarmText.with_hints(what, console=f"(ZONE remove {name})"))
         if header is None and primary in self._answering:
             return Offer(0, None)  # Any serial would do, so the query is saved.
-        started_s = self._world.clock.monotonic()
-        if is_optional and started_s < self._unreachable_until_s.get(primary, 0.0):
-            raise TransferError("it was unreachable recently")
         try:
             reply = fetch_soa(
                 wanted.apex, primary, wanted.key, CHECK_LIMITS, world=self._world, idle=self.streams
             )
         except TransferError:
             self._answering.discard(primary)
-            if self._world.clock.monotonic() - started_s >= SLOW_FAILURE_S:
-                self._unreachable_until_s[primary] = started_s + UNREACHABLE_S
             raise
         self._answering.add(primary)
         if reply.expire_s == 0:

@@ -20,7 +20,7 @@ _log = logging.getLogger("dns_node.copies")
 class TransferClient(Protocol):
     """The I/O of a check.  The arguments and errors are those of `Fetcher`."""
 
-    async def query(self, copy: ZoneProgress, primary: Primary, *, is_optional: bool) -> Offer:
+    async def query(self, copy: ZoneProgress, primary: Primary) -> Offer:
         """Return the version that *primary* has."""
 
     async def transfer(
@@ -48,7 +48,8 @@ class RefreshCheck:
         is_forced: bool = False,
     ):
         self._schedule, self._copy, self._client, self._clock = schedule, copy, client, clock
-        self._is_forced, self._primaries = is_forced, copy.in_order()
+        self._silent = schedule.queues.silent
+        self._is_forced, self._primaries = is_forced, copy.in_order(self._silent)
         self._offers: dict[Primary, Offer] = {}
         self._problems: dict[Primary, str] = {}
 
@@ -105,9 +106,7 @@ class RefreshCheck:
         self, primary: Primary, is_wanted: Callable[[Offer], bool]
     ) -> CheckResult | None:
         """Transfer the version at *primary* if it *is_wanted*; otherwise return None."""
-        is_optional = self._confirmation() is not None
-        offer = await self._client.query(self._copy, primary, is_optional=is_optional)
-        self._offers[primary] = offer
+        self._offers[primary] = offer = await self._query(primary)
         if not is_wanted(offer):
             return None
         is_incremental = offer.version is Version.LATER and not self._is_expired()
@@ -118,6 +117,22 @@ class RefreshCheck:
             replacement=None if is_incremental else offer,
         )
         return CheckResult(str(primary), age_s=offer.age_s)
+
+    async def _query(self, primary: Primary) -> Offer:
+        """Ask for the serial. That is optional if another primary has the stored version, unless
+        this one has sent a NOTIFY."""
+        started_s = self._clock()
+        is_current = any(offer.version is Version.SAME for offer in self._offers.values())
+        is_optional = is_current and not self._is_forced and primary.host != self._copy.notified_by
+        if is_optional and self._silent.should_skip(primary, started_s):
+            raise TransferError("it was silent recently")
+        try:
+            offer = await self._client.query(self._copy, primary)
+        except TransferError:
+            self._silent.note(primary, started_s, self._clock(), has_failed=True)
+            raise
+        self._silent.note(primary, started_s, self._clock(), has_failed=False)
+        return offer
 
     def _confirmation(self) -> CheckResult | None:
         """Return the result if a primary has confirmed the stored version.  An equal serial is not

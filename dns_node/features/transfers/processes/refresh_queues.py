@@ -17,6 +17,8 @@ from dns_node.wire.rrset import WireName
 CHECKS_MAX: Final = 6
 """Maximum number of concurrent checks in one queue. A notified zone may add one."""
 SLOW_FAILURE_S: Final = 1.0
+PROBE_S: Final = 15.0
+"""Minimum time between two optional queries to a silent primary."""
 BACKLOG_S: Final = 30.0
 """How long a zone may wait in its queue before that is an alarm."""
 _IF_SILENT: Final = (
@@ -62,10 +64,31 @@ class _Place(Struct, eq=False, gc=False):
     timeout_s: float
 
 
+class SilentPrimaries(dict[Primary, float]):
+    """The primaries whose last query took `SLOW_FAILURE_S` to fail, each with the time of its next
+    optional query. Without this, the check of every zone would wait for them."""
+
+    def note(self, primary: Primary, started_s: float, now_s: float, *, has_failed: bool) -> None:
+        """Record the end of a query to *primary*."""
+        if has_failed and now_s - started_s >= SLOW_FAILURE_S:
+            self[primary] = now_s + PROBE_S
+        else:
+            self.pop(primary, None)
+
+    def should_skip(self, primary: Primary, now_s: float) -> bool:
+        """Return whether to leave out an optional query. Otherwise the caller must send it."""
+        if primary in self:
+            if now_s < self[primary]:
+                return True
+            self[primary] = now_s + PROBE_S
+        return False
+
+
 class RefreshQueues:
     """Decides which of the due zones are checked next."""
 
     def __init__(self) -> None:
+        self.silent = SilentPrimaries()
         self._queues: dict[Primaries, _Queue] = {}
         self._changed: dict[_Queue, None] = {}
         self._places: dict[WireName, _Place] = {}
@@ -140,6 +163,8 @@ class RefreshQueues:
             ):
                 name = ", ".join(map(str, queue.primaries))
                 what = f"the primary {name} has a backlog of {counted(queue.waiting, 'zone')}: "
-                why = AlarmText.of(queue.problem or "more are due than can be copied at once")
-                advice = _IF_SILENT if queue.limit == 1 else _IF_BUSY
+                silent = [f"{each} is silent" for each in queue.primaries if each in self.silent]
+                cause = "; ".join(silent) or "more are due than can be copied at once"
+                why = AlarmText.of(queue.problem or cause)
+                advice = _IF_SILENT if silent or queue.limit == 1 else _IF_BUSY
                 yield name, AlarmText.of(what, why.without_stop(), ". ", advice)

@@ -1,5 +1,6 @@
 """The refresh state of one secondary zone."""
 
+from collections.abc import Container
 from dataclasses import dataclass
 from typing import Final
 
@@ -101,6 +102,7 @@ class ZoneProgress(Struct, eq=False, gc=False):
         """Why the last check failed; '' if it succeeded."""
         return (self.result.problem if self.result else "") or self.reported
 
-    def in_order(self) -> list[Primary]:
-        """Return the primaries in the order to query them: the sender of a NOTIFY first."""
-        return sorted(self.primaries, key=lambda one: one.host != self.notified_by)
+    def in_order(self, silent: Container[Primary] = ()) -> list[Primary]:
+        """Return the primaries in the order to query them: the sender of a NOTIFY first, and the
+        *silent* ones last."""
+        return sorted(self.primaries, key=lambda one: (one in silent, one.host != self.notified_by))
