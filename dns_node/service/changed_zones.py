@@ -105,6 +105,12 @@ class ChangedZones:
         """Treat the zones at *apexes* as changed."""
         self._changed.update(dict.fromkeys(apexes))
 
+    def skip(self, snapshot: LmdbSnapshot, apexes: Iterable[WireName]) -> None:
+        """Note that the task has dealt with the zones at *apexes* as they are in *snapshot*."""
+        self._read_history(snapshot)
+        for apex in apexes:
+            self._changed.pop(apex, None)
+
     def compare_all(self) -> None:
         """Start a comparison of all zones, for instance because the settings have changed."""
         self._next_key, self._unseen = b"", list(self._known())

@@ -12,6 +12,7 @@ from dns_node.store import layout
 from dns_node.store.checksums import BAD_PAGE
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.lmdb_snapshot import LmdbSnapshot, Tables
+from dns_node.store.rows import Meta
 from dns_node.store.schema import check_schema
 from dns_node.store.space import find_history_within
 from dns_node.wire.rrset import WireName
@@ -35,6 +36,8 @@ class LmdbReader(LmdbSnapshot):
     until `renew`. A new reader is ready for use. Only one thread may use it at a time. A ``with``
     block resets it at the end.
     """
+
+    _meta: Meta | None = None
 
     def __init__(self, data_directory: Path | str, *, verifies: bool = True):
         """Open the current generation read-only; raises StoreError when there is none yet. If the
@@ -71,6 +74,12 @@ class LmdbReader(LmdbSnapshot):
         """The directory of the environment that is being read."""
         return self._tables.path
 
+    def meta(self) -> Meta:
+        """See `LmdbSnapshot.meta`. It is read once, because a snapshot never changes."""
+        if self._meta is None:
+            self._meta = super().meta()
+        return self._meta
+
     def transaction_number(self) -> int:
         """Return the number of the LMDB transaction that this reader holds."""
         return int(self._transaction.id())
@@ -78,9 +87,7 @@ class LmdbReader(LmdbSnapshot):
     def renew(self) -> None:
         """Move to the newest revision; raises StoreError.  This takes about a microsecond:
         LMDB keeps the reader's slot from the transaction that was reset."""
-        if self._transaction is not None:
-            self._transaction.abort()
-            self._transaction = None
+        LmdbReader.reset(self)
         if self._shared is not None:
             self._tables = self._shared()
         tables = self._tables
@@ -119,12 +126,12 @@ class LmdbReader(LmdbSnapshot):
         """End the read transaction, so that LMDB can reuse the pages of its revision."""
         if self._transaction is not None:
             self._transaction.abort()
-            self._transaction = None
+            self._transaction = self._meta = None
 
     def end(self) -> None:
         """Invalidate this reader from another thread: further reads raise StoreError."""
         if self._transaction is not None:
-            self._transaction = _Ended(self._transaction)
+            self._transaction, self._meta = _Ended(self._transaction), None
 
     def reopen(self) -> bool:
         """Switch to the store generation that the file CURRENT names, which changes when a Raft

@@ -3,7 +3,7 @@
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.store.reader import LmdbReader
 from dns_node.store.row_cache import RowCache
-from dns_node.store.rows import AccountRow, Meta, StageHeader
+from dns_node.store.rows import AccountRow, StageHeader
 from dns_node.wire.rrset import Node, WireName
 
 
@@ -21,15 +21,7 @@ class SharedReader(LmdbReader):
         self._settings: dict[str, str | None] = {}
         self._stages: dict[bytes, StageHeader | None] = {}
         self._cluster_uuid: str | None = None
-        self._meta: Meta | None = None
         self._key_octets: int | None = None
-
-    def meta(self) -> Meta:
-        """Return the store's global state: its schema, revision, applied index and digest, and how
-        far back history and operation outcomes are kept."""
-        if self._meta is None:
-            self._meta = super().meta()
-        return self._meta
 
     def cluster_uuid(self) -> str:
         """Return the uuid of the cluster, '' before it is formed."""

@@ -29,11 +29,11 @@ class SharedStore:
         self._tables: Tables | None = None
 
     @contextmanager
-    def snapshot(self) -> Iterator[LmdbReader]:
-        """Yield a snapshot of the newest revision. Keep the block short, since the snapshot pins
-        pages. Raises StoreError while there is no store."""
+    def snapshot(self, kind: type[LmdbReader] = LmdbReader) -> Iterator[LmdbReader]:
+        """Yield a snapshot of the newest revision, read by a reader of *kind*. Keep the block
+        short, since the snapshot pins pages. Raises StoreError while there is no store."""
         tables = self._follow()
-        reader = LmdbReader.over(lambda: tables)
+        reader = kind.over(lambda: tables)
         try:
             yield reader
         finally:

@@ -18,7 +18,7 @@ from dns_node.features.transfers.processes.incoming import Outdated
 from dns_node.system.typed_messages import send_message
 from dns_node.transfers.client import TransferError
 
-RRSETS_AT_ONCE: Final = 500
+RRSETS_AT_ONCE: Final = 2000
 """Limits a shared change, so that the node applies it without a long pause."""
 ZONES_WAITING_MAX: Final = 200
 GATHER_S: Final = 0.05

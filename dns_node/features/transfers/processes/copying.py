@@ -18,9 +18,8 @@ import logging
 import os
 import socket
 import sys
-from collections.abc import Collection, Coroutine, Iterable
+from collections.abc import Collection, Iterable
 from contextlib import suppress
-from functools import partial
 from itertools import islice
 from pathlib import Path
 from typing import Any, Final
@@ -31,10 +30,8 @@ from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.owner import Owner, Secondary, is_secondary, owner_of, parse_owner
-from dns_node.features.transfers.processes.commits import Commits
 from dns_node.features.transfers.processes.copy_list import (
     Awaited,
-    CheckEnded,
     Follow,
     RefreshCommand,
     RefreshStatus,
@@ -49,11 +46,10 @@ from dns_node.features.transfers.processes.incoming import (
     ConfiguredSecondaryZone,
     Fetcher,
     ForeignZone,
-    Offer,
     find_known,
 )
-from dns_node.features.transfers.processes.refresh_check import RefreshCheck
 from dns_node.features.transfers.processes.refresh_schedule import RefreshSchedule
+from dns_node.features.transfers.processes.zone_checks import ZoneChecks
 from dns_node.features.transfers.processes.zone_progress import ZoneProgress
 from dns_node.features.transfers.processes.zone_tables import (
     NOTIFIED,
@@ -65,6 +61,7 @@ from dns_node.features.transfers.secondary_entries import SecondaryEntries, Sour
 from dns_node.service.changed_zones import ChangedZones
 from dns_node.store.private_files import make_directory
 from dns_node.store.reader import LmdbReader
+from dns_node.store.shared_reader import SharedReader
 from dns_node.store.shared_store import SharedStore
 from dns_node.system import pipe
 from dns_node.system.process import init_helper
@@ -91,8 +88,6 @@ from dns_node.wire.tsig import TsigKey
 NICENESS: Final = 5
 """Run at a lower priority than the workers that answer queries."""
 TICK_S: Final = 0.25
-THREADS_MAX: Final = 600
-"""Threads are started on demand. The limits of the queues normally keep their number low."""
 EXPIRED_PER_S: Final = 5000
 """The more zones have expired, the less often their file is written, because workers parse it."""
 REPORT_S: Final = 1.0
@@ -105,17 +100,14 @@ _log = logging.getLogger("dns_node.copies")
 
 
 class ZoneRefresher:
-    """The main loop of the transfer process, which refreshes secondary zones from their
-    primaries."""
+    """The main loop of the transfer process. It keeps the schedule in line with the store and with
+    the node, and reports the state of the zones. `ZoneChecks` contacts the primaries."""
 
     def __init__(self, data_directory: str, channel: socket.socket, world: World):
         self._clock, self._rng, self._channel = world.clock, world.rng, channel
         self._data_directory = path = Path(data_directory)
         make_directory(path / DIRECTORY)
         self._store = SharedStore(path)
-        self._fetcher = Fetcher(self._store, world)
-        self._threads = world.new_pool("check", THREADS_MAX)
-        self._commits = Commits(path / DIRECTORY, channel, self._threads, self._start)
         self._copies = RefreshSchedule()
         self._entries = SecondaryEntries()
         self._awaited: dict[WireName, Secondary] = {}
@@ -123,8 +115,9 @@ class ZoneRefresher:
         """The entries of the catalogs, as their members last saw them."""
         self._changed = ChangedZones(self._possible_zones)
         self._states, self._notified = ZoneTable(path, STATES), ZoneTable(path, NOTIFIED)
-        self._notified_number = 0
-        """The last row that was read."""
+        self._checks = ZoneChecks(
+            self._copies, self, Fetcher(self._store, world), self._notified, path, channel, world
+        )
         self._unsaved = ""
         """Why the tables can't be used."""
         self._orders: Follow | None = None
@@ -132,13 +125,10 @@ class ZoneRefresher:
         self._sources = Sources()
         self._is_informed = self._is_loaded = False
         """Whether all zones are known. Until then, a report would say that none is stale."""
-        self._forced: dict[WireName, list[int]] = {}
-        """The zones to transfer in full, with the ids of the requests that wait for that."""
         self._expired = ExpiredZones(path)
         self._copies.expired.update(self._expired.read())
         self._expired_s = self._reported_s = self._page_s = self._offset_s = 0.0
         self._page, self._buckets = StalePage({}), range(BUCKETS)
-        self._tasks: set[asyncio.Task[None]] = set()
         if saved := read_states(path / DIRECTORY):
             self._states.put({parse_name(each.name): compose_state(each) for each in saved})
         (path / DIRECTORY / FILE).unlink(missing_ok=True)
@@ -156,10 +146,6 @@ class ZoneRefresher:
                 _log.debug("zone refresh is postponed: %s", error)
             await asyncio.sleep(0.01 if has_more else TICK_S)
 
-    def _start(self, work: Coroutine[Any, Any, None]) -> None:
-        self._tasks.add(task := asyncio.create_task(work))
-        task.add_done_callback(self._tasks.discard)
-
     def tick(self) -> bool:
         """Do one batch of work, and return whether more remains."""
         now_s, now_ms = self._clock.monotonic(), self._clock.time_ns() // 1_000_000
@@ -172,15 +158,15 @@ class ZoneRefresher:
         is_report_due = now_s - self._reported_s >= REPORT_S
         try:
             self._save_expired(now_s)
-            has_more |= self._read_notified(now_s)
+            has_more |= self._checks.read_notified()
             if is_report_due or len(self._copies.unsaved) >= ROWS_AT_ONCE:
                 self._save_states(now_s, now_ms)
         except OSError as error:  # A full disk, for example. The zones are still refreshed.
             self._unsaved = str(error)
-        self._begin_checks()
+        self._checks.begin()
         if is_report_due:
             self._reported_s = now_s
-            self._fetcher.streams.close()
+            self._checks.fetcher.streams.close()
             self._report(now_s)
         return has_more
 
@@ -245,7 +231,7 @@ class ZoneRefresher:
 
     def _read_changes(self) -> bool:
         """Follow the next changed zones, and return whether more remain."""
-        with self._store.snapshot() as snapshot:
+        with self._store.snapshot(SharedReader) as snapshot:
             self._follow(snapshot, self._changed.next_zones(snapshot))
         self._changed.finish()
         if not (self._is_loaded or self._changed.is_comparing):
@@ -270,7 +256,7 @@ class ZoneRefresher:
                 self._copies.follow(copy, now_s)
             elif apex in zones or apex in saved:
                 self._copies.drop(apex)
-                self._end_requests(self._forced.pop(apex, ()), "it is no longer a secondary zone")
+                self._checks.cancel(apex)
                 # A zone that is listed again keeps its age.
                 gone += [] if header and is_secondary(header) else [apex]
         with suppress(OSError):
@@ -313,94 +299,28 @@ class ZoneRefresher:
         elif copy.timers and copy.apex in self._copies.expired:
             copy.good_s -= copy.timers.expire_s
 
-    def _follow_now(self, apexes: Collection[WireName]) -> None:
-        with self._store.snapshot() as snapshot:
+    def follow_now(self, apexes: Collection[WireName]) -> None:
+        """See `StoredZones`."""
+        with self._store.snapshot(SharedReader) as snapshot:
             self._follow(snapshot, apexes)
+            self._changed.skip(snapshot, apexes)
 
-    def _read_notified(self, now_s: float) -> bool:
-        """Queue the next notified zones, and return whether more remain."""
-        rows = self._notified.after(self._notified_number)
-        if self._notified.was_replaced:
-            self._notified.was_replaced, self._notified_number = False, 0
-            return True
-        if rows:
-            self._follow_now([apex for _, apex, _ in rows if apex not in self._copies.zones])
-            for self._notified_number, apex, address in rows:
-                if copy := self._copies.zones.get(apex):
-                    self._copies.tell(copy, address.decode(), now_s)
-        return len(rows) == ROWS_AT_ONCE
-
-    # ---- one zone
-
-    def _begin_checks(self) -> None:
-        now = self._clock.monotonic
-        for copy in self._copies.begin(now()):
-            asked = self._forced.pop(copy.apex, None)
-            is_forced = asked is not None or copy.is_provisional
-            check = RefreshCheck(self._copies, copy, self, now, is_forced=is_forced)
-            notified_number = self._notified_number if copy.notified_by else 0
-            self._start(self._check(copy, check, asked, notified_number))
-
-    async def _check(
-        self, copy: ZoneProgress, check: RefreshCheck, asked: list[int] | None, notified_number: int
-    ) -> None:
-        result, apex = await check.run(), copy.apex
-        if result.problem and asked is not None:
-            self._forced.setdefault(apex, [])
-        if result.problem and result.problem != (copy.result and copy.result.problem):
-            _log.warning("the zone %s: %s", name_text(apex), result.problem)
-        self._copies.end(copy, result, self._clock.monotonic(), self._rng.random())
-        self._begin_checks()
-        self._end_requests(asked or (), result.problem)
-        if notified_number and not result.problem:
-            with suppress(OSError):
-                self._notified.remove([apex], notified_number)
-
-    def _end_requests(self, numbers: Iterable[int], why: str) -> None:
-        for number in numbers:
-            send_message(self._channel, CheckEnded(number, str(why)[:1000]))
-
-    def _configured(self, copy: ZoneProgress) -> ConfiguredSecondaryZone:
+    def configured(self, apexes: Iterable[WireName]) -> list[ConfiguredSecondaryZone]:
+        """See `StoredZones`."""
         with self._store.snapshot() as snapshot:
-            source = self._entries.source(snapshot, copy.apex, self._awaited.get(copy.apex))
+            return [self._configuration(snapshot, apex) for apex in apexes]
+
+    def _configuration(self, snapshot: LmdbReader, apex: WireName) -> ConfiguredSecondaryZone:
+        source = self._entries.source(snapshot, apex, self._awaited.get(apex))
         if source is None:
             raise ForeignZone("it is no longer a secondary zone")
         key = self._keys.get(canonical_key_name(name)) if (name := source.entry.key) else None
         if name and key is None:
             raise ForeignZone(f"this node can't read the TSIG key {name}")
-        return ConfiguredSecondaryZone(copy.apex, source.owner.with_primary_serial(None), key)
-
-    async def query(self, copy: ZoneProgress, primary: Primary) -> Offer:
-        """Run `Fetcher.check` in a thread."""
-        wanted = self._configured(copy)
-        check = partial(self._fetcher.check, wanted, primary)
-        offer = await asyncio.get_running_loop().run_in_executor(self._threads, check)
-        if offer.stored_serial != copy.serial:
-            # Another node has stored a new version, which must not be treated as expired.
-            self._follow_now([copy.apex])
-        return offer
-
-    async def transfer(
-        self, copy: ZoneProgress, primary: Primary, *, is_forced: bool, replacement: Offer | None
-    ) -> None:
-        """Run `Fetcher.fetch` in a thread, and have the node store the result."""
-        started_s, wanted = self._clock.monotonic(), self._configured(copy)
-        fetch = partial(
-            self._fetcher.fetch, wanted, primary, is_forced=is_forced, replacement=replacement
+        is_in_file = self._entries.in_file is not None
+        return ConfiguredSecondaryZone(
+            apex, source.owner.with_primary_serial(None), key, is_in_file
         )
-        fetched = await asyncio.get_running_loop().run_in_executor(self._threads, fetch)
-        if fetched is None:
-            return
-        async with self._commits.room:
-            # The primary can send the next zones meanwhile, which then share one change.
-            self._copies.queues.release(copy.apex, self._clock.monotonic())
-            self._begin_checks()
-            await self._commits.commit(*fetched)
-        self._follow_now([copy.apex])
-        _log.info(
-            "%s has serial %d now, from %s (%.1f s)",
-            name_text(copy.apex), fetched[0].serial, primary, self._clock.monotonic() - started_s,
-        )  # fmt: skip
 
     # ---- the node
 
@@ -418,17 +338,11 @@ class ZoneRefresher:
             case Awaited(owners):
                 self._await(owners)
             case Retransfer(name, number):
-                with suppress(StoreError):
-                    self._follow_now([parse_name(name)])
-                if copy := self._copies.zones.get(parse_name(name)):
-                    self._forced.setdefault(copy.apex, []).append(number)
-                    self._copies.tell(copy, "", now_s)
-                else:
-                    self._end_requests([number], f"{name} is not a secondary zone")
+                self._checks.retransfer(parse_name(name), number)
             case StaleZones(page):
                 self._hear(page, now_s)
             case Taken(number, why):
-                self._commits.on_taken(number, AlarmText.of(why))
+                self._checks.commits.on_taken(number, AlarmText.of(why))
 
     def _await(self, owners: dict[str, str]) -> None:
         for name, stored in owners.items():
@@ -452,7 +366,8 @@ class ZoneRefresher:
             self._changed = ChangedZones(self._possible_zones)  # It starts with all zones.
         self._orders, self._keys = orders, keys
         self._entries = SecondaryEntries(orders.in_file)
-        self._fetcher.limits = TransferLimits(records=orders.records, size_octets=orders.octets)
+        limits = TransferLimits(records=orders.records, size_octets=orders.octets)
+        self._checks.fetcher.limits = limits
         self._sources.addresses = Sources(*orders.sources).addresses
         self._copies.lead(orders.is_leading, now_s, self._rng.random())
 

@@ -2,7 +2,7 @@
 `Handover`.  All functions block: call them in threads."""
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
 from typing import Final
@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 
 from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.dns.zone.contents import Problems, ZoneBuilder, ZoneContents
 from dns_node.dns.zone.nodes import ZoneNodes
@@ -58,6 +59,9 @@ from dns_node.wire.soa import soa_serial, soa_timers, with_serial
 from dns_node.wire.tsig import TsigKey
 
 CHECK_LIMITS: Final = TransferLimits(silence_s=5.0, time_s=10.0, size_octets=1 << 17)
+TOGETHER_S: Final = 1.0
+SMALL_ZONE_OCTETS: Final = 1 << 17
+"""Limits for new zones that are transferred together, and so wait for each other."""
 STAGED_NAMES_MIN: Final = 20_000
 """A zone with at least this many names is replicated in chunks, then published in one step."""
 FEW_NAMES: Final = 1000
@@ -87,6 +91,8 @@ class ConfiguredSecondaryZone:
     apex: WireName
     owner: Secondary
     key: TsigKey | None
+    is_in_file: bool = False
+    """Whether the node's configuration file has the entries."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,7 +150,7 @@ class Fetcher:
     def __init__(self, store: SharedStore, world: World):
         self._store, self._world = store, world
         self.limits = TransferLimits()
-        self._answering: set[Primary] = set()
+        self.answering: set[Primary] = set()
         """The primaries whose last request succeeded."""
         self.streams = IdleStreams()
 
@@ -157,16 +163,16 @@ class Fetcher:
             name, owner = name_text(wanted.apex), describe_owner_of(wanted.apex, owner_of(header))
             what = f"it belongs to {owner}. To make it a secondary zone, delete the zone here first"
             raise ForeignZone(AlarmText.with_hints(what, console=f"(ZONE remove {name})"))
-        if header is None and primary in self._answering:
+        if header is None and primary in self.answering:
             return Offer(0, None)  # Any serial would do, so the query is saved.
         try:
             reply = fetch_soa(
                 wanted.apex, primary, wanted.key, CHECK_LIMITS, world=self._world, idle=self.streams
             )
         except TransferError:
-            self._answering.discard(primary)
+            self.answering.discard(primary)
             raise
-        self._answering.add(primary)
+        self.answering.add(primary)
         if reply.expire_s == 0:
             raise TransferError("the zone has expired there")
         age_s = max(0, soa_timers(reply.rdata).expire_s - reply.expire_s) if reply.expire_s else 0
@@ -208,8 +214,29 @@ class Fetcher:
         try:
             return self._take(wanted, known, primary, ask(None), replacement, is_forced=is_forced)
         except TransferError:
-            self._answering.discard(primary)
+            self.answering.discard(primary)
             raise
+
+    def fetch_new(
+        self, zones: Iterable[ConfiguredSecondaryZone], primary: Primary
+    ) -> dict[WireName, Fetched | None]:
+        """Transfer small *zones* that the store lacks, one after the other, for `TOGETHER_S`. The
+        result is None for a zone that is large or fails."""
+        limits = replace(self.limits, time_s=CHECK_LIMITS.time_s, size_octets=SMALL_ZONE_OCTETS)
+        found: dict[WireName, Fetched | None] = {}
+        end_s = self._world.clock.monotonic() + TOGETHER_S
+        for wanted in zones:
+            parts = transfer(
+                wanted.apex, primary, wanted.key, None, limits, world=self._world, idle=self.streams
+            )
+            try:
+                found[wanted.apex] = self._take(wanted, None, primary, parts, None, is_forced=False)
+            except (TransferError, BadTransfer, InputError):
+                found[wanted.apex] = None
+                self.answering.discard(primary)
+            if self._world.clock.monotonic() >= end_s:
+                break
+        return found
 
     def _take(
         self,

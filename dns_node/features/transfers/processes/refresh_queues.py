@@ -127,6 +127,15 @@ class RefreshQueues:
         if not self._places:
             self._places = {}  # An emptied dict keeps its size.
 
+    def missing_after(self, apex: WireName) -> Iterator[WireName]:
+        """Yield missing zones that can share the running check of *apex*; the caller discards each.
+        There are none while other zones wait, because such a check takes longer."""
+        queue, _ = self._running[apex]
+        notified, missing, refresh = queue.lines
+        if not (self._first(notified) or self._first(refresh)):
+            while place := self._first(missing):
+                yield place.apex
+
     def _next(self, queue: _Queue) -> _Place | None:
         if queue.running < queue.limit and queue.waiting:
             queue.turn, queue.running = (queue.turn + 1) % len(_TURNS), queue.running + 1

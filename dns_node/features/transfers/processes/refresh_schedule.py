@@ -9,6 +9,7 @@ store says nothing about that, because the node may only be catching up.
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from functools import lru_cache
+from itertools import islice
 from typing import Any, Final
 from zlib import crc32
 
@@ -35,6 +36,8 @@ EARLY_CHECKS_MAX: Final = 1000
 REVIEWS_PER_S: Final = 50
 """The most zones a second whose saved state a non-leader renews from the leader's reports."""
 BUCKETS_AT_ONCE: Final = 32
+TOGETHER_MAX: Final = 100
+"""Maximum number of new zones that share one place in their queue."""
 REPORT_VALID_S: Final = 15.0
 """How long other nodes rely on the leader's report that a zone has expired."""
 
@@ -145,6 +148,24 @@ class RefreshSchedule:
             copy = self.zones[apex]
             copy.is_busy, copy.is_notified = True, False
             yield copy
+
+    def join(self, first: ZoneProgress) -> list[ZoneProgress]:
+        """Return new zones whose checks begin along with that of *first*, if that is new too. Call
+        `end` or `put_back` for each."""
+        others = []
+        for apex in islice(self.queues.missing_after(first.apex), TOGETHER_MAX - 1):
+            if not (first.is_new and (copy := self.zones[apex]).is_new):
+                break
+            copy.is_busy = True
+            self.queues.discard(apex)
+            others.append(copy)
+        return others
+
+    def put_back(self, copy: ZoneProgress, now_s: float, *, has_failed: bool) -> None:
+        """Queue a zone again whose check has no result. If it *has_failed*, it is checked alone."""
+        self.queues.release(copy.apex, now_s)
+        copy.is_busy, copy.is_notified = False, copy.is_notified or has_failed
+        self._review(copy, now_s)
 
     def _apply_report(self, copy: ZoneProgress) -> set[WireName]:
         """Renew the zone if the leader's last report confirms it. Return its stale bucket."""

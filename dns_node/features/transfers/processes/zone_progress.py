@@ -98,6 +98,12 @@ class ZoneProgress(Struct, eq=False, gc=False):
         return self.good_s + min(retry_s, self.timers.expire_s / 2)
 
     @property
+    def is_new(self) -> bool:
+        """Whether the store lacks the zone, and nothing calls for a check of its own."""
+        is_special = self.failures or self.notified_by or self.is_taken or self.is_provisional
+        return self.serial is None and not is_special
+
+    @property
     def problem(self) -> str:
         """Why the last check failed; '' if it succeeded."""
         return (self.result.problem if self.result else "") or self.reported
