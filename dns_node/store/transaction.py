@@ -283,9 +283,10 @@ class WriteTransaction(BufferedSnapshot):
         *tally* holds the zone's counts and digest before the change. Return the updated tally."""
         tallying = TallyBuilder(tally)
         names = self._tables.names
+        is_new = not tally.names and zone_id >= self._meta.next_zone_id
         for owner, node in changed.items():
             key = layout.compose_name_key(zone_id, owner)
-            old = self._get(key, names)
+            old = None if is_new else self._get(key, names)
             if old is not None:
                 tallying.take(key, old)
             if node:

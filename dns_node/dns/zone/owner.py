@@ -107,7 +107,7 @@ class _Zone(Protocol):
     def origin(self) -> str: ...
 
 
-@lru_cache(maxsize=64)
+@lru_cache(maxsize=512)  # Each member of a catalog has its own, and a change has hundreds.
 def parse_owner(stored: str) -> Owner:
     """Return the owner that `compose_owner` encoded as *stored*.  Never raises."""
     if stored.startswith("/"):

@@ -4,7 +4,6 @@ from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from itertools import chain, islice
-from operator import attrgetter
 from pathlib import Path
 from typing import Any, Final
 
@@ -21,25 +20,27 @@ from dns_node.cluster.operations.conditions import (
 from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.members import Trim
 from dns_node.cluster.operations.staging import PublishRows, StageRows
+from dns_node.cluster.operations.well_formed import ID_OCTETS_MAX
 from dns_node.cluster.operations.zone_files import Import, hand_over
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.secondary_list import SECONDARIES
-from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import RELEASED, Owner, Secondary, is_listed_as, owner_of
 from dns_node.dns.zone.snapshot import SourceKey, ZoneSnapshot
 from dns_node.features.transfers.processes.handover import OUTDATED, Handover, read_handover
+from dns_node.features.transfers.secondary_entries import SecondaryEntries, entries_in_file
 from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Done, Refused
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
-from dns_node.store.entry_lists import MARK
+from dns_node.store.entry_lists import MARK, is_by_zone, zone_path
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.suspension import UNLISTED_SECONDARY_NOTE, suspension_key
 from dns_node.system.threads import run_in_pool
 from dns_node.transfers.catalog import ZONES, CatalogError, check_version
-from dns_node.wire.names import ROOT, is_subdomain, name_text
+from dns_node.wire.names import ROOT, is_subdomain
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DNSKEY
 
@@ -80,6 +81,15 @@ def is_internal_copy(snapshot: ZoneSnapshot, apex: WireName) -> bool:
     return False
 
 
+def _row_of(snapshot: LmdbSnapshot, apex: WireName) -> str:
+    """Return the smallest part of the setting that a precondition can name to cover the entry for
+    *apex*: the entry, the version of the list, or the list."""
+    row = SECONDARIES + MARK + zone_path(apex)
+    if is_by_zone(SECONDARIES, snapshot.meta().schema) and len(row) <= ID_OCTETS_MAX:
+        return row
+    return SECONDARIES + MARK if snapshot.has_entry_rows(SECONDARIES) else SECONDARIES
+
+
 def _batches(apexes: Iterable[WireName]) -> Iterator[list[WireName]]:
     rest = iter(apexes)
     while some := list(islice(rest, TOGETHER_MAX)):
@@ -91,6 +101,14 @@ class SecondaryZoneWriter:
 
     def __init__(self, api: NodeApi):
         self._api = api
+        self._entries = SecondaryEntries()
+
+    @property
+    def entries(self) -> SecondaryEntries:
+        """The entries that are in force on this node."""
+        if (in_file := entries_in_file(self._api.settings)) is not self._entries.in_file:
+            self._entries = SecondaryEntries(in_file)
+        return self._entries
 
     async def take(self, path: Path) -> str:
         """Commit the transferred zones in the file *path* together; return an error message or ''.
@@ -138,23 +156,21 @@ class SecondaryZoneWriter:
         """Make *changes*. A new zone is created only if the settings still list it or its catalog,
         because it may have been deleted during its first transfer."""
         listed = {_listing(each).catalog or each.apex for each in zones if each.base is None}
-        if not listed:
-            return await self._change(changes, conditions)
-        names = {name_text(apex) for apex in listed}
         while True:
-            text, is_same = self._read_setting()
-            entries = effective_value(self._api.settings, SECONDARIES, text)
-            if names.difference(map(attrgetter("zone"), entries)):
+            if (unchanged := self._require_entries(listed)) is None:
                 return Refused.because(Code.CONFLICT, f"it is no longer in {SECONDARIES}")
-            answer = await self._change(changes, (*conditions, is_same))
-            if not isinstance(answer, Refused) or self._read_setting()[1] == is_same:
+            answer = await self._change(changes, conditions + unchanged)
+            if not isinstance(answer, Refused) or self._require_entries(listed) == unchanged:
                 return answer
 
-    def _read_setting(self) -> tuple[str | None, SettingIs]:
-        """Return the list, and the condition that it is unchanged. A long one has a version."""
+    def _require_entries(self, apexes: set[WireName]) -> tuple[SettingIs, ...] | None:
+        """Return the conditions that the entries for *apexes* are unchanged; None if one has no
+        entry."""
         with self._api.store.snapshot() as snapshot:
-            row = SECONDARIES + MARK if snapshot.has_entry_rows(SECONDARIES) else SECONDARIES
-            return snapshot.setting(SECONDARIES), SettingIs(row, snapshot.setting(row))
+            if not all(self.entries.find(snapshot, apex) for apex in apexes):
+                return None
+            rows = sorted({_row_of(snapshot, apex) for apex in apexes})
+            return tuple(SettingIs(row, snapshot.setting(row)) for row in rows)
 
     def find_internal_copies(self, apexes: Collection[WireName]) -> list[WireName]:
         """Return the copies of a signed root zone and of catalogs with members among *apexes*. They

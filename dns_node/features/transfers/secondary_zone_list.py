@@ -26,7 +26,7 @@ from dns_node.dns.zone.owner import (
     owner_of,
 )
 from dns_node.features.transfers.catalog_index import CatalogIndex
-from dns_node.features.transfers.secondary_entries import SecondaryEntries, entries_in_file
+from dns_node.features.transfers.secondary_entries import SecondaryEntries
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.features.transfers.unlisted_zones import OtherLists, UnlistedZones, warn_of_zones
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject
@@ -114,7 +114,6 @@ class SecondaryZoneReconciler:
         """The members of catalogs that have not been transferred yet, with their future owners."""
         self.unsent: set[WireName] = set()
         """The zones that have joined or left `awaited`. The caller removes them."""
-        self._entries = SecondaryEntries()
         self._settings: tuple[SecondarySection, ...] = ()
         self._catalogs: dict[WireName, str] = {}
         """The catalogs, each with the reason why it is not usable, or ''."""
@@ -132,13 +131,6 @@ class SecondaryZoneReconciler:
         """The alarms about catalogs."""
         return self._broken | self._refused
 
-    @property
-    def entries(self) -> SecondaryEntries:
-        """The entries that are in force on this node."""
-        if (in_file := entries_in_file(self._api.settings)) is not self._entries.in_file:
-            self._entries = SecondaryEntries(in_file)
-        return self._entries
-
     async def look(self, *, is_leading: bool) -> bool:
         """Deal with some of the changed zones, and return whether more remain. Raises StoreError if
         a change fails."""
@@ -150,7 +142,7 @@ class SecondaryZoneReconciler:
 
     async def _look(self, is_leading: bool) -> bool:
         settings, is_quiet = self._api.settings, bool(self._api.quiet_reason())
-        entries, percent = self.entries, settings.limits.mass_delete_percent
+        entries, percent = self._log.entries, settings.limits.mass_delete_percent
         with self._api.store.snapshot() as snapshot:
             seen = snapshot.revision(), entries, percent, is_leading, is_quiet
             if seen == self._seen:

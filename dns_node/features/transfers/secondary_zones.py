@@ -265,7 +265,7 @@ class SecondaryZones:
 
     def source(self, snapshot: LmdbSnapshot, apex: WireName) -> Source | None:
         """Return where the zone at *apex* is transferred from; None if no entry covers it."""
-        return self._lists.entries.source(snapshot, apex, self._lists.awaited.get(apex))
+        return self._log.entries.source(snapshot, apex, self._lists.awaited.get(apex))
 
     def awaited_members(self) -> list[WireName]:
         """Return the members of catalogs that have not been transferred yet."""

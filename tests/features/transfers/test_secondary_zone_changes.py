@@ -88,3 +88,16 @@ def test_a_zone_deleted_during_its_first_transfer_is_not_created(node, tmp_path,
     assert take(SecondaryZoneWriter(node), tmp_path / "zone", BASE, is_staged=is_staged)
     with node.store.snapshot() as snapshot:
         assert snapshot.zone(APEX) is None
+
+
+@pytest.mark.parametrize("node", [18, STORE_SCHEMA], indirect=True)
+def test_a_zone_with_the_longest_name_is_created(node, tmp_path):
+    name = ".".join(["x" * 63] * 3 + ["x" * 61])
+    asyncio.run(
+        node.apply(PutSetting("transfers.secondaries", LISTED.replace("example.com", name)))
+    )
+    apex = parse_name(name)
+    rows = tuple((apex, rrset) for _, rrset in BASE)
+    handover = Handover(apex, compose_owner(Secondary()), 1, None, "copy", rows)
+    write_handover(tmp_path / "zone", [handover])
+    assert asyncio.run(SecondaryZoneWriter(node).take(tmp_path / "zone")) == ""

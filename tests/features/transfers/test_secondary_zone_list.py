@@ -64,7 +64,8 @@ class Site:
         self.restart()
 
     def restart(self):
-        self.lists = SecondaryZoneReconciler(self.node, SecondaryZoneWriter(self.node), self._ask)
+        self.writer = SecondaryZoneWriter(self.node)
+        self.lists = SecondaryZoneReconciler(self.node, self.writer, self._ask)
 
     async def _ask(self):
         return self.others
@@ -112,7 +113,7 @@ class Site:
     def look(self, **options):
         """Let the node finish its work, and return the listed zones."""
         self.settle(**options)
-        entries, awaited = self.lists.entries, self.lists.awaited
+        entries, awaited = self.writer.entries, self.lists.awaited
         with self.node.store.snapshot() as snapshot:
             apexes = *entries.apexes(snapshot), *awaited, *dict(snapshot.zones())
             sources = {apex: entries.source(snapshot, apex, awaited.get(apex)) for apex in apexes}

@@ -352,6 +352,49 @@ def test_notified_and_missing_zones_come_first_but_nobody_starves():
     assert shares[0] > shares[1] > shares[2] > 0
 
 
+def begin_together(copies, now_s):
+    advance(copies, now_s)
+    return [[first, *copies.join(first)] for first in copies.begin(now_s)]
+
+
+def test_new_zones_share_checks_and_each_is_in_only_one():
+    copies = copying()
+    check(copies, 0)
+    add_zones(copies, "z", 100, is_missing=True)
+    groups = begin_together(copies, 0)
+    started = [copy for group in groups for copy in group]
+    assert len(groups) == CHECKS_MAX < len(started) == len(set(started))
+    assert not begin(copies, 1)
+    for copy in started:
+        copies.put_back(copy, 1, has_failed=False)
+    check_all(copies, 1)
+    assert all(copy.result for copy in copies.zones.values())
+
+
+def test_a_new_zone_that_has_failed_in_a_shared_check_is_checked_alone():
+    copies = copying()
+    check(copies, 0)
+    add_zones(copies, "z", 100, is_missing=True)
+    failed = begin_together(copies, 0)[0][1]
+    copies.put_back(failed, 1, has_failed=True)
+    assert begin_together(copies, 1) == [[failed]]
+
+
+def test_new_zones_share_no_checks_while_others_are_due():
+    copies = copying()
+    add_zones(copies, "due", 100)
+    add_zones(copies, "z", 100, is_missing=True)
+    assert {len(group) for group in begin_together(copies, 0)} == {1}
+
+
+def test_the_first_confirmation_of_a_zone_is_saved_at_once():
+    """Otherwise this node would check all new zones if it leads after a restart."""
+    copies = joined(is_leading=False)
+    copies.unsaved.clear()
+    copies.hear({}, 5)
+    assert ZONE in copies.unsaved and not copies.state(ZONE, 5, 0).is_assumed
+
+
 def test_a_backlog_is_an_alarm_that_names_the_primary_and_the_cause_until_it_ends():
     copies = copying()
     check(copies, 0)

@@ -3,6 +3,7 @@ primary lies.  Each is put into a store as the node does it."""
 
 import io
 from contextlib import contextmanager
+from dataclasses import replace
 
 import dns.message
 import dns.name
@@ -198,10 +199,11 @@ def test_a_zone_bomb_ends_at_the_limit(site):
         site.fetcher.fetch(WANTED, Primary("127.0.0.1", port), is_forced=False)
 
 
-def test_a_zone_of_somebody_else_is_not_even_asked_for(site):
+@pytest.mark.parametrize(("is_in_file", "verb"), [(True, "ZONE remove"), (False, "ZONE primaries")])
+def test_a_zone_of_somebody_else_is_not_even_asked_for(site, is_in_file, verb):
     site.store.do(add("www.example.com A 192.0.2.1"), candidates=candidates("example.com"))
-    with pytest.raises(ForeignZone, match="ZONE remove"):
-        site.fetcher.check(WANTED, Primary("127.0.0.1", 1))
+    with pytest.raises(ForeignZone, match=verb):
+        site.fetcher.check(replace(WANTED, is_in_file=is_in_file), Primary("127.0.0.1", 1))
 
 
 def zonemd(serial, *lines):

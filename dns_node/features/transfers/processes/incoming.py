@@ -144,6 +144,17 @@ def find_known(snapshot: LmdbReader, wanted: ConfiguredSecondaryZone) -> Known |
     return Known(header, soa, is_signed_here(header, node))
 
 
+def _describe_foreign(wanted: ConfiguredSecondaryZone, header: ZoneHeader) -> AlarmText:
+    """Return who has the name of a secondary zone, and how to change that."""
+    name, owner = name_text(wanted.apex), describe_owner_of(wanted.apex, owner_of(header))
+    what = f"it belongs to {owner}. To make it a secondary zone, "
+    if wanted.is_in_file or wanted.owner.catalog:
+        what, command = what + "delete the zone here first", f"ZONE remove {name}"
+    else:
+        what, command = what + "set its primaries", f"ZONE primaries {name} ADDRESS"
+    return AlarmText.with_hints(what, console=f"({command})")
+
+
 class Fetcher:
     """Checks and transfers zones."""
 
@@ -160,9 +171,7 @@ class Fetcher:
         with self._store.snapshot() as snapshot:
             header = snapshot.zone(wanted.apex)
         if header is not None and not is_listed_as(header, wanted.owner):
-            name, owner = name_text(wanted.apex), describe_owner_of(wanted.apex, owner_of(header))
-            what = f"it belongs to {owner}. To make it a secondary zone, delete the zone here first"
-            raise ForeignZone(AlarmText.with_hints(what, console=f"(ZONE remove {name})"))
+            raise ForeignZone(_describe_foreign(wanted, header))
         if header is None and primary in self.answering:
             return Offer(0, None)  # Any serial would do, so the query is saved.
         try:

@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from enum import IntEnum
+from itertools import islice
 from typing import Final
 
 from msgspec import Struct
@@ -16,6 +17,8 @@ from dns_node.wire.rrset import WireName
 
 CHECKS_MAX: Final = 6
 """Maximum number of concurrent checks in one queue. A notified zone may add one."""
+TOGETHER_MAX: Final = 100
+"""Maximum number of missing zones that share one check."""
 SLOW_FAILURE_S: Final = 1.0
 PROBE_S: Final = 15.0
 """Minimum time between two optional queries to a silent primary."""
@@ -92,7 +95,7 @@ class RefreshQueues:
         self._queues: dict[Primaries, _Queue] = {}
         self._changed: dict[_Queue, None] = {}
         self._places: dict[WireName, _Place] = {}
-        self._running: dict[WireName, tuple[_Queue, float]] = {}
+        self._running: dict[WireName, tuple[_Queue, float, Reason]] = {}
 
     def add(
         self, apex: WireName, primaries: Primaries, reason: Reason, now_s: float, timeout_s: float
@@ -119,7 +122,7 @@ class RefreshQueues:
         for queue in changed:
             while place := self._next(queue):
                 del self._places[place.apex]
-                self._running[place.apex] = queue, now_s
+                self._running[place.apex] = queue, now_s, place.reason
                 queue.waiting -= 1
                 yield place.apex
             if not (queue.waiting or queue.running or queue.extra):
@@ -127,14 +130,15 @@ class RefreshQueues:
         if not self._places:
             self._places = {}  # An emptied dict keeps its size.
 
-    def missing_after(self, apex: WireName) -> Iterator[WireName]:
-        """Yield missing zones that can share the running check of *apex*; the caller discards each.
-        There are none while other zones wait, because such a check takes longer."""
-        queue, _ = self._running[apex]
+    def companions(self, apex: WireName) -> list[WireName]:
+        """Return missing zones that could share the place of the missing zone *apex*, whose check
+        has just begun. There are none while other zones wait, because that takes longer."""
+        queue, _, reason = self._running[apex]
         notified, missing, refresh = queue.lines
-        if not (self._first(notified) or self._first(refresh)):
-            while place := self._first(missing):
-                yield place.apex
+        if reason is not Reason.MISSING or self._first(notified) or self._first(refresh):
+            return []
+        waiting = (place.apex for place in missing if self._places.get(place.apex) is place)
+        return list(islice(waiting, min(TOGETHER_MAX - 1, queue.waiting // CHECKS_MAX)))
 
     def _next(self, queue: _Queue) -> _Place | None:
         if queue.running < queue.limit and queue.waiting:
@@ -154,7 +158,7 @@ class RefreshQueues:
     def release(self, apex: WireName, now_s: float, problem: str = "") -> None:
         """Note that the check of a zone no longer uses its primaries, if that is news."""
         if apex in self._running:
-            queue, started_s = self._running.pop(apex)
+            queue, started_s, _ = self._running.pop(apex)
             is_silent = problem and now_s - started_s >= SLOW_FAILURE_S
             queue.limit, queue.problem = 1 if is_silent else CHECKS_MAX, problem
             if queue.extra == apex:

@@ -9,7 +9,6 @@ store says nothing about that, because the node may only be catching up.
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from functools import lru_cache
-from itertools import islice
 from typing import Any, Final
 from zlib import crc32
 
@@ -36,8 +35,6 @@ EARLY_CHECKS_MAX: Final = 1000
 REVIEWS_PER_S: Final = 50
 """The most zones a second whose saved state a non-leader renews from the leader's reports."""
 BUCKETS_AT_ONCE: Final = 32
-TOGETHER_MAX: Final = 100
-"""Maximum number of new zones that share one place in their queue."""
 REPORT_VALID_S: Final = 15.0
 """How long other nodes rely on the leader's report that a zone has expired."""
 
@@ -152,13 +149,11 @@ class RefreshSchedule:
     def join(self, first: ZoneProgress) -> list[ZoneProgress]:
         """Return new zones whose checks begin along with that of *first*, if that is new too. Call
         `end` or `put_back` for each."""
-        others = []
-        for apex in islice(self.queues.missing_after(first.apex), TOGETHER_MAX - 1):
-            if not (first.is_new and (copy := self.zones[apex]).is_new):
-                break
+        companions = (self.zones[apex] for apex in self.queues.companions(first.apex))
+        others = [copy for copy in companions if copy.is_new] if first.is_new else []
+        for copy in others:
             copy.is_busy = True
-            self.queues.discard(apex)
-            others.append(copy)
+            self.queues.discard(copy.apex)
         return others
 
     def put_back(self, copy: ZoneProgress, now_s: float, *, has_failed: bool) -> None:
@@ -183,7 +178,7 @@ class RefreshSchedule:
         overdue_s, expires_s, alarm_s = copy.overdue_s, copy.expires_s, copy.alarm_s
         delayed_s = copy.next_s + DELAYED_S
         is_doubtful = copy.failures or not copy.is_checked or now_s >= delayed_s
-        is_unconfirmed = is_doubtful if self.is_leading else apex in stale
+        is_unconfirmed = is_doubtful if self.is_leading else apex in stale or copy.is_assumed
         for marked, is_marked in (
             (stale, is_unconfirmed or now_s >= min(overdue_s, alarm_s)),
             (self.lacking, copy.serial is None),

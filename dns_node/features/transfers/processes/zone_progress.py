@@ -100,8 +100,7 @@ class ZoneProgress(Struct, eq=False, gc=False):
     @property
     def is_new(self) -> bool:
         """Whether the store lacks the zone, and nothing calls for a check of its own."""
-        is_special = self.failures or self.notified_by or self.is_taken or self.is_provisional
-        return self.serial is None and not is_special
+        return self.serial is None and not (self.failures or self.is_taken or self.is_provisional)
 
     @property
     def problem(self) -> str:
