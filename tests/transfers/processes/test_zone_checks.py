@@ -82,7 +82,7 @@ def test_each_new_zone_is_stored_once_or_reports_its_problem(tmp_path, problem):
     (tmp_path / DIRECTORY).mkdir()
     notified = ZoneTable(tmp_path, NOTIFIED)
     checks = ZoneChecks(site.schedule, site, fetcher, notified, tmp_path, pair.far, WORLD)
-    with pair.near, pair.far, serve(site.answer) as port, closing(fetcher.streams):
+    with pair.near, pair.far, checks.threads, serve(site.answer) as port, closing(fetcher.streams):
         fetcher.answering.add(primary := Primary("127.0.0.1", port))
         asyncio.run(site.copy_all(checks, pair.near, primary))
     failing = {ODD} if "refuses" in problem else set()

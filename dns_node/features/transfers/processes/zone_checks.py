@@ -55,8 +55,8 @@ class ZoneChecks:
     ):  # fmt: skip
         self._schedule, self._zones, self.fetcher = schedule, zones, fetcher
         self._now, self._rng, self._channel = world.clock.monotonic, world.rng, channel
-        self._threads = world.new_pool("check", THREADS_MAX)
-        self.commits = Commits(data_directory / DIRECTORY, channel, self._threads, self._start)
+        self.threads = world.new_pool("check", THREADS_MAX)
+        self.commits = Commits(data_directory / DIRECTORY, channel, self.threads, self._start)
         self._notified, self._notified_number = notified, 0
         """The number is that of the last row that was read."""
         self._forced: dict[WireName, list[int]] = {}
@@ -139,7 +139,7 @@ class ZoneChecks:
     async def _store_new(self, apexes: list[WireName], primary: Primary) -> dict[WireName, bool]:
         """Return whether each zone was stored. Zones for which there was no time are left out."""
         fetch = partial(self.fetcher.fetch_new, self._zones.configured(apexes), primary)
-        tried = await asyncio.get_running_loop().run_in_executor(self._threads, fetch)
+        tried = await asyncio.get_running_loop().run_in_executor(self.threads, fetch)
         fetched = {apex: each for apex, each in tried.items() if each}
         commits = (self.commits.commit(*each) for each in fetched.values())
         errors = await asyncio.gather(*commits, return_exceptions=True)
@@ -168,7 +168,7 @@ class ZoneChecks:
         """Run `Fetcher.check` in a thread."""
         (wanted,) = self._zones.configured([copy.apex])
         check = partial(self.fetcher.check, wanted, primary)
-        offer = await asyncio.get_running_loop().run_in_executor(self._threads, check)
+        offer = await asyncio.get_running_loop().run_in_executor(self.threads, check)
         if offer.stored_serial != copy.serial:
             # Another node has stored a new version, which must not be treated as expired.
             self._zones.follow_now([copy.apex])
@@ -182,7 +182,7 @@ class ZoneChecks:
         fetch = partial(
             self.fetcher.fetch, wanted, primary, is_forced=is_forced, replacement=replacement
         )
-        fetched = await asyncio.get_running_loop().run_in_executor(self._threads, fetch)
+        fetched = await asyncio.get_running_loop().run_in_executor(self.threads, fetch)
         if fetched is None:
             return
         async with self.commits.room:
