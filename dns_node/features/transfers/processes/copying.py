@@ -53,7 +53,6 @@ from dns_node.features.transfers.processes.zone_checks import ZoneChecks
 from dns_node.features.transfers.processes.zone_progress import ZoneProgress
 from dns_node.features.transfers.processes.zone_tables import (
     NOTIFIED,
-    ROWS_AT_ONCE,
     STATES,
     ZoneTable,
 )
@@ -91,6 +90,7 @@ TICK_S: Final = 0.25
 EXPIRED_PER_S: Final = 5000
 """The more zones have expired, the less often their file is written, because workers parse it."""
 REPORT_S: Final = 1.0
+STATES_AT_ONCE: Final = 2000
 PAGE_S: Final = 6.5
 """How long a part of the stale zones is reported: longer than other nodes wait between requests."""
 DNS_PORT: Final = 53
@@ -159,7 +159,7 @@ class ZoneRefresher:
         try:
             self._save_expired(now_s)
             has_more |= self._checks.read_notified()
-            if is_report_due or len(self._copies.unsaved) >= ROWS_AT_ONCE:
+            if is_report_due or len(self._copies.unsaved) >= STATES_AT_ONCE:
                 self._save_states(now_s, now_ms)
         except OSError as error:  # A full disk, for example. The zones are still refreshed.
             self._unsaved = str(error)
@@ -179,7 +179,7 @@ class ZoneRefresher:
 
     def _save_states(self, now_s: float, now_ms: int) -> None:
         copies = self._copies
-        some = list(islice(copies.unsaved, 4 * ROWS_AT_ONCE))
+        some = sorted(islice(copies.unsaved, STATES_AT_ONCE))  # Each page is written once.
         self._states.put({apex: compose_state(copies.state(apex, now_s, now_ms)) for apex in some})
         copies.unsaved.difference_update(some)
         copies.unsaved = copies.unsaved or set()  # An emptied set keeps its size.

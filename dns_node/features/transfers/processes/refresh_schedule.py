@@ -176,9 +176,10 @@ class RefreshSchedule:
             return  # The zone was dropped during its check.
         stale = self._apply_report(copy)
         overdue_s, expires_s, alarm_s = copy.overdue_s, copy.expires_s, copy.alarm_s
-        delayed_s = copy.next_s + DELAYED_S
-        is_doubtful = copy.failures or not copy.is_checked or now_s >= delayed_s
-        is_unconfirmed = is_doubtful if self.is_leading else apex in stale or copy.is_assumed
+        doubtful_s = copy.next_s + DELAYED_S if copy.is_checked and not copy.failures else now_s
+        is_unconfirmed = (
+            now_s >= doubtful_s if self.is_leading else apex in stale or copy.is_assumed
+        )
         for marked, is_marked in (
             (stale, is_unconfirmed or now_s >= min(overdue_s, alarm_s)),
             (self.lacking, copy.serial is None),
@@ -200,7 +201,7 @@ class RefreshSchedule:
             timeout_s = 0 if now_s >= expires_s else copy.timers.refresh_s
             self.queues.add(apex, copy.primaries, Reason.REFRESH, now_s, timeout_s)
         save_s = NEVER_S if self.is_leading else now_s + 2 + len(self.zones) / REVIEWS_PER_S
-        times_s = check_s, delayed_s, overdue_s, expires_s, alarm_s, save_s, NEVER_S
+        times_s = check_s, doubtful_s, overdue_s, expires_s, alarm_s, save_s, NEVER_S
         self._review_at(copy, min([each for each in times_s if each > now_s]))
         self.unsaved.add(apex)
 
