@@ -37,8 +37,6 @@ class _MeteredSnapshot:
     def __init__(self, snapshot: StoreSnapshot, measure: Callable[[], int]):
         self._snapshot, self._measure = snapshot, measure
         self._nodes: dict[tuple[int, WireName], Node] = {}
-        self._unused_id = snapshot.meta().next_zone_id
-        """No rows are stored under this zone id, or under a higher one."""
         self._octets_left = READ_OCTETS_MAX
         self._has_extra = self._has_walked = False
         # Bind the frequently used methods directly; the rest go through `__getattr__`.
@@ -53,7 +51,7 @@ class _MeteredSnapshot:
         """Return the RRsets at *owner*, which the caller must not change."""
         node = self._nodes.get((zone_id, owner))
         if node is None:
-            node = self._snapshot.node(zone_id, owner) if zone_id < self._unused_id else None
+            node = self._snapshot.node(zone_id, owner)
             self._spend(ROW_OCTETS if node is None else ROW_OCTETS + node_octets(node))
             if node is not None:
                 self._nodes[zone_id, owner] = node

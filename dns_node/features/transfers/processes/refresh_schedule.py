@@ -177,9 +177,8 @@ class RefreshSchedule:
         stale = self._apply_report(copy)
         overdue_s, expires_s, alarm_s = copy.overdue_s, copy.expires_s, copy.alarm_s
         doubtful_s = copy.next_s + DELAYED_S if copy.is_checked and not copy.failures else now_s
-        is_unconfirmed = (
-            now_s >= doubtful_s if self.is_leading else apex in stale or copy.is_assumed
-        )
+        awaits_report = apex in stale or copy.is_assumed
+        is_unconfirmed = now_s >= doubtful_s if self.is_leading else awaits_report
         for marked, is_marked in (
             (stale, is_unconfirmed or now_s >= min(overdue_s, alarm_s)),
             (self.lacking, copy.serial is None),
