@@ -9,6 +9,7 @@ store says nothing about that, because the node may only be catching up.
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from functools import lru_cache
+from itertools import compress
 from typing import Any, Final
 from zlib import crc32
 
@@ -284,13 +285,13 @@ class RefreshSchedule:
         """Return the age of the last successful check for the zones that are failing, unchecked or
         overdue, and their buckets: from *start* on, as many as `STALE_MAX` zones allow."""
         found: list[WireName] = []
-        end = start
-        while end < BUCKETS:
-            stale = self._stale.get(end, ())
+        end = BUCKETS
+        for bucket in sorted(compress(self._stale, self._stale.values())):
+            stale = self._stale[bucket] if bucket >= start else ()
             if found and len(found) + len(stale) > STALE_MAX:
+                end = bucket
                 break
             found += stale
-            end += 1
         copies = filter(None, map(self.zones.get, found))
         return {copy.apex: _age_s(copy, now_s) for copy in copies}, range(start, end)
 
