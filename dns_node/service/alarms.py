@@ -28,6 +28,7 @@ _SINGLE_PLACES: Final = (
     "accounts", "backups", "block_lists", "cluster", "history", "upstreams", "zones",
 )  # fmt: skip
 """The places that exist only once, and so have no name."""
+_ZONE_PLACES: Final = "alias", "dnssec", "secondary_zone", "zone_check"
 
 
 class Place(Struct, frozen=True):
@@ -101,8 +102,7 @@ class AlarmKind:
 
     def about_group(self) -> "Subject":
         """Return the subject of the alarm that many items share."""
-        is_of_zone = self.place is not None and self.place.kind in ("alias", "dnssec", "zone_check")
-        place = Place("zones") if is_of_zone else self.place
+        place = Place("zones") if self.place and self.place.kind in _ZONE_PLACES else self.place
         return Subject(self.group, self, place, "")
 
 

@@ -15,6 +15,7 @@ from dns_node.features.pools.alarms import DOWN
 from dns_node.features.settings.agreement import DIFFERING, describe_differences
 from dns_node.features.statistics.readings import add_readings, compose_readings, parse_readings
 from dns_node.features.transfers.processes.copy_list import CopyReport, RefreshStatus
+from dns_node.features.transfers.processes.refresh_alarms import restore_alarm
 from dns_node.features.transfers.processes.refresh_schedule import RefreshSchedule
 from dns_node.features.transfers.processes.signed_copies import TransferError, number
 from dns_node.features.transfers.processes.zone_progress import (
@@ -107,8 +108,8 @@ def test_both_wordings_come_back_from_the_transfer_process():
     schedule.follow(zone := ZoneProgress(b"\0", (), 0.0), 0.0)
     for _ in range(FAILURES_MIN):
         schedule.end(zone, CheckResult("primary", AlarmText.of(PROBLEM)), 1.0, 0.0)
-    sent = RefreshStatus({name: text.as_hint() for name, text in schedule.alarms.of_zones(2.0)})
-    text = AlarmText.of(parse_message(msgspec.to_builtins(sent), CopyReport).alarms["."])
+    sent = RefreshStatus(list(schedule.alarms.active(Alarms(WORLD.clock), 2.0)))
+    _, text = restore_alarm(*parse_message(msgspec.to_builtins(sent), CopyReport).alarms)
     assert text.endswith(HINT.console) and text.summary.endswith(HINT.page)
     assert msgspec.json.encode(schedule.state(zone.apex, 2.0, 0))
 

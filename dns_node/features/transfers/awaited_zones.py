@@ -1,31 +1,18 @@
 """Keeps the place of a secondary zone that has an entry, but has not been transferred yet."""
 
-from collections import deque
-from typing import Final
-
 from dns_node.cluster.operations.command import Command
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import is_secondary
-from dns_node.features.transfers.secondary_entries import SecondaryEntries, entries_in_file
+from dns_node.features.transfers.secondary_entries import entries_of
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import PendingChange, command_guard
 from dns_node.service.reports.answer import Refused
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
-
-_latest: Final = deque([SecondaryEntries()], maxlen=1)
-
-
-def entries_of(settings: Settings) -> SecondaryEntries:
-    """Return the entries that are in force on the node with *settings*."""
-    entries, in_file = _latest[0], entries_in_file(settings)
-    if entries.in_file is not in_file:
-        _latest.append(entries := SecondaryEntries(in_file))
-    return entries
 
 
 def awaited_message(snapshot: LmdbSnapshot, settings: Settings, apex: WireName) -> Message | None:

@@ -13,10 +13,9 @@ from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.owner import RELEASED, belonging, is_secondary
-from dns_node.features.transfers.awaited_zones import entries_of
 from dns_node.features.transfers.primaries import IN_FILE, replace_entries
 from dns_node.features.transfers.promotion import is_unlisted
-from dns_node.features.transfers.secondary_entries import Source
+from dns_node.features.transfers.secondary_entries import Source, entries_of
 from dns_node.service.changes.derivation import NotQuickError
 from dns_node.service.changes.validation import PendingChange, Stage, guard, only_for, rewrite
 from dns_node.service.requests.request import OWN_INTERFACES, Edits, Undo

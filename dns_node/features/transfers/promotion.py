@@ -14,8 +14,9 @@ from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import RELEASED, Secondary, owner_of
-from dns_node.features.transfers.awaited_zones import awaited_message, entries_of
+from dns_node.features.transfers.awaited_zones import awaited_message
 from dns_node.features.transfers.primaries import replace_entries
+from dns_node.features.transfers.secondary_entries import entries_of
 from dns_node.features.transfers.secondary_zone_changes import TOGETHER_MAX, is_internal_copy
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call

@@ -2,6 +2,7 @@
 node's configuration file has `transfers.secondaries`."""
 
 import json
+from collections import deque
 from collections.abc import Iterable
 from contextlib import suppress
 from functools import lru_cache
@@ -73,6 +74,17 @@ class SecondaryEntries:
         if member and member.catalog and (entry := self.find(snapshot, member.catalog)):
             return Source(member, entry) if entry.is_list else None
         return None
+
+
+_latest: Final = deque([SecondaryEntries()], maxlen=1)
+
+
+def entries_of(settings: Settings) -> SecondaryEntries:
+    """Return the entries that are in force on the node with *settings*."""
+    entries, in_file = _latest[0], entries_in_file(settings)
+    if entries.in_file is not in_file:
+        _latest.append(entries := SecondaryEntries(in_file))
+    return entries
 
 
 @lru_cache(maxsize=64)

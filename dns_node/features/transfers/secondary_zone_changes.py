@@ -29,7 +29,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import RELEASED, Owner, Secondary, is_listed_as, owner_of
 from dns_node.dns.zone.snapshot import SourceKey, ZoneSnapshot
 from dns_node.features.transfers.processes.handover import OUTDATED, Handover, read_handover
-from dns_node.features.transfers.secondary_entries import SecondaryEntries, entries_in_file
+from dns_node.features.transfers.secondary_entries import entries_of
 from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Done, Refused
@@ -101,14 +101,6 @@ class SecondaryZoneWriter:
 
     def __init__(self, api: NodeApi):
         self._api = api
-        self._entries = SecondaryEntries()
-
-    @property
-    def entries(self) -> SecondaryEntries:
-        """The entries that are in force on this node."""
-        if (in_file := entries_in_file(self._api.settings)) is not self._entries.in_file:
-            self._entries = SecondaryEntries(in_file)
-        return self._entries
 
     async def take(self, path: Path) -> str:
         """Commit the transferred zones in the file *path* together; return an error message or ''.
@@ -167,7 +159,7 @@ class SecondaryZoneWriter:
         """Return the conditions that the entries for *apexes* are unchanged; None if one has no
         entry."""
         with self._api.store.snapshot() as snapshot:
-            if not all(self.entries.find(snapshot, apex) for apex in apexes):
+            if not all(entries_of(self._api.settings).find(snapshot, apex) for apex in apexes):
                 return None
             rows = sorted({_row_of(snapshot, apex) for apex in apexes})
             return tuple(SettingIs(row, snapshot.setting(row)) for row in rows)

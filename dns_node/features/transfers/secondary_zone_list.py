@@ -26,7 +26,7 @@ from dns_node.dns.zone.owner import (
     owner_of,
 )
 from dns_node.features.transfers.catalog_index import CatalogIndex
-from dns_node.features.transfers.secondary_entries import SecondaryEntries
+from dns_node.features.transfers.secondary_entries import SecondaryEntries, entries_of
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.features.transfers.unlisted_zones import OtherLists, UnlistedZones, warn_of_zones
 from dns_node.service.alarms import AlarmKind, Audience, Place, Subject
@@ -142,7 +142,7 @@ class SecondaryZoneReconciler:
 
     async def _look(self, is_leading: bool) -> bool:
         settings, is_quiet = self._api.settings, bool(self._api.quiet_reason())
-        entries, percent = self._log.entries, settings.limits.mass_delete_percent
+        entries, percent = entries_of(settings), settings.limits.mass_delete_percent
         with self._api.store.snapshot() as snapshot:
             seen = snapshot.revision(), entries, percent, is_leading, is_quiet
             if seen == self._seen:

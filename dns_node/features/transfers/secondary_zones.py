@@ -38,8 +38,9 @@ from dns_node.features.transfers.processes.copy_list import (
     plain_keys,
 )
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones, forget_expired
+from dns_node.features.transfers.processes.refresh_alarms import NOT_REFRESHED, restore_alarm
 from dns_node.features.transfers.processes.zone_tables import ROWS_AT_ONCE, STATES, ZoneTable
-from dns_node.features.transfers.secondary_entries import Source, entries_in_file
+from dns_node.features.transfers.secondary_entries import Source, entries_in_file, entries_of
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
 from dns_node.features.transfers.unlisted_zones import OtherLists
@@ -59,8 +60,6 @@ from dns_node.wire.tsig import TsigKey
 SUBJECT: Final = "copies"
 STORING: Final = failure_of("taking copied zones", Audience.CLUSTER).about()
 EXITING: Final = AlarmKind(SUBJECT, place=Place("setting", "transfers.secondaries")).about()
-NOT_REFRESHED: Final = AlarmKind("copy", Audience.CLUSTER, Place("secondary_zone"))
-MANY_NOT_REFRESHED: Final = AlarmKind("copies from", Audience.CLUSTER, Place("zones"))
 MISSING_KEY: Final = AlarmKind("copies with key", Audience.CLUSTER, Place("accounts"))
 UNSAVED: Final = AlarmKind("copies not saved", place=Place("cluster"), delay_s=5.0).about()
 BACKLOG: Final = AlarmKind("backlog", Audience.CLUSTER, Place("setting", "transfers.secondaries"))
@@ -92,7 +91,7 @@ class SecondaryZones:
             reactor, _MODULE, "refreshes the", self._take, world=api.world
         )
         self._sent_state: Any = None
-        self._status = RefreshStatus({})
+        self._status = RefreshStatus([])
         self._unsent: list[RefreshCommand] = []
         self._polled_s = float("-inf")
         self._is_leading = self._is_caught_up = False
@@ -146,15 +145,15 @@ class SecondaryZones:
         self._processes.look(wanted)
         is_leading = self._member.log.is_formed() and self._member.log.is_leading()
         if wanted and (pids, self._is_leading) != (self._processes.pids, is_leading):
-            kinds = NOT_REFRESHED, MANY_NOT_REFRESHED, MISSING_KEY, BACKLOG, STORING.kind
-            self._api.alarms.doubt(lambda subject: subject.kind in kinds)
+            kinds = {each.subject for each in (NOT_REFRESHED, MISSING_KEY, BACKLOG, STORING.kind)}
+            self._api.alarms.doubt(lambda subject: subject.kind.subject in kinds)
         self._is_leading = is_leading
         if not wanted or not is_leading:
             self._api.alarms.note_failure(STORING, None)
         if (pid := self._processes.pids.get(SUBJECT)) is not None:
             self._configure(pid, is_leading)
         elif not wanted:
-            self._status = RefreshStatus({})
+            self._status = RefreshStatus([])
             forget_expired(Path(node.data_dir))
 
     def _configure(self, pid: int, is_leading: bool) -> None:
@@ -172,7 +171,7 @@ class SecondaryZones:
             self._lists.unsent = set(self._lists.awaited)
         if (state := (pid, orders, keys)) != self._sent_state:
             self._sent_state = state
-            self._unsent.append(orders)
+            self._unsent.append(msgspec.structs.replace(orders, told=self._api.alarms.remembered))
         self._send()
 
     def _named_keys(self) -> set[str]:
@@ -265,7 +264,7 @@ class SecondaryZones:
 
     def source(self, snapshot: LmdbSnapshot, apex: WireName) -> Source | None:
         """Return where the zone at *apex* is transferred from; None if no entry covers it."""
-        return self._log.entries.source(snapshot, apex, self._lists.awaited.get(apex))
+        return entries_of(self._api.settings).source(snapshot, apex, self._lists.awaited.get(apex))
 
     def awaited_members(self) -> list[WireName]:
         """Return the members of catalogs that have not been transferred yet."""
@@ -358,15 +357,8 @@ class SecondaryZones:
     @alarm_check(may_begin=has_work)
     def problems(self) -> dict[Subject, str]:
         """Return the alarms about secondary zones, by subject."""
-        found: dict[Subject, str] = {
-            kind.about(name): AlarmText.of(text)
-            for kind, texts in (
-                (BACKLOG, self._status.backlogs),
-                (NOT_REFRESHED, self._status.alarms),
-                (MANY_NOT_REFRESHED, self._status.groups),
-            )
-            for name, text in texts.items()
-        }
+        found = dict[Subject, str](map(restore_alarm, self._status.alarms))
+        found |= {BACKLOG.about(name): AlarmText.of(t) for name, t in self._status.backlogs.items()}
         found |= self._find_missing_keys() | self._lists.problems
         if why := self._status.unsaved:
             found[UNSAVED] = f"the state of the secondary zones can't be saved: {why}."

@@ -13,6 +13,7 @@ from dns_node.config.typed_values import ParseContext
 from dns_node.dns.zone.node_row import rows_digest
 from dns_node.dns.zone.owner import RELEASED, Secondary, compose_owner
 from dns_node.dns.zone.snapshot import SourceKey
+from dns_node.features.transfers.secondary_entries import entries_of
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
 from dns_node.features.transfers.secondary_zone_list import SecondaryZoneReconciler
 from dns_node.features.transfers.unlisted_zones import OtherLists
@@ -113,7 +114,7 @@ class Site:
     def look(self, **options):
         """Let the node finish its work, and return the listed zones."""
         self.settle(**options)
-        entries, awaited = self.writer.entries, self.lists.awaited
+        entries, awaited = entries_of(self.node.settings), self.lists.awaited
         with self.node.store.snapshot() as snapshot:
             apexes = *entries.apexes(snapshot), *awaited, *dict(snapshot.zones())
             sources = {apex: entries.source(snapshot, apex, awaited.get(apex)) for apex in apexes}

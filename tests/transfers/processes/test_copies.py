@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.features.transfers.processes.refresh_alarms import NAMED_MAX
+from dns_node.features.transfers.processes.refresh_alarms import restore_alarm
 from dns_node.features.transfers.processes.refresh_queues import BACKLOG_S, CHECKS_MAX
 from dns_node.features.transfers.processes.refresh_schedule import EARLY_CHECKS_MAX, RefreshSchedule
 from dns_node.features.transfers.processes.zone_progress import (
@@ -12,6 +12,7 @@ from dns_node.features.transfers.processes.zone_progress import (
     CheckResult,
     ZoneProgress,
 )
+from dns_node.service.alarms import Alarms
 from dns_node.transfers.client import Primary
 from dns_node.transfers.refresh import WAIT_S_MAX, WAIT_S_MIN, Version, compare_serials, wait_s
 from dns_node.transfers.secondary_zone_state import BUCKETS, STALE_MAX
@@ -19,6 +20,7 @@ from dns_node.wire.names import parse_name
 from dns_node.wire.soa import SoaTimers
 from tests.system_clock import YEAR_S
 from tests.work import count_calls
+from tests.worlds import WORLD
 
 ZONE = parse_name("example.")
 TIMERS = SoaTimers(refresh_s=100, retry_s=10, expire_s=1000)
@@ -73,6 +75,10 @@ def is_due(copies, now_s):
 def expired(copies, now_s):
     advance(copies, now_s)
     return list(copies.expired)
+
+
+def alarms(copies, now_s):
+    return dict(map(restore_alarm, copies.alarms.active(Alarms(WORLD.clock), now_s)))
 
 
 def test_the_leader_asks_at_once_and_then_as_the_soa_says():
@@ -221,15 +227,20 @@ def test_many_failing_zones_share_an_alarm_and_no_alarm_ends_before_its_zones_re
     def alarms_after(failing, start_s):
         for now_s in range(start_s, start_s + 140, 10):
             check_all(copies, now_s, failing)
-        return dict(copies.alarms.of_zones(now_s)), dict(copies.alarms.of_groups(now_s))
+        return alarms(copies, now_s)
 
-    named, groups = alarms_after({first}, 0)
-    assert list(named) == ["z0."] and not groups
-    named, groups = alarms_after(set(apexes), 140)
-    assert list(named) == ["z0."] and "59" in groups[str(ONE)] and "refused" in groups[str(ONE)]
-    named, groups = alarms_after(set(others[: NAMED_MAX - 1]), 280)
-    assert not named and list(groups) == [str(ONE)]
-    assert alarms_after(set(), 420) == ({}, {})
+    shared = f"copies from {ONE}"
+    assert list(alarms_after({first}, 0)) == ["copy z0."]
+    found = alarms_after(set(apexes), 140)
+    assert list(found) == ["copy z0.", shared]
+    assert found[shared].items == 59 and "refused" in found[shared]
+    assert list(alarms_after(set(others[:2]), 280)) == [shared]
+    assert not alarms_after(set(), 420)
+
+
+def test_a_node_that_hears_no_age_checks_the_zone_itself():
+    copies = joined(is_leading=False)
+    assert not is_due(copies, 10) and is_due(copies, 30)
 
 
 def test_a_lower_serial_raises_an_alarm_and_does_not_delay_expiry():
@@ -238,7 +249,7 @@ def test_a_lower_serial_raises_an_alarm_and_does_not_delay_expiry():
         (copy,) = begin(copies, now_s)
         copies.end(copy, CheckResult(str(ONE), "serial 1 is lower", is_lower=True), now_s, 0.0)
         assert not expired(copies, now_s)
-        assert "RETRANSFER example." in dict(copies.alarms.of_zones(now_s))["example."]
+        assert "RETRANSFER example." in alarms(copies, now_s)["copy example."]
     assert expired(copies, 1000) and is_due(copies, 1000)
 
 
@@ -255,12 +266,12 @@ def test_an_alarm_begins_after_some_failures_and_ends_with_a_good_check():
     copies = copying()
     now_s = 0
     for _ in range(FAILURES_MIN):
-        assert not dict(copies.alarms.of_zones(now_s))
+        assert not alarms(copies, now_s)
         check(copies, now_s, "no reply")
         now_s += 10
-    assert "no reply" in dict(copies.alarms.of_zones(now_s))["example."]
+    assert "no reply" in alarms(copies, now_s)["copy example."]
     check(copies, now_s)
-    assert not dict(copies.alarms.of_zones(now_s))
+    assert not alarms(copies, now_s)
 
 
 def test_the_leader_tells_which_checks_were_not_good():
@@ -307,7 +318,7 @@ def test_an_idle_second_costs_the_same_with_ten_times_the_zones(is_leading):
             (
                 begin(copies, 1),
                 copies.stale(1),
-                [*copies.alarms.of_groups(1), *copies.queues.backlogs(1)],
+                [*alarms(copies, 1), *copies.queues.backlogs(1)],
             )
 
         return count_calls(idle)

@@ -19,6 +19,7 @@ from dns_node.features.transfers.processes.refresh_check import RefreshCheck
 from dns_node.features.transfers.processes.refresh_schedule import RefreshSchedule
 from dns_node.features.transfers.processes.zone_progress import FAILURES_MIN, ZoneProgress
 from dns_node.features.transfers.secondary_zone_changes import change_of
+from dns_node.service.alarms import Alarms
 from dns_node.service.reports.answer import Done
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.transfers.client import Primary
@@ -170,9 +171,9 @@ def test_a_lower_serial_does_not_replace_a_version_that_arrived_meanwhile(site):
 def test_a_later_version_that_fails_to_transfer_raises_an_alarm(site):
     for _ in range(FAILURES_MIN):
         assert site.refresh(FRESH_S, Server(6, has_transfers=False), Server(5)) == (1, 700)
-    assert list(site.schedule.alarms.of_zones(FRESH_S))
+    assert list(site.schedule.alarms.active(Alarms(WORLD.clock), FRESH_S))
     site.refresh(FRESH_S, Server(6, is_lame=True), Server(5))
-    assert not list(site.schedule.alarms.of_zones(FRESH_S))
+    assert not list(site.schedule.alarms.active(Alarms(WORLD.clock), FRESH_S))
 
 
 def test_a_missing_zone_needs_no_soa_query_once_its_primary_has_answered(site):

@@ -39,7 +39,7 @@ export function Zones() {
     <section class="screen zones">
       <header>
         <h1>{t.zones.title}</h1>
-        {status && <span class="dim">{Math.max(status.zones, pages.rows.length).toLocaleString("en")}</span>}
+        {status && <span class="dim">{status.zones.toLocaleString("en")}</span>}
         <input type="search" aria-label={t.zones.filter} placeholder={t.zones.filter} value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
         <button class="quiet" aria-pressed={isDeleted} onClick={() => setDeleted(!isDeleted)}>
           {t.zones.deleted}

@@ -32,7 +32,8 @@ def parse_keys(plain: Iterable[Sequence[str]]) -> dict[str, TsigKey]:
 
 class Follow(msgspec.Struct, frozen=True, tag_field="do", tag="follow"):
     """Configures the transfer process with the TSIG *keys* (see `plain_keys`), the size limits of a
-    zone, and the local addresses from which to contact primaries (see `Sources.addresses`)."""
+    zone, and the local addresses from which to contact primaries (see `Sources.addresses`).
+    *told* is as in `Alarms.remembered`."""
 
     keys: list[list[str]]
     is_leading: bool = msgspec.field(name="leading")
@@ -40,6 +41,7 @@ class Follow(msgspec.Struct, frozen=True, tag_field="do", tag="follow"):
     records: int
     octets: int
     sources: tuple[tuple[str, ...], ...]
+    told: dict[str, str] = {}
 
 
 class Awaited(msgspec.Struct, frozen=True, tag_field="do", tag="await"):
@@ -80,17 +82,25 @@ class Transferred(msgspec.Struct, frozen=True):
     path: str
 
 
+class ZoneAlarm(msgspec.Struct, frozen=True):
+    """The alarm about *zone*, or without one, that which the *items* zones of *group* share."""
+
+    zone: str
+    group: str
+    text: Hint
+    items: int
+
+
 class RefreshStatus(msgspec.Struct, frozen=True):
-    """The transfer process's status message to the node. It has the *alarms* by zone name, the
-    alarms about *groups* of zones and the *backlogs* by primaries, the *counts* for STATUS, and the
-    *page* for other nodes. It is sent only when all zones are known.
+    """The transfer process's status message to the node. It has the *alarms*, the *backlogs*
+    by primaries, the *counts* for STATUS, and the *page* for other nodes. It is sent only when all
+    zones are known.
 
     *is_informed* says that the process knows how old its zones are, or has asked. A leader that
     *needs_ages* has failing zones whose age it can only assume. *unsaved* says why the states can't
     be written."""
 
-    alarms: dict[str, Hint]
-    groups: dict[str, Hint] = {}
+    alarms: list[ZoneAlarm]
     backlogs: dict[str, Hint] = {}
     counts: dict[str, int] = {}
     page: StalePage | None = None

@@ -28,7 +28,6 @@ from dns_node.config.secondary_section import SecondarySection
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import StoreError
-from dns_node.diagnostics.messages import Hint
 from dns_node.dns.zone.owner import Owner, Secondary, is_secondary, owner_of, parse_owner
 from dns_node.features.transfers.processes.copy_list import (
     Awaited,
@@ -48,7 +47,7 @@ from dns_node.features.transfers.processes.incoming import (
     ForeignZone,
     find_known,
 )
-from dns_node.features.transfers.processes.refresh_schedule import RefreshSchedule
+from dns_node.features.transfers.processes.refresh_schedule import REPORT_VALID_S, RefreshSchedule
 from dns_node.features.transfers.processes.zone_checks import ZoneChecks
 from dns_node.features.transfers.processes.zone_progress import ZoneProgress
 from dns_node.features.transfers.processes.zone_tables import (
@@ -57,6 +56,7 @@ from dns_node.features.transfers.processes.zone_tables import (
     ZoneTable,
 )
 from dns_node.features.transfers.secondary_entries import SecondaryEntries, Source
+from dns_node.service.alarms import Alarms
 from dns_node.service.changed_zones import ChangedZones
 from dns_node.store.private_files import make_directory
 from dns_node.store.reader import LmdbReader
@@ -120,6 +120,7 @@ class ZoneRefresher:
         )
         self._unsaved = ""
         """Why the tables can't be used."""
+        self._known_alarms, self._started_s = Alarms(world.clock), world.clock.monotonic()
         self._orders: Follow | None = None
         self._keys: dict[str, TsigKey] = {}
         self._sources = Sources()
@@ -206,13 +207,15 @@ class ZoneRefresher:
             "not checked": len(copies.failing),
         }
         is_empty = len(copies.lacking) == len(copies.zones)
+        is_informed = self._is_informed or copies.is_leading or is_empty
+        # The saved ages of a follower are too high until it hears from the leader.
+        may_alarm = is_informed or now_s >= self._started_s + REPORT_VALID_S
         status = RefreshStatus(
-            _as_hints(copies.alarms.of_zones(now_s)),
-            _as_hints(copies.alarms.of_groups(now_s)),
-            _as_hints(copies.queues.backlogs(now_s)),
+            list(copies.alarms.active(self._known_alarms, now_s)) if may_alarm else [],
+            {name: text.as_hint() for name, text in copies.queues.backlogs(now_s)},
             counts,
             self._page,
-            is_informed=self._is_informed or copies.is_leading or is_empty,
+            is_informed=is_informed,
             needs_ages=bool(copies.ageless),
             unsaved=self._unsaved,
         )
@@ -364,16 +367,12 @@ class ZoneRefresher:
         keys = parse_keys(orders.keys)
         if self._orders and (keys, orders.in_file) != (self._keys, self._entries.in_file):
             self._changed = ChangedZones(self._possible_zones)  # It starts with all zones.
-        self._orders, self._keys = orders, keys
+        self._orders, self._keys, self._known_alarms.remembered = orders, keys, orders.told
         self._entries = SecondaryEntries(orders.in_file)
         limits = TransferLimits(records=orders.records, size_octets=orders.octets)
         self._checks.fetcher.limits = limits
         self._sources.addresses = Sources(*orders.sources).addresses
         self._copies.lead(orders.is_leading, now_s, self._rng.random())
-
-
-def _as_hints(alarms: Iterable[tuple[str, AlarmText]]) -> dict[str, Hint]:
-    return {name: text.as_hint() for name, text in alarms}
 
 
 def main(world: World) -> int:

@@ -1,99 +1,77 @@
-"""The alarms about secondary zones that are not kept up to date.
+"""The alarms about secondary zones that are not kept up to date. If many zones with the same first
+primary fail, they share one alarm."""
 
-If many zones with the same primaries fail, they share one alarm. A zone stays under its first alarm
-until it has recovered, so no alarm ends while its cause lasts.
-"""
-
-from collections.abc import Iterator, Set
-from dataclasses import dataclass, field
-from itertools import islice
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.printable import counted
-from dns_node.features.transfers.processes.refresh_queues import Primaries
+from dns_node.features.transfers.processes.copy_list import ZoneAlarm
 from dns_node.features.transfers.processes.zone_progress import ZoneProgress
+from dns_node.service.alarm_groups import AlarmGroup
+from dns_node.service.alarms import AlarmKind, Alarms, Audience, Place, Subject
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
 
-NAMED_MAX: Final = 3
-"""Maximum number of zones with the same primaries that have alarms of their own."""
-_NOT_REFRESHED: Final = "no refresh has succeeded for a long time, here or at its primary"
-
-
-@dataclass
-class _Failing:
-    """The failing zones that have the same primaries."""
-
-    named: dict[WireName, ZoneProgress] = field(default_factory=dict)
-    others: dict[WireName, ZoneProgress] = field(default_factory=dict)
-    is_grouped: bool = False
-    """Whether *others* have a common alarm. Otherwise they are new."""
+NOT_REFRESHED: Final = AlarmKind("copy", Audience.CLUSTER, Place("secondary_zone"))
+_NO_CAUSE: Final = "no refresh has succeeded for a long time, here or at its primary"
 
 
 class RefreshAlarms:
-    """The zones that need an operator's attention. Some of them may be among the *expired*."""
+    """The zones that need an operator's attention."""
 
-    def __init__(self, expired: Set[WireName]):
-        self._expired = expired
-        self._failing: dict[Primaries, _Failing] = {}
-        self._places: dict[WireName, Primaries] = {}
+    def __init__(self) -> None:
+        self._failing: dict[str, dict[WireName, ZoneProgress]] = {}
+        """The zones, by their first primaries."""
+        self._places: dict[WireName, str] = {}
+        self._groups: dict[str, AlarmGroup[WireName]] = {}
 
     def mark(self, copy: ZoneProgress, *, is_alarming: bool) -> None:
         """Note whether the zone *copy* needs attention."""
-        place = self._places.get(copy.apex)
-        if place is not None and (not is_alarming or place != copy.primaries):
+        place = str(next(iter(copy.primaries), "elsewhere"))[:50] if is_alarming else None
+        if place != self._places.get(copy.apex):
             self.discard(copy.apex)
-        if is_alarming and copy.apex not in self._places:
-            self._places[copy.apex] = copy.primaries
-            self._failing.setdefault(copy.primaries, _Failing()).others[copy.apex] = copy
+            if place:
+                self._places[copy.apex] = place
+                self._failing.setdefault(place, {})[copy.apex] = copy
 
     def discard(self, apex: WireName) -> None:
         """End the alarm for the zone at *apex*."""
-        if (primaries := self._places.pop(apex, None)) is not None:
-            failing = self._failing[primaries]
-            del (failing.named if apex in failing.named else failing.others)[apex]
-            failing.is_grouped &= bool(failing.others)
-            if not (failing.named or failing.others):
-                del self._failing[primaries]
+        if place := self._places.pop(apex, None):
+            del self._failing[place][apex]
+            if not self._failing[place]:
+                del self._failing[place]
+                self._groups.pop(place, None)
 
-    def of_zones(self, now_s: float) -> Iterator[tuple[str, AlarmText]]:
-        """Yield (zone name, message) for each zone that has an alarm of its own."""
-        self._assign_new()
-        for failing in self._failing.values():
-            for apex, copy in failing.named.items():
-                yield name_text(apex), _describe(copy, now_s)
-
-    def of_groups(self, now_s: float) -> Iterator[tuple[str, AlarmText]]:
-        """Yield (primaries, message) for each alarm that zones share."""
-        self._assign_new()
-        for primaries, failing in self._failing.items():
-            if not (zones := failing.others):
-                continue
-            name = ", ".join(map(str, primaries)) or "primaries with an unreadable key"
-            examples = ", ".join(map(name_text, islice(zones, NAMED_MAX)))
-            what = f"refreshing fails for {counted(len(zones), 'secondary zone')} from {name}"
-            what += f", such as {examples}"
-            if count := len(zones.keys() & self._expired):
-                what += f" ({count} EXPIRED: queries get SERVFAIL)"
-            example = _describe(next(iter(zones.values())), now_s)
-            yield name, AlarmText.of(what, "; ", example)
-
-    def _assign_new(self) -> None:
-        for failing in self._failing.values():
-            failing.is_grouped |= len(failing.named) + len(failing.others) > NAMED_MAX
-            if not failing.is_grouped:
-                failing.named |= failing.others
-                failing.others = {}
+    def active(self, known: Alarms, now_s: float) -> Iterator[ZoneAlarm]:
+        """Yield the alarms. Zones return to those that *known* remembers; see `AlarmGroup`."""
+        for place, zones in self._failing.items():
+            if place not in self._groups:
+                kind = replace(NOT_REFRESHED, group=f"copies from {place}")
+                what = f"secondary zones from {place} are not kept up to date"
+                self._groups[place] = AlarmGroup(known, kind, what, name_text)
+            texts = self._groups[place].texts(zones, partial(_describe, zones, now_s))
+            for subject, text in texts.items():
+                assert isinstance(text, AlarmText)
+                yield ZoneAlarm(subject.detail, subject.kind.group, text.as_hint(), text.items)
 
 
-def _describe(copy: ZoneProgress, now_s: float) -> AlarmText:
-    name, problem = name_text(copy.apex), copy.problem
+def restore_alarm(alarm: ZoneAlarm) -> tuple[Subject, AlarmText]:
+    """Return the subject and the text of an *alarm* that the transfer process has sent."""
+    kind, text = replace(NOT_REFRESHED, group=alarm.group), AlarmText.of(alarm.text)
+    text.items = alarm.items
+    return kind.about(alarm.zone) if alarm.zone else kind.about_group(), text
+
+
+def _describe(zones: dict[WireName, ZoneProgress], now_s: float, apex: WireName) -> AlarmText:
+    copy = zones[apex]
+    name, problem = name_text(apex), copy.problem
     if copy.result and copy.result.is_lower:
         what = f"the zone {name}: {problem}.{_expiry(name, copy, now_s)}"
         hint = f"To accept the lower serial without waiting for expiry: RETRANSFER {name}"
         return AlarmText(f"{what} {hint}", f"The secondary zone {name} is not updated: {problem}")
-    what, why = f"the zone {name} is not kept up to date: ", AlarmText.of(problem or _NOT_REFRESHED)
+    what, why = f"the zone {name} is not kept up to date: ", AlarmText.of(problem or _NO_CAUSE)
     return AlarmText.of(what, why.without_stop(), ".", _expiry(name, copy, now_s))
 
 

@@ -58,7 +58,7 @@ class RefreshSchedule:
         self.failing: set[WireName] = set()
         self.ageless: set[WireName] = set()
         """The failing zones whose age is only assumed."""
-        self.alarms = RefreshAlarms(self.expired)
+        self.alarms = RefreshAlarms()
         self._early_checks = 0
         self._buckets = defaultdict[int, list[ZoneProgress]](list)
         self._times = DueTimes[int]()
@@ -211,9 +211,10 @@ class RefreshSchedule:
 
     def _late_s(self, copy: ZoneProgress) -> float:
         # The leader gets the time to go through all zones, as it must for their first transfer.
-        refresh_s = (
-            len(self.zones) / REVIEWS_PER_S if copy.timers is None else copy.timers.refresh_s
-        )
+        round_s = len(self.zones) / REVIEWS_PER_S
+        if copy.timers and copy.is_assumed:  # The leader may not have this zone in its list.
+            return copy.good_s + LATE_S_MIN + round_s
+        refresh_s = round_s if copy.timers is None else copy.timers.refresh_s
         return copy.good_s + FOLLOWER_TIMEOUT * max(LATE_S_MIN, refresh_s)
 
     def tell(self, copy: ZoneProgress, address: str, now_s: float) -> None:
