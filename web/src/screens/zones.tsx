@@ -32,6 +32,8 @@ export function Zones() {
   const [isNew, setNew] = useState(false);
   const [isImporting, setImporting] = useState(false);
   const [isDeleted, setDeleted] = useState(false);
+  // The status does not count zones that await their first transfer.
+  const [listed, setListed] = useState(0);
   // Changes are missed while there is no connection.
   const version = `${changes.value[0]?.revision} ${isConnected.value}`;
   const status = useLoad(async () => (readsAll() ? get<Status>("/v1/status") : undefined), [version]).value;
@@ -39,7 +41,7 @@ export function Zones() {
     <section class="screen zones">
       <header>
         <h1>{t.zones.title}</h1>
-        {status && <span class="dim">{status.zones.toLocaleString("en")}</span>}
+        {status && <span class="dim">{Math.max(status.zones, listed).toLocaleString("en")}</span>}
         <input type="search" aria-label={t.zones.filter} placeholder={t.zones.filter} value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
         <button class="quiet" aria-pressed={isDeleted} onClick={() => setDeleted(!isDeleted)}>
           {t.zones.deleted}
@@ -52,14 +54,14 @@ export function Zones() {
           </button>
         )}
       </header>
-      {isDeleted ? <DeletedZones search={search} /> : <AllZones key={isImporting} search={search} version={version} />}
+      {isDeleted ? <DeletedZones search={search} /> : <AllZones key={isImporting} search={search} version={version} onListed={setListed} />}
       {isImporting && <ImportZones onClose={() => setImporting(false)} />}
       {isNew && <NewZone onClose={() => setNew(false)} />}
     </section>
   );
 }
 
-function AllZones({ search, version }: { search: string; version: string }) {
+function AllZones({ search, version, onListed }: { search: string; version: string; onListed: (count: number) => void }) {
   const [sort, setSort] = useState<Sort>("name");
   const [refreshes, setRefreshes] = useState(0);
   const pages = usePages(async (after) => {
@@ -67,6 +69,7 @@ function AllZones({ search, version }: { search: string; version: string }) {
     const { zones, next } = await get<Page>("/v1/zones", { search, sort, descending, after, limit: 500 });
     return { rows: zones, next: next ?? null };
   }, [search, sort], `${version} ${refreshes}`);
+  useEffect(() => void (search || onListed(pages.rows.length)), [pages.rows]);
   // The checks of secondary zones are not among the changes that the node announces.
   useRefresh(pages.rows.some((zone) => zone.secondary), { problems: pages.problems, reload: () => setRefreshes((count) => count + 1) });
   return (
