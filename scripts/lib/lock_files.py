@@ -19,7 +19,7 @@ ROOT = Path(__file__).resolve().parents[2]
 LOCKS = ROOT / "deploy" / "requirements"
 PLATFORMS = ("x86_64-manylinux_2_34", "aarch64-manylinux_2_34")
 """amd64 and arm64, with the oldest C library that the Debian package allows."""
-WITHOUT_WHEELS = ("argparse-manpage", "gssapi", "pysyncobj")
+WITHOUT_WHEELS = ("argparse-manpage", "bravado", "gssapi", "pysyncobj")
 """Packages that publish no wheels for Linux."""
 
 
