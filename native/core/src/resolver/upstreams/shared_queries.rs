@@ -86,7 +86,7 @@ impl SharedQueries {
         let own = Claim { hash, word: hash & !TIME | milliseconds(now_s) & TIME };
         let (slot, waiting) = self.slot(own);
         let claim = |word| Claim { hash, word }.is_void(now_s).then_some(own.word);
-        let Err(word) = slot.fetch_update(SeqCst, SeqCst, claim) else {
+        let Err(word) = slot.try_update(SeqCst, SeqCst, claim) else {
             return Sender::Own(Some(own));
         };
         if (word ^ hash) & !TIME == 0 {
