@@ -21,21 +21,23 @@ fn report_if_null(block: *mut u8) -> *mut u8 {
 unsafe impl GlobalAlloc for ReportingAllocator {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        report_if_null(System.alloc(layout))
+        unsafe { report_if_null(System.alloc(layout)) }
     }
 
     #[inline]
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
-        report_if_null(System.alloc_zeroed(layout))
+        unsafe { report_if_null(System.alloc_zeroed(layout)) }
     }
 
     #[inline]
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, size_octets: usize) -> *mut u8 {
-        report_if_null(System.realloc(block, layout, size_octets))
+        unsafe { report_if_null(System.realloc(block, layout, size_octets)) }
     }
 
     #[inline]
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
-        System.dealloc(block, layout);
+        unsafe {
+            System.dealloc(block, layout);
+        }
     }
 }

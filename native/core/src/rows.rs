@@ -183,7 +183,7 @@ impl<'a> RRset<'a> {
 
     /// Return the rdatas as they are sent, then the signatures.
     #[inline]
-    pub fn written(&self) -> impl Iterator<Item = Result<&'a [u8], Damage>> {
+    pub fn written(&self) -> impl Iterator<Item = Result<&'a [u8], Damage>> + use<'a> {
         let mut spelled = self.spelled();
         self.each().map(move |rdata| spelled.next().unwrap_or(rdata))
     }

@@ -168,8 +168,10 @@ pub fn bind_udp(is_ipv6: bool, port: u16) -> io::Result<UdpSocket> {
 /// # Safety
 /// Nobody else has it.
 unsafe fn owned(descriptor: RawFd) -> io::Result<OwnedFd> {
-    if descriptor < 0 {
-        return Err(io::Error::last_os_error());
+    unsafe {
+        if descriptor < 0 {
+            return Err(io::Error::last_os_error());
+        }
+        Ok(OwnedFd::from_raw_fd(descriptor))
     }
-    Ok(OwnedFd::from_raw_fd(descriptor))
 }

@@ -265,11 +265,11 @@ impl Contents {
         Spelling { rrtype: set.rrtype, owner, rdatas: pairs.iter().map(|pair| pair.1).collect() }
     }
 
-    fn rdatas(&self, set: &Set) -> impl Iterator<Item = &[u8]> + '_ {
+    fn rdatas(&self, set: &Set) -> impl Iterator<Item = &[u8]> + use<'_> {
         self.records(set).map(|record| self.piece(record.rdata))
     }
 
-    fn records(&self, set: &Set) -> impl Iterator<Item = &Record> + '_ {
+    fn records(&self, set: &Set) -> impl Iterator<Item = &Record> + use<'_> {
         let mut at = set.first;
         std::iter::from_fn(move || {
             let record = self.records.get(at as usize)?;

@@ -76,7 +76,11 @@ impl AddressTable {
     }
 
     /// Return the unexpired addresses of *name* with their types, A before AAAA.
-    pub fn find(&mut self, name: &[u8], now_s: f64) -> impl Iterator<Item = (u16, &Addresses)> {
+    pub fn find(
+        &mut self,
+        name: &[u8],
+        now_s: f64,
+    ) -> impl Iterator<Item = (u16, &Addresses)> + use<'_> {
         self.remove_withdrawn(name);
         if self.shared.is_some() {
             self.read_shared(name, now_s);
