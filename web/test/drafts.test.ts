@@ -1,7 +1,7 @@
 // Property tests of the drafts: a user, a colleague and an unreliable network act at random.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   addRecords,
   type Content,
