@@ -66,3 +66,20 @@ def test_a_zone_stays_expired_when_all_nodes_lose_their_saved_states(site):
         cluster.restart_hard(n)
     for n in cluster.ports:
         eventually(lambda n=n: rcode(cluster, n) == dns.rcode.SERVFAIL, 20, "the expiry")
+
+
+@on_lone_node
+def test_expiry_is_an_alarm_of_its_own_and_undo_does_not_end_it(site):
+    site.follow_primary().is_down = True
+    cluster = site.cluster
+    always(lambda: rcode(cluster, 0) == dns.rcode.NOERROR, 3, "the zone is served")
+    simulation().skip(400 * DAY_S)
+    for line in f"ZONE remove {COPY} force", f"ZONE primaries {COPY} none", None:
+        eventually(lambda: "copies expired" in dict(site.alarms()), 30, "the alarm")
+        cluster.wait_rcode(0, COPY, "SERVFAIL")
+        if line:
+            revision = site.do(line)
+            eventually(
+                lambda: "copies expired" not in dict(site.alarms()), 30, "the end of the alarm"
+            )
+            site.do(f"UNDO {revision}")

@@ -114,7 +114,7 @@ class AlarmWebhook:
         for subject, end in self._ends.items():
             if end.due_s is not None and self._continues(alarm, subject):
                 end.due_s = due_s or self._seconds()
-                end.text = text if origin_of(subject) == origin else end.text
+                end.text = text if origin_of(subject) == alarm.subject else end.text
         self._share_told()
 
     def _continues(self, alarm: Alarm, subject: str) -> bool:

@@ -38,7 +38,11 @@ from dns_node.features.transfers.processes.copy_list import (
     plain_keys,
 )
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones, forget_expired
-from dns_node.features.transfers.processes.refresh_alarms import NOT_REFRESHED, restore_alarm
+from dns_node.features.transfers.processes.refresh_alarms import (
+    EXPIRED,
+    NOT_REFRESHED,
+    restore_alarm,
+)
 from dns_node.features.transfers.processes.zone_tables import ROWS_AT_ONCE, STATES, ZoneTable
 from dns_node.features.transfers.secondary_entries import Source, entries_in_file, entries_of
 from dns_node.features.transfers.secondary_zone_changes import SecondaryZoneWriter
@@ -145,8 +149,9 @@ class SecondaryZones:
         self._processes.look(wanted)
         is_leading = self._member.log.is_formed() and self._member.log.is_leading()
         if wanted and (pids, self._is_leading) != (self._processes.pids, is_leading):
-            kinds = {each.subject for each in (NOT_REFRESHED, MISSING_KEY, BACKLOG, STORING.kind)}
-            self._api.alarms.doubt(lambda subject: subject.kind.subject in kinds)
+            kinds = NOT_REFRESHED, EXPIRED, MISSING_KEY, BACKLOG, STORING.kind
+            names = {each.subject for each in kinds}
+            self._api.alarms.doubt(lambda subject: subject.kind.subject in names)
         self._is_leading = is_leading
         if not wanted or not is_leading:
             self._api.alarms.note_failure(STORING, None)
@@ -360,6 +365,7 @@ class SecondaryZones:
         found = dict[Subject, str](map(restore_alarm, self._status.alarms))
         found |= {BACKLOG.about(name): AlarmText.of(t) for name, t in self._status.backlogs.items()}
         found |= self._find_missing_keys() | self._lists.problems
+        found[EXPIRED.about()] = self._status.expired
         if why := self._status.unsaved:
             found[UNSAVED] = f"the state of the secondary zones can't be saved: {why}."
         if self._processes.failing():

@@ -358,7 +358,7 @@ def _owner_text(owner: Owner, apex: WireName, state: messages.SecondaryZoneState
         text += f", serial {owner.primary_serial} there"
     if state.primaries:
         text += f", from {' '.join(state.primaries)}"
-    trouble = _trouble(state) or (state.problem and "the last check failed")
+    trouble = _trouble(state) or (state.primaries and state.problem and "the last check failed")
     return f"{text} ({trouble})" if trouble else text
 
 

@@ -98,7 +98,7 @@ class RefreshStatus(msgspec.Struct, frozen=True):
 
     *is_informed* says that the process knows how old its zones are, or has asked. A leader that
     *needs_ages* has failing zones whose age it can only assume. *unsaved* says why the states can't
-    be written."""
+    be written, and *expired* describes the zones that are no longer served."""
 
     alarms: list[ZoneAlarm]
     backlogs: dict[str, Hint] = {}
@@ -107,6 +107,7 @@ class RefreshStatus(msgspec.Struct, frozen=True):
     is_informed: bool = False
     needs_ages: bool = False
     unsaved: str = ""
+    expired: str = ""
 
 
 class CheckEnded(msgspec.Struct, frozen=True):

@@ -47,6 +47,7 @@ from dns_node.features.transfers.processes.incoming import (
     ForeignZone,
     find_known,
 )
+from dns_node.features.transfers.processes.refresh_alarms import describe_expired
 from dns_node.features.transfers.processes.refresh_schedule import REPORT_VALID_S, RefreshSchedule
 from dns_node.features.transfers.processes.zone_checks import ZoneChecks
 from dns_node.features.transfers.processes.zone_progress import ZoneProgress
@@ -218,6 +219,7 @@ class ZoneRefresher:
             is_informed=is_informed,
             needs_ages=bool(copies.ageless),
             unsaved=self._unsaved,
+            expired=describe_expired(copies.expired) if may_alarm else "",
         )
         send_message(self._channel, status)
 
@@ -263,8 +265,18 @@ class ZoneRefresher:
                 # A zone that is listed again keeps its age.
                 gone += [] if header and is_secondary(header) else [apex]
         with suppress(OSError):
-            self._states.remove(gone)
-            self._notified.remove(gone)
+            self._forget(gone)
+
+    def _forget(self, apexes: list[WireName]) -> None:
+        """Delete the rows of former secondary zones. A failing one keeps its age, for UNDO."""
+        saved = self._states.get(apexes) if apexes else {}
+        states = {apex: parse_state(value) for apex, value in saved.items()}
+        self._states.remove(
+            apex
+            for apex, state in states.items()
+            if not state or state.serial is None or not (state.problem or state.is_expired)
+        )
+        self._notified.remove(apexes)
 
     def _follow_catalogs(self, snapshot: LmdbReader, apex: WireName, owner: Owner | None) -> None:
         """Look at all zones again if *apex* is a catalog whose entry has changed."""
@@ -295,7 +307,7 @@ class ZoneRefresher:
         return copy
 
     def _restore_age(self, copy: ZoneProgress, state: CopyState | None) -> None:
-        if copy.timers and state and state.serial is not None:
+        if copy.timers and state and state.serial == copy.serial:
             copy.saved_ms, copy.is_assumed = state.good_ms, state.is_assumed
             copy.good_s -= max(0, self._clock.time_ns() // 1_000_000 - state.good_ms) / 1000
             copy.reported = state.problem

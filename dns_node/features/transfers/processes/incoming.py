@@ -148,7 +148,12 @@ def _describe_foreign(wanted: ConfiguredSecondaryZone, header: ZoneHeader) -> Al
     """Return who has the name of a secondary zone, and how to change that."""
     name, owner = name_text(wanted.apex), describe_owner_of(wanted.apex, owner_of(header))
     what = f"it belongs to {owner}. To make it a secondary zone, "
-    if wanted.is_in_file or wanted.owner.catalog:
+    if wanted.owner.catalog:
+        return AlarmText(
+            f"it belongs to {owner}. To keep it, take it out of its catalog. To transfer it "
+            "instead, delete the zone here"
+        )
+    if wanted.is_in_file:
         what, command = what + "delete the zone here first", f"ZONE remove {name}"
     else:
         what, command = what + "set its primaries", f"ZONE primaries {name} ADDRESS"

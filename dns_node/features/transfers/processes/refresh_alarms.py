@@ -1,20 +1,30 @@
 """The alarms about secondary zones that are not kept up to date. If many zones with the same first
 primary fail, they share one alarm."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from dataclasses import replace
 from functools import partial
+from itertools import islice
+from math import ceil
 from typing import Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
+from dns_node.diagnostics.printable import counted
 from dns_node.features.transfers.processes.copy_list import ZoneAlarm
 from dns_node.features.transfers.processes.zone_progress import ZoneProgress
 from dns_node.service.alarm_groups import AlarmGroup
-from dns_node.service.alarms import AlarmKind, Alarms, Audience, Place, Subject
-from dns_node.wire.names import name_text
+from dns_node.service.alarms import AlarmKind, Alarms, Audience, Place, Subject, Urgency
+from dns_node.wire.names import ROOT, name_text
 from dns_node.wire.rrset import WireName
 
 NOT_REFRESHED: Final = AlarmKind("copy", Audience.CLUSTER, Place("secondary_zone"))
+EXPIRED: Final = AlarmKind(
+    "copies expired",
+    Audience.CLUSTER,
+    Place("zones"),
+    Urgency.OUTAGE,
+    ended="no secondary zone is expired any more",
+)
 _NO_CAUSE: Final = "no refresh has succeeded for a long time, here or at its primary"
 
 
@@ -29,7 +39,8 @@ class RefreshAlarms:
 
     def mark(self, copy: ZoneProgress, *, is_alarming: bool) -> None:
         """Note whether the zone *copy* needs attention."""
-        place = str(next(iter(copy.primaries), "elsewhere"))[:50] if is_alarming else None
+        primary = copy.primaries[0] if copy.primaries and not copy.is_taken else "elsewhere"
+        place = str(primary)[:50] if is_alarming else None
         if place != self._places.get(copy.apex):
             self.discard(copy.apex)
             if place:
@@ -55,6 +66,15 @@ class RefreshAlarms:
             for subject, text in texts.items():
                 assert isinstance(text, AlarmText)
                 yield ZoneAlarm(subject.detail, subject.kind.group, text.as_hint(), text.items)
+
+
+def describe_expired(apexes: Set[WireName]) -> str:
+    """Return the text of the alarm `EXPIRED`, or ''. The resolver can do without the root zone."""
+    names = [name_text(apex) for apex in islice(apexes, 4) if apex != ROOT]
+    if not names:
+        return ""
+    zones = counted(len(apexes) - (ROOT in apexes), "secondary zone")
+    return f"EXPIRED: queries get SERVFAIL in {zones}, such as {', '.join(sorted(names))}"
 
 
 def restore_alarm(alarm: ZoneAlarm) -> tuple[Subject, AlarmText]:
@@ -83,5 +103,7 @@ def _expiry(name: str, copy: ZoneProgress, now_s: float) -> str:
         return " It has EXPIRED, so the resolver asks the root servers."
     if left_s <= 0:
         return " It has EXPIRED: queries for it get SERVFAIL."
-    left = f"{left_s / 86_400:.1f} days" if left_s > 86_400 else f"{left_s / 3600:.1f} hours"
+    if left_s > 86_400:
+        return f" It expires in {left_s / 86_400:.1f} days."
+    left = f"{left_s / 3600:.1f} hours" if left_s > 3600 else counted(ceil(left_s / 60), "minute")
     return f" It expires in {left}."

@@ -74,7 +74,7 @@ class RefreshSchedule:
             self._buckets[_bucket(new.apex)].append(new)
             copy.next_s = self._first_check_s(copy, now_s, 0.0)
         elif (copy.primaries, copy.key, copy.is_taken) != (new.primaries, new.key, new.is_taken):
-            copy.failures, copy.result = 0, None
+            copy.failures, copy.result, copy.reported = 0, None, ""
             copy.next_s = now_s if self.is_leading or copy.is_notified else NEVER_S
             copy.is_notified |= copy.is_busy
         copy.primaries, copy.key, copy.is_taken = _shared(new.primaries), new.key, new.is_taken
