@@ -243,7 +243,7 @@ CONDITIONS = {
         lambda: all(map(shutil.which, ("debootstrap", "systemd-nspawn"))),
     ),
     "pythons": Condition(
-        "set TEST_PYTHONS to conda-forge's Python 3.11 and 3.14, separated by a colon",
+        "set TEST_PYTHONS to conda-forge's Python 3.11 and 3.15, separated by a colon",
         lambda: len(PYTHONS) == 2 and all(map(os.path.isfile, PYTHONS)),
     ),
     "namespaces": Condition(

@@ -171,7 +171,7 @@ esac
 
 FAKE_CARGO = """#!/bin/sh
 # Stands for cargo: builds once the file that GO names is there; without GO it fails.
-[ "$1" != --version ] || exec echo "cargo ${CARGO_VERSION:-1.85.0}"
+[ "$1" != --version ] || exec echo "cargo ${CARGO_VERSION:-1.100.0}"
 echo build >>"$LOG-cargo"
 [ -n "${GO:-}" ] || exit 1
 for _ in $(seq 1000); do [ -e "$GO" ] && break; sleep 0.02; done
@@ -365,7 +365,7 @@ def test_a_failed_build_stops_no_node_and_says_where_to_read_why(checkout):
     assert status == 0 and "native.log" in err
 
 
-OLD_RUST = {"CARGO_VERSION": "1.65.0"}
+OLD_RUST = {"CARGO_VERSION": "1.95.0"}
 
 
 def wait_for_background_build(checkout):

@@ -30,7 +30,7 @@ jobs:
     timeout-minutes: 90
     # Tests need root on Debian 12, and make network namespaces and mounts.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -55,7 +55,7 @@ jobs:
     # Debian 12 has the oldest Python that the packages support.  Buildah makes mounts, and can't
     # keep its layers on the overlay file system of the container.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
       volumes: [/var/lib/containers]
     env:

@@ -21,7 +21,7 @@ jobs:
     timeout-minutes: 300
     # Tests need root on Debian 12, and make network namespaces and mounts.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
       volumes: [/var/lib/images] # Layers can't be kept on the container's overlay file system.
     env:

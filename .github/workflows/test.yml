@@ -19,12 +19,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [quick, rest 1/3, rest 2/3, rest 3/3, others]
+        part: [quick, rest 1/3, rest 2/3, rest 3/3, others, oldest]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # Tests need root on Debian 12, and make network namespaces and mounts.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       # The upgrade test takes the previous release from the history.

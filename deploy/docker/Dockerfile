@@ -18,8 +18,9 @@ ENV PATH=/uv/bin:$PATH \
 RUN python3 -m pip install --target /uv --require-hashes -r deploy/requirements/installer.txt
 # This runs no shell script of the checkout, which may have lost its mode and line ends on Windows.
 RUN [ -d wheels ] || { \
-        apt-get install -y --no-install-recommends cargo gcc git libc6-dev \
-        && uv build --wheel --out-dir wheels \
+        apt-get install -y --no-install-recommends gcc git libc6-dev rustup \
+        && rustup set profile minimal && rustup default 1.100 \
+        && uv build --python python3 --wheel --out-dir wheels \
         && ls dns_node/page/page.js dns_node/page/manual.zip; \
     }
 # Bytecode is checked by hash, because builders round or replace the times of files.

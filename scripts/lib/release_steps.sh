@@ -4,7 +4,7 @@
 source=$work/source
 locks=$source/deploy/requirements
 DEBIAN_GLIBC=2_34 # as in deploy/debian/control
-PYTHONS="3.11 3.12 3.13 3.14"
+PYTHONS="3.11 3.12 3.13 3.14 3.15"
 
 say() { printf '%s\n' "scripts/release: $*" >&2; }
 

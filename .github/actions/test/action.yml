@@ -10,7 +10,7 @@ runs:
   using: composite
   steps:
     - uses: actions/setup-node@v5
-      with: {node-version: 22, package-manager-cache: false}
+      with: {node-version: 26, package-manager-cache: false}
     # For Kubernetes and the other versions of Python.
     - uses: mamba-org/setup-micromamba@v3
       with: {init-shell: none, generate-run-shell: false, post-cleanup: none}
@@ -20,5 +20,7 @@ runs:
       run: |
         git config --system --add safe.directory "$PWD"
         rustup component add clippy rustfmt
+        micromamba create -qy -c conda-forge -p /opt/python "python=$(cat .python-version)"
+        PATH=/opt/python/bin:$PATH
         read -ra arguments <<<"$PART"
         .ci/run "${arguments[@]}"
