@@ -13,7 +13,7 @@ from pathlib import Path
 from setuptools import setup
 from setuptools.command.build_py import build_py
 from setuptools.command.sdist import sdist
-from setuptools_rust import build_rust
+from setuptools_rust import RustExtension, build_rust
 
 HERE = Path(__file__).resolve().parent
 WEB = HERE / "web"
@@ -163,6 +163,11 @@ class BuildNative(build_rust):
         package = Path(self.get_finalized_command("build_ext").build_lib) / "dns_node"
         package.mkdir(parents=True, exist_ok=True)
         shutil.copy(NATIVE_MODULE, package)
+
+    def get_dylib_ext_path(self, ext: RustExtension, target_fname: str) -> str:
+        """Return the module's place. Python 3.15 would choose a name that older ones don't load."""
+        chosen = super().get_dylib_ext_path(ext, target_fname)
+        return str(Path(chosen).with_name(NATIVE_MODULE.name))
 
 
 class BuildPackage(build_py):

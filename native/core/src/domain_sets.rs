@@ -58,8 +58,10 @@ fn search(entries: &[u8], name: &[u8], crc: u32) -> Option<u16> {
         }
     }
     let entry = entries[low * ENTRY_OCTETS..]
-        .chunks_exact(ENTRY_OCTETS)
-        .take_while(|entry| crc_of(entry) == Some(crc))
+        .as_chunks::<ENTRY_OCTETS>()
+        .0
+        .iter()
+        .take_while(|entry| crc_of(*entry) == Some(crc))
         .find(|entry| entry[4..10] == Sha256::digest(name)[..6])?;
     entry.last_chunk().copied().map(u16::from_be_bytes)
 }

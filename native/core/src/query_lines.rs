@@ -321,7 +321,9 @@ fn put_labels(out: &mut Vec<u8>, message: &[u8], mut at: usize) -> Option<()> {
 fn put_time(out: &mut Vec<u8>, time_ms: u64) {
     let (seconds, ms) = (time_ms / 1000, time_ms % 1000);
     let (mut days, mut year, mut month) = (seconds / 86_400, 1970, 1);
-    let leap_days = |year: u64| u64::from(year % 4 == 0 && (year % 100 != 0 || year % 400 == 0));
+    let leap_days = |year: u64| {
+        u64::from(year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400)))
+    };
     while days >= 365 + leap_days(year) {
         days -= 365 + leap_days(year);
         year += 1;

@@ -188,7 +188,7 @@ impl SharedTable {
 
     /// Return a copy of the record that the index *word* points to, and the offset of its value.
     fn read(&self, word: u64) -> Option<(Vec<u8>, usize)> {
-        let place = Some(self.place(word)).filter(|_| self.age(word) <= self.ring_words())?;
+        let place = (self.age(word) <= self.ring_words()).then(|| self.place(word))?;
         let sizes = place[1].load(Relaxed);
         let value_at = HEADER_OCTETS.checked_add(sizes as u32 as usize)?;
         let size = value_at.checked_add((sizes >> 32) as usize)?;

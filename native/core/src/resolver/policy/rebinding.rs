@@ -83,8 +83,8 @@ fn hints(rdata: &[u8]) -> Vec<&[u8]> {
     while let [key_high, key_low, size_high, size_low, rest @ ..] = parameters {
         let size = usize::from(u16::from_be_bytes([*size_high, *size_low])).min(rest.len());
         match u16::from_be_bytes([*key_high, *key_low]) {
-            IPV4_HINT => found.extend(rest[..size].chunks_exact(4)),
-            IPV6_HINT => found.extend(rest[..size].chunks_exact(16)),
+            IPV4_HINT => found.extend(rest[..size].as_chunks::<4>().0.iter().map(|a| &a[..])),
+            IPV6_HINT => found.extend(rest[..size].as_chunks::<16>().0.iter().map(|a| &a[..])),
             _ => {}
         }
         parameters = &rest[size..];

@@ -15,8 +15,7 @@ impl NameServer {
         let Some(packed) = self.shared.as_ref().and_then(|(table, key)| table.get(key, b"")) else {
             return;
         };
-        let mut numbers =
-            packed.chunks_exact(8).flat_map(<[u8; 8]>::try_from).map(f64::from_le_bytes);
+        let mut numbers = packed.as_chunks().0.iter().copied().map(f64::from_le_bytes);
         self.shared_times()
             .into_iter()
             .zip(&mut numbers)
