@@ -11,7 +11,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from aioquic.quic.configuration import QuicConfiguration
+    from cryptography.x509 import Certificate
     from OpenSSL import SSL
+
+WRONG_NAME: Final = "it is for another name"
+NOT_TRUSTED: Final = "it is expired, not yet valid or from an unknown issuer"
 
 _VERIFY_FLAGS: Final = ssl.VERIFY_X509_TRUSTED_FIRST | ssl.VERIFY_X509_PARTIAL_CHAIN
 """A trusted certificate ends the chain, even if it is not a root."""
@@ -56,15 +60,42 @@ def quic_configuration(alpn: Iterable[str], server_name: str) -> "QuicConfigurat
     an authority in the system's store."""
     from aioquic.quic.configuration import QuicConfiguration  # Late, because it is slow to load.
 
-    trusted = ssl.get_default_verify_paths()
     return QuicConfiguration(
         alpn_protocols=list(alpn),
         server_name=server_name,
         verify_mode=ssl.CERT_REQUIRED,
-        cafile=trusted.cafile,
-        capath=trusted.capath,
+        certificate_verifier=_verify_chain,
         migrate_to_preferred_address=False,
     )
+
+
+def _verify_chain(chain: "list[Certificate]", server_name: str | None) -> None:
+    """Raise a TLS alert unless `client_context` would accept *chain* for *server_name*.
+
+    aioquic's own check has the rules for public authorities, which most private ones break.
+    """
+    from aioquic.tls import AlertBadCertificate
+    from OpenSSL import crypto
+    from service_identity import CertificateError, VerificationError
+    from service_identity import cryptography as identity
+    from twisted.internet.abstract import isIPAddress, isIPv6Address
+
+    assert server_name
+    try:
+        if isIPAddress(server_name) or isIPv6Address(server_name):
+            identity.verify_certificate_ip_address(chain[0], server_name)
+        else:
+            identity.verify_certificate_hostname(chain[0], server_name)
+    except (CertificateError, VerificationError) as error:
+        raise AlertBadCertificate(WRONG_NAME) from error
+    store, trusted = crypto.X509Store(), ssl.get_default_verify_paths()
+    store.set_flags(_VERIFY_FLAGS)
+    own, *issuers = map(crypto.X509.from_cryptography, chain)
+    try:
+        store.load_locations(trusted.cafile, trusted.capath)
+        crypto.X509StoreContext(store, own, issuers).verify_certificate()
+    except (crypto.Error, crypto.X509StoreContextError) as error:
+        raise AlertBadCertificate(NOT_TRUSTED) from error
 
 
 @cache

@@ -156,6 +156,9 @@ def _make(names: list[str], rng: Random) -> bytes:
     # out.
     builder = builder.not_valid_before(_VALID_FROM)
     builder = builder.not_valid_after(_VALID_UNTIL)
+    # Strict clients require this extension even of a certificate that they trust directly.
+    issuer = x509.AuthorityKeyIdentifier.from_issuer_public_key(key.public_key())
+    builder = builder.add_extension(issuer, critical=False)
     alternatives = x509.SubjectAlternativeName([_general_name(name) for name in names])
     certificate = builder.add_extension(alternatives, critical=False).sign(key, hashes.SHA256())
     return key.private_bytes(

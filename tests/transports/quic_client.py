@@ -99,8 +99,7 @@ class QuicClient:
 
     def end(self):
         """Wait for the end of the connection; return its error code."""
-        # The event would come only after three round trips, which a busy test makes long.
-        return self.until(lambda: self.quic._close_event).error_code
+        return self.until(lambda: self.quic.closing_event).error_code
 
     def was_reset(self):
         """Return whether a Stateless Reset has come, which aioquic itself ignores."""

@@ -24,7 +24,6 @@ READS_MAX: Final = 64
 """Maximum number of datagrams read per reactor iteration."""
 
 _RECEIVE_OCTETS: Final = 65_535
-_CERTIFICATE_ALERTS: Final = AlertDescription.bad_certificate, AlertDescription.certificate_expired
 
 # aioquic would log each failed handshake; the resolver reports the cause itself.
 logging.getLogger("quic").disabled = True
@@ -120,14 +119,11 @@ class DoqClient:
             self._transmit()
         except OSError as error:  # An ICMP error.
             failure = error
-        if self._quic.is_closing() and (due_s := self._quic.get_timer()) is not None:
-            # aioquic names the reason only after the closing period, so skip that.
-            self._quic.handle_timer(due_s)
         due_s = self._quic.get_timer()
         if due_s is not None:
             self._wake_in(max(0.0, due_s - self._monotonic()))
         while not self._is_closed and (event := self._quic.next_event()) is not None:
-            if isinstance(event, events.ConnectionTerminated):
+            if isinstance(event, events.ConnectionClosing):
                 failure = _error_of(event)
             elif isinstance(event, events.HandshakeCompleted):
                 self._on_ready()
@@ -163,13 +159,12 @@ class DoqClient:
             self._timer = self._reactor.callLater(delay_s, self._run, self._handle_timer)
 
 
-def _error_of(event: events.ConnectionTerminated) -> QueryError:
+def _error_of(event: events.ConnectionClosing) -> QueryError:
     """Return the error for the queries that were unanswered when the connection ended."""
     reason = "".join(filter(str.isprintable, event.reason_phrase)).lower()
     alert = event.error_code - QuicErrorCode.CRYPTO_ERROR
     if event.frame_type is None or not 0 <= alert <= 255:
         return QueryError(Fault.CONNECTION_LOST, "the connection was closed")
-    if alert in _CERTIFICATE_ALERTS:
-        why = "it is for another name" if reason.startswith("hostname") else reason
-        return QueryError(Fault.BAD_CERTIFICATE, why)
+    if alert == AlertDescription.bad_certificate:
+        return QueryError(Fault.BAD_CERTIFICATE, reason)
     return QueryError(Fault.TLS_ERROR, reason or f"alert {alert}")

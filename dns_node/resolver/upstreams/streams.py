@@ -672,7 +672,7 @@ class Streams:
         Raises OSError if no connection can be opened.
         """
         if self.ignores_dates and transport is QUIC:
-            transport = TLS  # aioquic always checks dates. Most servers offer both on one port.
+            transport = TLS  # Our QUIC always checks dates. Most servers offer both on one port.
         inquiry = StreamQuery(query, on_reply, on_failure)
         self._put((server, transport), inquiry, timeout_s)
         return inquiry

@@ -10,7 +10,7 @@ from typing import Final
 
 from dns_node.resolver.question import Fault
 from dns_node.resolver.upstreams.faults import QueryError
-from dns_node.transports.client_tls import client_context
+from dns_node.transports.client_tls import NOT_TRUSTED, WRONG_NAME, client_context
 from dns_node.wire.transport import Transport
 
 _RECORD_OCTETS_MAX: Final = 16_384
@@ -106,9 +106,7 @@ def _describe(error: ssl.SSLError) -> QueryError:
     if isinstance(error, ssl.SSLZeroReturnError):
         return QueryError(Fault.CONNECTION_LOST, "the server closed the connection")
     if isinstance(error, ssl.SSLCertVerificationError):
-        why = "it is expired, not yet valid or from an unknown issuer"
-        if error.verify_code in _NAME_MISMATCHES:
-            why = "it is for another name"
+        why = WRONG_NAME if error.verify_code in _NAME_MISMATCHES else NOT_TRUSTED
         return QueryError(Fault.BAD_CERTIFICATE, why)
     why = (error.reason or str(error)).replace("_", " ").lower()
     fault = Fault.CLIENT_CERTIFICATE_REQUIRED if "certificate required" in why else Fault.TLS_ERROR
