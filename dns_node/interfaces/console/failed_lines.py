@@ -3,7 +3,7 @@
 from typing import Final
 
 from dns_node.diagnostics.printable import printable
-from dns_node.interfaces.console.history_file import may_hold_secret
+from dns_node.interfaces.console.secret_lines import may_hold_secret
 
 COMMANDS_MIN: Final = 5
 """The replies to fewer commands fit on a screen, and need no summary."""

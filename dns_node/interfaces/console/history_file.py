@@ -2,28 +2,15 @@
 
 import contextlib
 import os
-import re
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
+from dns_node.interfaces.console.secret_lines import may_hold_secret
 from dns_node.store.private_files import atomic_write
 
 NAME: Final = "console-history"
 LINES_MAX: Final = 1000
-_SECRET: Final = re.compile(
-    r"""passw|passphrase|secret|tsig|hmac|bearer|authorization|webhook|private.?key
-    | (token|key)\\?"?\s*[=:]
-    | ://[^\s/]*@ | ://[^\s?]{0,2000}\?  # a URL with credentials or a query
-    """,
-    re.IGNORECASE | re.VERBOSE,
-)
-
-
-def may_hold_secret(text: str) -> bool:
-    """Return whether *text* may contain a secret. The grammar is not consulted, because a mistyped
-    line contains the same secret as a valid one."""
-    return _SECRET.search(text) is not None
 
 
 def read_history(path: str | None) -> list[str]:

@@ -11,7 +11,6 @@ from collections import deque
 from collections.abc import Callable
 from typing import Final
 
-from dns_node.diagnostics.utf8 import NOT_TEXT, TextStream
 from dns_node.interfaces.console.continued_lines import (
     WAITING_LINES_MAX,
     first_whole_lines,
@@ -48,6 +47,8 @@ class ScriptDecoder:
     """
 
     def __init__(self, characters_max: int):
+        from dns_node.diagnostics.utf8 import TextStream  # Late, because it slows every `ctl`.
+
         self._characters_kept = characters_max + 1
         self._stream = TextStream()
         self._is_at_line_end = True
@@ -135,7 +136,7 @@ class ScriptReader:
             octets = os.read(self._descriptor, READ_OCTETS)
             self._has_ended = not octets
             for line in self._decoder.feed(octets):
-                if "\0" in line:
+                if "\0" in line[:2]:  # UTF-16 without a byte order mark
                     raise UnicodeError
                 self._lines.append(line)
         except BlockingIOError:  # Another process has made the descriptor non-blocking.
@@ -143,6 +144,8 @@ class ScriptReader:
         except OSError as error:
             self._error, self._has_ended = error, True
         except UnicodeError:
+            from dns_node.diagnostics.utf8 import NOT_TEXT
+
             self._error, self._has_ended = OSError(errno.EILSEQ, NOT_TEXT), True
 
     def is_empty(self) -> bool:

@@ -26,9 +26,9 @@ from dns_node.features.history.wording import history_lines
 from dns_node.features.records.record_verbs import Show
 from dns_node.interfaces.console import help
 from dns_node.interfaces.console.conversation import Conversation, Transaction
-from dns_node.interfaces.console.history_file import may_hold_secret
 from dns_node.interfaces.console.layout import lay_out
 from dns_node.interfaces.console.local_times import shows_rules, with_local_times
+from dns_node.interfaces.console.secret_lines import may_hold_secret
 from dns_node.interfaces.console.started_lines import StartedLines, may_start_early
 from dns_node.interfaces.console.transaction_lines import change_to_collect, is_meant_as_begin
 from dns_node.interfaces.console.verb_table import SETTINGS, Request, verb_table
