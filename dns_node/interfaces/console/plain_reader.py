@@ -191,7 +191,8 @@ class LineReader:
         self._typed = readline.get_line_buffer
         readline.set_completer_delims(" \t")
         readline.set_completer(candidate)
-        readline.parse_and_bind("tab: complete")
+        is_libedit = "libedit" in (readline.__doc__ or "")
+        readline.parse_and_bind("bind ^I rl_complete" if is_libedit else "tab: complete")
         for line in read_history(self._history_file):
             with contextlib.suppress(ValueError):
                 readline.add_history(line)
