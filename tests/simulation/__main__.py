@@ -6,6 +6,7 @@ import sys
 import time
 from collections import Counter
 from concurrent.futures import ProcessPoolExecutor
+from multiprocessing import get_context
 from pathlib import Path
 
 from twisted.logger import globalLogBeginner
@@ -47,7 +48,7 @@ def run_seeds(first_seed: int, seeds: int, jobs: int) -> int:
     totals: Counter[str] = Counter()
     failed: list[int] = []
     simulated_s = 0.0
-    with ProcessPoolExecutor(jobs) as pool:
+    with ProcessPoolExecutor(jobs, get_context("fork")) as pool:
         run = pool.map if jobs > 1 else map
         for report in run(run_quietly, numbers):
             for name in SUMMED:

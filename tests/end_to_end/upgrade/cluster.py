@@ -1,6 +1,7 @@
 """A cluster whose nodes run either the previous release or the working tree."""
 
 import json
+import os
 import signal
 import subprocess
 from collections.abc import Callable, Sequence
@@ -30,6 +31,12 @@ PUBLIC = "192.0.2.1"
 ROOT_HINTS = ". 3600 NS root.invalid.\nroot.invalid. 3600 A 127.53.255.1\n"
 
 Configure = Callable[["UpgradeCluster", int], dict[str, Any]]
+MEMFD_CREATE = """
+import ctypes, os
+os.MFD_CLOEXEC = 1
+os.memfd_create = lambda name, flags=1: ctypes.CDLL(None).memfd_create(name.encode(), flags)
+"""
+"""Version 1.0 needs this function, which portable builds of Python lack."""
 
 
 def unpack_previous_release(folder: Path, commit: str = PREVIOUS_COMMIT) -> Path:
@@ -37,6 +44,8 @@ def unpack_previous_release(folder: Path, commit: str = PREVIOUS_COMMIT) -> Path
     command = ["git", "archive", commit, "dns_node"]
     archive = subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE).stdout
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
+    if not hasattr(os, "memfd_create"):
+        (folder / "sitecustomize.py").write_text(MEMFD_CREATE)
     return folder
 
 
