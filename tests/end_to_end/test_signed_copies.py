@@ -110,7 +110,7 @@ def test_the_serial_at_the_primary_is_shown(site: Site) -> None:
     site.cluster.done(2, "DNSSEC", "nsd.example", "nsec3")
     rows = [line.split() for line in site.cluster.done(2, "ZONES").lines if "nsd.example" in line]
     there = next_serial(site.primaries["nsd"]) - 1
-    assert rows[0][-2:] == [str(there), "there"] and int(rows[0][1]) > there
+    assert f" {there} there," in " ".join(rows[0]) and int(rows[0][1]) > there
 
 
 def test_a_signed_copy_expires_with_its_primary(site: Site) -> None:

@@ -128,7 +128,7 @@ def test_status_begins_with_addresses_zones_and_blocking(node, console):
     assert list(found)[:3] == ["DNS", "web page", "zones"]
     assert found["DNS"] == ", ".join(map(str, node.launch.node.query_loc))
     assert "3" in found["blocking"]
-    assert not {"term", "digest"} & found.keys()
+    assert "term" in found and "digest" not in found
     assert {"term", "digest"} <= status_of(console, "STATUS full")[1].keys()
 
 

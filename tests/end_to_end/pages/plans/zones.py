@@ -89,6 +89,11 @@ PLANS = {
         before={"$ ctl LOAD /etc/zones/example.net": "mkdir -p /etc/zones; make_a_wrong_digest"},
     ),
     "guides/transfers.md": Plan(
+        needs=("named", "rndc"),
+        before={"ctl ZONE primaries example.org 192.0.2.54": "start_another_primary"},
+        after={
+            "ctl ZONE primaries example.org 192.0.2.54": "soon answers 192.0.2.1 mail.example.org"
+        },
         left_out={
             "zone:": FOR_ANOTHER_PROGRAM,
             "zone ": FOR_ANOTHER_PROGRAM,
