@@ -119,14 +119,18 @@ class System:
             status.write("Architecture: all\nMaintainer: none\nDescription: none\n\n")
 
     def _copy_files(self, packages: list[str]) -> None:
-        for name in dict.fromkeys(run("dpkg-query", "--listfiles", *packages).splitlines()):
+        names = dict.fromkeys(run("dpkg-query", "--listfiles", *packages).splitlines())
+        real_names = {os.path.realpath(name) for name in names if not os.path.islink(name)}
+        for name in names:
             target = f"{self.root}{name}"
             if not name.startswith("/") or _UNUSED.search(name) or os.path.lexists(target):
                 continue
             if os.path.isdir(name):
                 os.makedirs(target)
             elif os.path.lexists(name):
-                shutil.copy(name, target, follow_symlinks=False)
+                # ldconfig may have pointed a library's link at a newer file, of no package.
+                is_library = ".so." in name and os.path.realpath(name) not in real_names
+                shutil.copy(name, target, follow_symlinks=is_library and os.path.exists(name))
 
     def build(self, script: str, process: Process | None = None) -> None:
         """Run the shell commands *script* as root.  They may write everywhere, and download."""

@@ -170,7 +170,7 @@ def test_a_copy_of_the_root_joins_other_secondary_zones_and_hides_no_local_name(
         stack.callback(root.stop)
         home.cluster.done(0, "SETTINGS", "transfers.secondaries", json.dumps([other]))
         home.take("unbound.conf", server % "nas.lan" + copy)
-        eventually(lambda: home.cluster.values(0, ".", "SOA"), 60, "the copy")
+        eventually(lambda: home.cluster.document(0, "ZONES")["zones"][0]["serial"], 60, "the copy")
         home.wait_for({("missing.org", "127.0.0.1"): ("NXDOMAIN", [])})
         home.take("unbound.conf", server % "tv.lan", "--server", "unbound")
         home.wait_for({("tv.lan", "127.0.0.1"): ("NOERROR", ["192.168.1.10"])})

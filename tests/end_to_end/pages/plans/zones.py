@@ -11,6 +11,7 @@ ANCHORS = r"""
 anchor='trust-anchors { example.com static-ds \1 \2 \3 "\4"; };'
 ctl DNSSEC example.com | sed -En "s/.* IN DS (\S+) (\S+) (\S+) (\S+)/$anchor/p" >anchors
 """
+XFER = "6vJQ0gBT9U3qKHpZ0xcTtHtFZ8nVCWyJmR5n4yq0s2c="
 
 PLANS = {
     "tutorials/zones.md": Plan(
@@ -90,7 +91,7 @@ PLANS = {
     ),
     "guides/transfers.md": Plan(
         needs=("named", "rndc"),
-        before={"ctl ZONE primaries example.org 192.0.2.54": "start_another_primary"},
+        before={"ctl ZONE primaries example.org 192.0.2.54": f"start_another_primary {XFER}"},
         after={
             "ctl ZONE primaries example.org 192.0.2.54": "soon answers 192.0.2.1 mail.example.org"
         },

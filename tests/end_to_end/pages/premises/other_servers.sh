@@ -28,13 +28,13 @@ start_old_bind() {
     }; key ns2 { algorithm hmac-sha256; secret "c2VjcmV0IG9mIHRoZSB0ZXN0cw==";'
 }
 
-# BIND, as the primary of example.org for those who have the key xfer.
+# start_another_primary SECRET: BIND, as the primary of example.org for the key xfer.
 start_another_primary() {
     ip address add 192.0.2.54/32 dev lo
     zone_file example.org >/etc/bind/db.primary
     echo 'zone "example.org" { type primary; file "/etc/bind/db.primary"; };' >/etc/bind/named.conf.local
     start_bind 'listen-on { 192.0.2.54; }; allow-transfer { key xfer; };
-    }; key xfer { algorithm hmac-sha256; secret "6vJQ0gBT9U3qKHpZ0xcTtHtFZ8nVCWyJmR5n4yq0s2c=";'
+    }; key xfer { algorithm hmac-sha256; secret "'"$1"'";'
 }
 
 add_a_catalog_to_bind() {
