@@ -8,7 +8,7 @@ import msgspec
 
 from dns_node.config.address import places
 from dns_node.config.internal_zones import list_internal_zones
-from dns_node.config.launch import Arguments, Launch, prepare, with_secondaries
+from dns_node.config.launch import Launch, with_secondaries
 from dns_node.config.network_ranges import CONNECTED
 from dns_node.config.worker_settings import WorkerSettings
 
@@ -31,14 +31,8 @@ def private_parts(launch: Launch) -> dict[str, bytes]:
 
 
 def launch_from(arguments: dict[str, Any]) -> Launch:
-    """Rebuild the `Launch` from the *arguments* in the node's start description.
-
-    Supervisors up to 1.2.0 pass only the command line of a very large launch. The configuration
-    file is then read again, which raises InputError if it has become invalid.
-    """
-    if "launch" in arguments:
-        return msgspec.convert(arguments["launch"], Launch)
-    return prepare(msgspec.convert(arguments["command_line"], Arguments))
+    """Rebuild the `Launch` from the *arguments* in the node's start description."""
+    return msgspec.convert(arguments["launch"], Launch)
 
 
 def worker_settings(launch: Launch) -> dict[str, Any]:
