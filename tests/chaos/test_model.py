@@ -61,10 +61,6 @@ def final(seen: set[int]) -> Operation:
     return replace(read(seen), interface=Interface.FINAL)
 
 
-def old(operation: Operation) -> Operation:
-    return replace(operation, is_old=True)
-
-
 def in_order(*steps: Operation | tuple[Operation, ...]) -> list[Operation]:
     """Return a history of one step after another; the operations of a tuple are concurrent."""
     return [
@@ -90,10 +86,6 @@ RIGHT = {
     "a read says that it is stale": in_order(add(1), read(set(), result=Result.STALE)),
     "a transaction is seen whole": in_order((change(DONE, *TRANSACTION), read({1}, {2}))),
     "an absent pool loses no member": in_order(remove(1, UNCHANGED, clause(Verb.HAS_IF_EXISTS, 1))),
-    "an old release answers from behind": in_order(
-        add(1), old(remove(1, UNCHANGED)), old(remove(1, ACCEPTED)), old(read(set())), read({1})
-    ),
-    "an old release makes what it accepts": in_order(old(add(1, ACCEPTED)), read({1})),
 }
 
 WRONG = {
@@ -117,7 +109,7 @@ WRONG = {
         add(1), add(2, UNKNOWN, IS_ABSENT), read({1, 2})
     ),
     "half a transaction": in_order((change(DONE, *TRANSACTION), read({1}, set()))),
-    "an old release loses what it has done": in_order(old(add(1)), read(set())),
+    "a change that was done is lost": in_order(add(1), final(set())),
 }
 
 

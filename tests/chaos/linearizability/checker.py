@@ -4,7 +4,7 @@ import json
 import subprocess
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -25,7 +25,7 @@ TIMEOUT_S = 120.0
 """Time limit for each group."""
 EARLIER_SHOWN = 4
 
-_WITH_EFFECT = (Result.DONE, Result.ACCEPTED, Result.ACCEPTED_OR_IGNORED)
+_WITH_EFFECT = (Result.DONE, Result.ACCEPTED)
 _WITHOUT_CLAIM = (Result.NOT_MADE, Result.NOT_SENT, Result.STALE)
 
 
@@ -87,7 +87,7 @@ def check(
     changes and the final state count."""
     groups: dict[str, list[Operation]] = defaultdict(list)
     for operation in sorted(history, key=lambda each: each.call_s):
-        groups[operation.group].append(_weakened(operation) if operation.is_old else operation)
+        groups[operation.group].append(operation)
     # Leaving out a change that was not made is the claim that it had no effect.
     claims = [[each for each in all_ if _counts(each, ignores_reads)] for all_ in groups.values()]
     checked = subprocess.run(
@@ -116,26 +116,6 @@ def _is_open(operation: Operation) -> bool:
 def _counts(operation: Operation, ignores_reads: bool) -> bool:
     is_read = isinstance(operation.request, Read) and operation.interface is not Interface.FINAL
     return operation.reply.result not in _WITHOUT_CLAIM and not (is_read and ignores_reads)
-
-
-def _weakened(operation: Operation) -> Operation:
-    """Return *operation* with no more than an old release can be trusted to say.  It answers from
-    its own store, which may be behind, unless it writes to the log."""
-    is_change = isinstance(operation.request, Change)
-    is_powerdns_change = is_change and operation.interface is Interface.POWERDNS
-    match operation.reply.result:
-        case Result.READ:
-            result = Result.STALE
-        case Result.UNCHANGED | Result.REFUSED:
-            result = Result.NOT_MADE
-        case Result.ACCEPTED:
-            result = Result.ACCEPTED_OR_IGNORED
-        case Result.NOT_MADE if operation.reply.text.startswith("503") and is_powerdns_change:
-            # It repeats a change whose outcome is unknown, and reports only the last attempt.
-            result = Result.UNKNOWN
-        case result:
-            pass
-    return replace(operation, reply=replace(operation.reply, result=result))
 
 
 def _encode(operations: Sequence[Operation]) -> list[dict[str, Any]]:

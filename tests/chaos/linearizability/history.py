@@ -122,8 +122,6 @@ class Result(StrEnum):
     STALE = "stale read"
     """A read whose reply says that it may be behind."""
     NOT_SENT = "not sent"
-    ACCEPTED_OR_IGNORED = "accepted or ignored"
-    """The meaning of ACCEPTED from a release that may wrongly find nothing to change."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -135,8 +135,6 @@ class Load:
             return [Reply(result)] * len(requests)
 
     def _idle_routes(self, kind: Kind) -> list[tuple[int, Interface]]:
-        if kind is Kind.TSIG and any(self._is_old(n) for n, _ in self._idle):
-            return []  # Release 1.2 accepts a secret that has just been replaced.
         return [
             (n, interface)
             for (n, interface), clients in self._idle.items()

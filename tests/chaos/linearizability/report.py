@@ -17,9 +17,7 @@ SUCCESS_SHARE_MIN = 0.2
 """This share of all requests that were sent has to succeed."""
 
 INTERFACES = tuple(each for each in Interface if each is not Interface.FINAL)
-COLUMNS = tuple(each for each in Result if each is not Result.ACCEPTED_OR_IGNORED)
 MADE = (Result.DONE, Result.ACCEPTED)
-KEY_CHANGES = "changing TSIG keys"
 
 FEATURES: dict[str, Callable[[Change], bool]] = {
     "signed zones": lambda change: any(key.zone == SIGNED_ZONE for key in change.keys),
@@ -27,7 +25,7 @@ FEATURES: dict[str, Callable[[Change], bool]] = {
     "pools": lambda change: change.keys[0].kind is Kind.POOL,
     "settings": lambda change: change.keys[0].kind is Kind.SETTING,
     "list settings": lambda change: change.keys[0].kind is Kind.LIST,
-    KEY_CHANGES: lambda change: any(key.kind is Kind.TSIG for key in change.keys[1:]),
+    "changing TSIG keys": lambda change: any(key.kind is Kind.TSIG for key in change.keys[1:]),
     "several zones": lambda change: len({edit.key.zone for edit in change.edits}) > 1,
     "preconditions": lambda change: bool(change.conditions) and change.undoes is None,
     "UNDO": lambda change: change.undoes is not None,
@@ -58,9 +56,9 @@ class Report:
     def lines(self) -> list[str]:
         """Return the summary."""
         counts = self._counts()
-        table = [" " * 12 + "".join(f"  {column:>6}" for column in COLUMNS)]
+        table = [" " * 12 + "".join(f"  {column:>6}" for column in Result)]
         for interface in INTERFACES:
-            cells = (f"  {counts[interface, each]:>{max(6, len(each))}}" for each in COLUMNS)
+            cells = (f"  {counts[interface, each]:>{max(6, len(each))}}" for each in Result)
             table.append(f"{interface:12}{''.join(cells)}")
         return [
             *table,
@@ -109,8 +107,6 @@ class Report:
                 yield f"{reads} reads through {interface}"
         if not is_short:
             features = self._features()
-            if any(each.is_old for each in self.history):
-                del features[KEY_CHANGES]  # They begin only after the upgrade.
             yield from (f"no change with {name}" for name, n in features.items() if not n)
         results = Counter(
             each.reply.result for each in self.history if each.interface in INTERFACES

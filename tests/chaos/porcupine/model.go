@@ -102,8 +102,6 @@ func step(before state, op operation) []interface{} {
 			return []interface{}{after}
 		}
 		return []interface{}{before}
-	case "accepted or ignored":
-		return append(onlyIf(isMet, after), before)
 	}
 	panic(fmt.Sprintf("unknown result %q", op.Result))
 }
