@@ -1,6 +1,6 @@
 """`+trace`: follow the delegations from the root servers down."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
@@ -22,8 +22,6 @@ ALIASES_MAX: Final = 10
 
 Servers = list[tuple[str, str]]
 """The (name, address) of each server."""
-
-FindServers = Callable[[], Servers]
 
 
 class Tracer:

@@ -55,8 +55,6 @@ updated the cell."""
 OWED_US_MAX: Final = 3 * WINDOW_US // 2
 """Maximum deficit of an overdrawn bucket (see `debit`).  Must be well below `LACK_US_MAX`."""
 
-SLIP_MAX: Final = 7
-
 ECHO_PORTS: Final = frozenset((7, 13, 17, 19, 37, 53))
 """Ports of services that reply to any datagram. An error reply sent there may come back as a query
 and start an endless loop (CVE-2024-2169), so errors to these ports are limited to one per

@@ -171,5 +171,4 @@ PresentType = Annotated[int, Kind("TYPE", read_type, _present_types)]
 """A record type, which is completed from the records at the argument ``name``."""
 View = Annotated[str, Kind("NAME", read_view, view_names)]
 Number = Annotated[int, Kind("N", read_number)]
-File = Annotated[str, Kind("FILE", complete=file_names)]
 FreeText = Annotated[str, Remainder(read_text, is_free_text=True)]
