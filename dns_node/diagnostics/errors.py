@@ -22,8 +22,7 @@ class Problem(msgspec.Struct, frozen=True):
     hint: str | Hint | Message = msgspec.field(default="", name="cure")
     """Advice on how to fix the problem.  Serialized under its released name, ``cure``.
 
-    A hint that quotes stored data is a `Message`. Older members can't decode such a hint, so the
-    checks of small changes, which run on the leader, must not use one."""
+    A hint that quotes stored data is a `Message`."""
     change: int = 0
     """The position of the edit that has the problem, from 1; 0 for the whole request."""
 

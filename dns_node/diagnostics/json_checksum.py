@@ -1,7 +1,7 @@
-"""A checksum for JSON files that older releases can still read.
+"""A checksum for JSON files that keeps them valid JSON.
 
-The first object of the text gets a member such as ``"crc32 1c291ca3":null``, which those releases
-ignore. It covers all other octets. A text without that member is accepted as it is.
+The first object of the text gets a member such as ``"crc32 1c291ca3":null``, which covers all
+other octets. A text without that member, as early releases wrote it, is accepted as it is.
 """
 
 import re

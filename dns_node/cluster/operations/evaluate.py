@@ -44,8 +44,7 @@ TOO_OLD = Rejected((
 """The outcome for an operation id so old that the store no longer remembers whether it was applied.
 An earlier attempt may have succeeded, so this is reported to the user as an unknown outcome."""
 BAD_VALUES = Rejected(("the command has values that can't be judged",))
-"""The outcome of a command on whose values the evaluation fails. Releases up to 1.3.0 word it
-differently. That is harmless, because no digest covers outcomes and nothing parses this one."""
+"""The outcome of a command on whose values the evaluation fails."""
 
 
 def evaluate(snapshot: StoreSnapshot, command: Command) -> tuple[Outcome, Effects]:

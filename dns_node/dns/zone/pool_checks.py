@@ -24,8 +24,7 @@ REPLY_OCTETS_MAX: Final = 64 * 1024
 """The maximum number of octets that are read of a reply, including its header."""
 
 FOLLOW_REDIRECTS: Final = "#follow-redirects"
-"""The end of a URL whose check follows redirects. A fragment is never sent, so members that run an
-older release can still read and run the check."""
+"""The end of a URL whose check follows redirects. A fragment is never sent to the server."""
 REDIRECTS: Final = (301, 302, 303, 307, 308)
 
 State = Literal["up", "down", "unknown", "unable"]

@@ -242,7 +242,6 @@ def _rules(row: Mapping[str, Any], *, has_serial: bool) -> str:
     rules = f"{serial}{entries}{total} rules{kinds * bool(counts)}"
     if not row["left_out"]:
         return rules
-    # Workers of the previous release send no example.
     example = row.get("example") or "the log says why"
     return f"{rules}, {row['left_out']} left out ({example})"
 

@@ -185,7 +185,7 @@ def remove_member(id_: Id) -> Invocation:
 
 
 @form(REMOVE_MEMBER, "ID", writes=(DRY_RUN,))
-def remove_by_older_verb(id_: Id) -> Invocation:
+def remove_by_synonym(id_: Id) -> Invocation:
     return _removal(id_, f"REMOVE-MEMBER {id_}")
 
 

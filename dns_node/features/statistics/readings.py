@@ -93,7 +93,7 @@ class Readings(Struct, frozen=True):
     """The texts of `alarms` without console commands, by subject."""
 
     alarm_details: Annotated[dict[_Subject, AlarmDetails], Meta(max_length=64)] = {}
-    """The urgency and the place of `alarms`, by subject. Older releases send none."""
+    """The urgency and the place of `alarms`, by subject."""
 
     lost_alarms: Annotated[list[_Subject], Meta(max_length=64)] = []
     """The subjects of alarms that the node has lost track of, so their faults may last."""

@@ -55,7 +55,7 @@ DELETE_CDNSKEY: Final = RRset(CDNSKEY, KEY_TTL_S, (b"\0\0\3\0\0",))
 with erratum 5049)."""
 
 _SUSPENDED_MS: Final = 1000 * 365 * 86_400_000
-"""Added to the stored end of a suspended wait, so that an older release keeps waiting too."""
+"""Added to the stored end of a wait to mark the wait as suspended."""
 
 ParentSet = tuple[frozenset[bytes], int]
 """The DS records of the parent's servers, and their TTL."""

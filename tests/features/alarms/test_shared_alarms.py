@@ -56,7 +56,6 @@ def test_a_node_shows_what_another_one_says_until_that_is_over(node):
 
     async def ask(nodes):
         assert list(nodes) == ["1"]
-        # Release 1.0.0 sends no details.
         sent = replace(
             add_readings(()), alarms={str(s): text for s, text in (theirs or {}).items()}
         )
