@@ -1,10 +1,11 @@
 """A cache of the latest history rows, which gives snapshots of their revisions."""
 
-from collections import OrderedDict
 from collections.abc import Hashable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
+
+from cachetools import FIFOCache
 
 from dns_node.store.history import HistoryRow, parse_history
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
@@ -40,7 +41,7 @@ class RecentHistory:
         self._is_used = False
         self._path: Path | None = None
         self._window: _Window | None = None
-        self._rows: OrderedDict[int, tuple[HistoryRow, int]] = OrderedDict()
+        self._rows: FIFOCache[int, tuple[HistoryRow, int]] = FIFOCache(ROWS_KEPT)
         self.indexes: dict[Hashable, Any] = {}
         """Data that callers derive from snapshots. They keep it current, and limit its size."""
 
@@ -112,6 +113,4 @@ class RecentHistory:
         found = parse_history(stored), len(stored)
         if len(stored) <= SMALL_ROW_OCTETS:
             self._rows[revision] = found
-            if len(self._rows) > ROWS_KEPT:
-                self._rows.popitem(last=False)
         return found
