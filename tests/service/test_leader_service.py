@@ -149,7 +149,7 @@ def let_others_go_first(node, times):
 
 def test_a_change_that_was_overtaken_is_prepared_again_even_if_all_is_as_it_was(node):
     let_others_go_first(node, iter(range(3)))
-    node.do("POOL pool.plain.test add 192.0.2.3")
+    node.do("POOL set pool.plain.test 192.0.2.3")
     assert len(node.rdatas("pool.plain.test", "A")) == 2
 
 

@@ -74,7 +74,7 @@ def list_pools_of(zone: Zone | None = None) -> Invocation:
     "show NAME",
     "show each member as each node sees it",
     example="POOL show www.example.com",
-    also=("NAME [show]",),
+    also=("NAME",),
 )
 def show_pool(name: PoolName) -> Invocation:
     return Invocation(
@@ -91,7 +91,7 @@ def show_pool(name: PoolName) -> Invocation:
     "set NAME [MEMBER...]",
     "add or change members, or change the check",
     example="POOL set www.example.com 192.0.2.3 priority=2",
-    also=("NAME [MEMBER...]", "NAME add ADDED..."),
+    also=("NAME [MEMBER...]",),
     writes=_WRITES,
 )
 @form(
@@ -105,7 +105,6 @@ def show_pool(name: PoolName) -> Invocation:
 def put_pool(
     name: PoolName,
     member: Sequence[MemberWord] = (),
-    added: Sequence[MemberWord] = (),
     add: bool = False,
     set_: bool = False,
     *,
@@ -116,13 +115,11 @@ def put_pool(
     timeout: arguments.Timeout | None = None,
     ttl: arguments.Seconds | None = None,
 ) -> Invocation:
-    """The spellings that begin with the name create the pool if it is missing."""
+    """The form that begins with the name creates the pool if it is missing."""
     fields = _check_fields(check, status=status, text=text, interval_s=interval, timeout_s=timeout)
-    change = PoolChange(arguments.group_members(member or added), fields, ttl)
+    change = PoolChange(arguments.group_members(member), fields, ttl)
     if change == PoolChange({}, {}, None):
         raise bad_line("the line has nothing to change.", "Give members, or options like check=.")
-    if added:
-        return _edit(name, change.merge)
     return _edit(name, change.create if add else change.update if set_ else change.replace_members)
 
 

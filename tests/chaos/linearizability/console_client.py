@@ -138,7 +138,9 @@ def _view_option(key: Key) -> str:
 def _console_lines(edit: Clause) -> Iterator[str]:
     key, texts = edit.key, texts_of(edit)
     order = "" if edit.verb is Verb.REPLACE else f"{edit.verb} "
-    if key.kind is Kind.POOL:
+    if key.kind is Kind.POOL and edit.verb is Verb.ADD:
+        yield f"POOL set {key.name} {' '.join(texts)}"
+    elif key.kind is Kind.POOL:
         yield f"POOL {key.name} {order}{' '.join(texts) or 'remove'}"
     elif key.kind is Kind.TSIG:
         change = f"tsig hmac-sha256:{texts[0]} allow update" if texts else "delete"

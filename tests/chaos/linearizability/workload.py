@@ -240,7 +240,7 @@ def _change_pool(rng: random.Random, group: Group, key: Key, interface: Interfac
     if interface is Interface.HTTP:
         return Change((Clause(Verb.REPLACE, key, members),), (Clause(Verb.IS, key, ABSENT),))
     if draw < 0.8:
-        return Change((Clause(Verb.ADD, key, members),))
+        return Change((Clause(Verb.ADD, key, members),), (Clause(Verb.EXISTS, key),))
     member = _one_value(rng, group, key)
     return Change((Clause(Verb.REMOVE, key, member),), (Clause(Verb.HAS_IF_EXISTS, key, member),))
 

@@ -18,12 +18,18 @@ WWW = "www.example.com"
 ONE, TWO, SIX = "192.0.2.1", "192.0.2.2", "2001:db8::1"
 
 
+def line_of(words):
+    """Return the line with *words* about the pool at WWW; only ``set`` stands before the name."""
+    verb, _, rest = words.partition(" ")
+    return f"POOL set {WWW} {rest}" if verb == "set" else f"POOL {WWW} {words}"
+
+
 @pytest.fixture
 def pool(console, node):
     """Returns the pool after some words about it; there is one with two members."""
 
     def after(words):
-        reply = ask(console, f"POOL {WWW} {words}")
+        reply = ask(console, line_of(words))
         assert reply.exit_status == 0, reply
         with node.store.snapshot() as snapshot:
             return find_pool(snapshot, parse_name(WWW))
@@ -34,7 +40,7 @@ def pool(console, node):
 
 
 def test_what_a_line_does_not_mention_stays(pool):
-    found = pool(f"add 2001:DB8::1 priority=2 {ONE} priority=0 interval=2 status=200,301").pool
+    found = pool(f"set 2001:DB8::1 priority=2 {ONE} priority=0 interval=2 status=200,301").pool
     assert found.members == (
         PoolMember(ONE, 3, 0), PoolMember(TWO, location=(52.5, -13)), PoolMember(SIX, priority=2),
     )  # fmt: skip
@@ -62,7 +68,7 @@ def test_giving_one_member_another_weight_keeps_the_others(pool):
 
 
 def test_the_last_member_that_is_up_is_paused_only_by_force(pool, console, node):
-    stored, name = pool(f"add {ONE}"), f"{WWW}."
+    stored, name = pool(f"set {ONE}"), f"{WWW}."
     ask(console, f"REMOVE {WWW} A {ONE} force")
     for address, is_up in ((ONE, False), (TWO, True)):
         node.pools.verdicts[key_of(name, stored.pool, address)] = Verdict(is_up, "", 0)
@@ -78,7 +84,7 @@ def evaluate(node, stored, health):
     }
 
 
-@pytest.mark.parametrize("first", ["", "check=tcp:22", "status=200", "pause", "add 192.0.2.3"])
+@pytest.mark.parametrize("first", ["", "check=tcp:22", "status=200", "pause", "set 192.0.2.3"])
 @pytest.mark.parametrize(
     "last", [f"pause {TWO}", f"remove {TWO}", "192.0.2.4", f"{ONE} check=tcp:23"]
 )
@@ -95,13 +101,13 @@ def test_the_last_member_that_is_up_is_not_exchanged_for_one_without_a_verdict(
 
 
 def test_a_member_that_is_down_but_still_answered_does_not_count_as_up(pool, console, node):
-    evaluate(node, pool(f"add {SIX}"), {ONE: False, TWO: True, SIX: False})
+    evaluate(node, pool(f"set {SIX}"), {ONE: False, TWO: True, SIX: False})
     for words in (f"pause {TWO}", f"remove {ONE} {TWO}", f"{ONE} check=tcp:22"):
-        assert ask(console, f"POOL {WWW} {words}").exit_status == 1
+        assert ask(console, line_of(words)).exit_status == 1
 
 
 def test_no_force_is_needed_if_another_member_is_up_or_none_was(pool, node):
-    evaluate(node, pool("add 192.0.2.3 priority=2"), {"192.0.2.3": True})
+    evaluate(node, pool("set 192.0.2.3 priority=2"), {"192.0.2.3": True})
     assert pool(f"remove {ONE} {TWO}").answered == ("192.0.2.3",)
     evaluate(node, pool(""), {"192.0.2.3": False})
     assert pool("192.0.2.4").answered == ("192.0.2.4",)
@@ -118,15 +124,15 @@ def test_members_and_pools_are_paused_and_removed(pool):
 @pytest.mark.parametrize(
     "words",
     [
-        "add", "weight=1", f"{ONE} {ONE}", f"{ONE} weight=99999", "check=ping", "colour=red",
+        "set", "weight=1", f"{ONE} {ONE}", f"{ONE} weight=99999", "check=ping", "colour=red",
         "pause ttl=1", f"{ONE} pause", "host.example", 'text="open', "timeout=9", f"remove {SIX}",
         f"remove {ONE} {TWO}", f"{ONE} place=91,0", "check=none interval=1", "dry-run",
-        f"add {ONE} weight=0",
+        f"set {ONE} weight=0",
     ],
 )  # fmt: skip
 def test_a_bad_line_changes_nothing(pool, console, words):
     before = pool("")
-    assert ask(console, f"POOL {WWW} {words}").exit_status == 1
+    assert ask(console, line_of(words)).exit_status == 1
     assert pool("") == before
 
 
@@ -159,7 +165,7 @@ def test_a_member_is_located_by_the_geo_database(pool, node, tmp_path):
     settings = replace(node.settings, geo_database=str(tmp_path / "city.mmdb"))
     here = replace(node.launch.node, data_dir=str(tmp_path))
     node.launch = replace(node.launch, settings=settings, node=here)
-    assert pool(f"add {address} place=auto").pool.member(address).location == tuple(location)
+    assert pool(f"set {address} place=auto").pool.member(address).location == tuple(location)
 
 
 def test_pools_are_listed_and_their_changes_are_in_the_history(pool, console):

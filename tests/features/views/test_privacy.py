@@ -79,7 +79,7 @@ def public_change(rng):
         f"ADD: sub.{zone} NS {target}. force",
         f"ADD: {name} A 192.0.2.{host} view=lab",
         f"REMOVE: {name} A",
-        f"POOL pool.{zone} add 192.0.2.{host} {rng.choice(['', 'priority=2', 'weight=2'])}",
+        f"POOL set pool.{zone} 192.0.2.{host} {rng.choice(['', 'priority=2', 'weight=2'])}",
     ])  # fmt: skip
 
 
@@ -98,8 +98,8 @@ def private_change(rng):
         f"ADD: {name} CNAME {secret}. view=office",
         f"ADD: sub.{zone} NS {secret}. view=office force",
         f"HIDE {name} ANY view=office",
-        f"POOL pool.{zone} add {member} place=office {option}",
-        f"POOL {secret} add {address}",
+        f"POOL set pool.{zone} {member} place=office {option}",
+        f"POOL {secret} {address}",
     ])  # fmt: skip
 
 
