@@ -270,16 +270,14 @@ def restore_comments(
     before: dict[str, str | None] = {}
     for diff in (diff for row in rows for diff in row.keys if shown_zone_of(diff) == apex):
         before.setdefault(diff.key, diff.before)
-    has_field = snapshot.meta().schema >= FIELD_SINCE
     for key, written in before.items():
         if is_state_key(key):
             is_restored = is_ttls_key(key) or snapshot.zone(apex) is None
             if is_restored and written != snapshot.value(key):
                 yield DeleteKey(key) if written is None else PutKey(key, written)
             continue
-        then = upgrade_note(key, written) if has_field else written
+        then = upgrade_note(key, written)
         if content_of(then) != content_of(now := snapshot.value(key)):
             value = with_content_of(now, then)
-            if has_field:
-                value = restoring_value(key, with_derived(value, derived_in(then)), now)
+            value = restoring_value(key, with_derived(value, derived_in(then)), now)
             yield DeleteKey(key) if value is None else PutKey(key, value)

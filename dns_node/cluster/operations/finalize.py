@@ -24,7 +24,7 @@ from dns_node.cluster.operations.settings import (
     with_ids,
     zone_limits,
 )
-from dns_node.cluster.operations.time_serials import has_time_serials
+from dns_node.cluster.operations.time_serials import TIME_SERIALS_SINCE, has_time_serials
 from dns_node.diagnostics.stored_messages import Event, Note, Reason, StoredWarning
 from dns_node.dns.zone.check import ZoneFinding, check_node, node_octets
 from dns_node.dns.zone.node_row import DIGEST_MODULUS, node_hash
@@ -443,7 +443,8 @@ def _serial(
     if zone.file_serial is not None:
         return _serial_for_file(draft, zone, zone.file_serial)
     floor = command.serial_floor
-    if floor and has_time_serials(draft.value(zone_key(zone.apex)), draft.meta.schema):
+    may_use_time = floor and draft.meta.schema >= TIME_SERIALS_SINCE
+    if may_use_time and has_time_serials(draft.value(zone_key(zone.apex))):
         floor = command.proposed_at_ms // 1000
     floors = (floor, zone.requested_serial)
     used = [] if zone.published is None else [zone.published.serial]

@@ -16,10 +16,10 @@ class _Policy(msgspec.Struct):
     soa_edit_api: str = "DEFAULT"
 
 
-def has_time_serials(note: str | None, schema: int) -> bool:
+def has_time_serials(note: str | None) -> bool:
     """Return whether a change raises the serial to the Unix time instead of the date, in a zone
     with the stored *note*."""
-    if note is None or schema < TIME_SERIALS_SINCE:
+    if note is None:
         return False
     policy = parse_note(note, _Policy)
     when_served, when_changed = policy.soa_edit.upper(), policy.soa_edit_api.upper()

@@ -387,7 +387,7 @@ async def _load(
     now_ms = call.api.store.now_ms()
     floor, slices = serial_floor(now_ms), Slices(call.api.reactor)
     note = msgspec.json.encode(note_of(body.members)).decode()
-    if floor and has_time_serials(note, call.api.store.shared_snapshot().meta().schema):
+    if floor and has_time_serials(note):
         floor = now_ms // 1000
     lines: list[str] = []
     for owner, rrset in rows:
