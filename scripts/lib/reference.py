@@ -43,6 +43,9 @@ ITEM_NAMES = {
 }
 """What the heading of a list's table calls one item."""
 
+ECHO_WORDS_MAX = 2
+"""A section's description that is this short only repeats the heading, and is left out."""
+
 ABBREVIATIONS = {
     r"a whole number (?:of [\w ]+ )?from (\d+) to (\d+)": r"\1..\2",
     r"a list; each item is ": "list: ",
@@ -87,7 +90,9 @@ def _section(
     """
     fields = _fields(section)
     rows = [_key(path + name, field) for name, field in fields.items() if not _is_section(field)]
-    yield from (f"### {title}", "", *((text, "") if text else ()))
+    yield from (f"### {title}", "")
+    if len(text.split()) > ECHO_WORDS_MAX:
+        yield from (text, "")
     if (first := described.setdefault(section, path)) == path:
         yield from table(("key", "meaning", "value", "default"), rows)
     else:
@@ -132,13 +137,19 @@ def _object_in(declared: Any) -> tuple[type | None, bool]:
 
 def _key(name: str, field: Field) -> tuple[str, str, str, str]:
     about = field.metadata
-    default = "required" if about["default"] is REQUIRED else f"`{json.dumps(about['default'])}`"
+    default = _default(about["default"])
     is_shared = any(f"{name}.".startswith(f"{each}.") for each in ALL)
     change = "" if is_shared else " (reload)" if about["is_live"] else " (restart)"
     value = _abbreviated(about["shape"].expected)
     if about["default"] is None:
         value = value.removesuffix(", or null")
     return f"`{name}`{change}", about["document"], value, default
+
+
+def _default(value: object) -> str:
+    if value is REQUIRED:
+        return "required"
+    return "" if value is None else f"`{json.dumps(value)}`"
 
 
 def _abbreviated(expected: str) -> str:
@@ -154,7 +165,7 @@ def settings() -> Iterator[str]:
             f"`{it.name}`",
             it.document,
             _abbreviated(it.shape.expected),
-            f"`{json.dumps(it.default)}`",
+            _default(it.default),
         )
         for it in (*SETTINGS.values(), QUIET, REVERSE_RECORDS)
     ]
