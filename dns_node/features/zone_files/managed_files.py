@@ -17,6 +17,7 @@ from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.cluster.replication.store_machine import StoreMachine
+from dns_node.config.launch import Launch
 from dns_node.config.nodes import ZoneFile
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.alarm_text import AlarmText
@@ -231,6 +232,17 @@ class ManagedFiles:
             self._note_unloaded(report.files)
         return report
 
+    async def preview(
+        self, launch: Launch, options: Options, actor: Actor, note_progress: ProgressCallback
+    ) -> LoadReport:
+        """Return what a reload would do to the zones if the node had the zone files of *launch*.
+        Raises StoreError while the store is closed."""
+        assert options.is_dry_run
+        return await self._load(
+            launch.node.zone_files, None, options, actor, is_asked=False,
+            note_progress=note_progress, listed=launch.settings.node(self._node_id).zone_files,
+        )  # fmt: skip
+
     def _note_unloaded(self, files: Mapping[str, str]) -> None:
         """Raise or clear the alarm for zone files that failed to load. *files* maps each path to
         the reason, or to '' if it loaded."""
@@ -265,6 +277,7 @@ class ManagedFiles:
         beside: Edits = _NOTHING,
         submit: Submit | None = None,
         sent: SentFiles = NOT_SENT,
+        listed: Sequence[ZoneFile] | None = None,
     ) -> LoadReport:
         # A file that equals the zone leads to no change, so the zone must be current.
         if files and (refusal := await self._store.refuse_if_behind()):
@@ -292,7 +305,7 @@ class ManagedFiles:
             zone_dir or settings.zone_dir,
             mode,
             propose,
-            listed=settings.node(self._node_id).zone_files,
+            listed=settings.node(self._node_id).zone_files if listed is None else listed,
             is_asked=is_asked,
             may_stage=not options.is_dry_run,
             note_progress=note_progress,

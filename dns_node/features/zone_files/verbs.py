@@ -159,12 +159,28 @@ class FileVerbs:
     @action(right=Need("all"))
     async def reload(self, call: Call[object, str | None]) -> LoadResult:
         """Read one of the managed zone files again, or all of them."""
+        if call.body is None and options_of(call).is_dry_run:
+            return LoadResult(await self._preview(call))
         path = None if call.body is None else _resolve(call, call.body)
         sent = NOT_SENT if call.body is None else await _fetch_unreadable(call, call.body)
         report = await self._files.reload(path, _measuring(call), call.actor, call.progress, sent)
-        if path is None and options_of(call).is_dry_run:
-            report = _with_preview(report, call)
         return LoadResult(report, sent)
+
+    async def _preview(self, call: Call) -> LoadReport:
+        """Return the effects that reading the configuration and its zone files again would have."""
+        how = _measuring(call), call.actor, call.progress
+        try:
+            launch, changes, warnings = prepare_reload(call.api.launch)
+        except InputError as error:
+            report = await self._files.load_listed(*how)
+            return replace(report, configuration_problems=tuple(error.problems))
+        if launch.node.zone_files == call.api.launch.node.zone_files:
+            report = await self._files.load_listed(*how)
+        else:
+            report = await self._files.preview(launch, *how)
+        live = (f"would change: {each}" for each in changes.live)
+        restart = (f"takes a restart: {each}" for each in changes.restart)
+        return replace(report, settings=(*live, *restart, *map(warning_line, warnings)))
 
 
 async def _fetch_unreadable(call: Call, name: str) -> SentFiles:
@@ -172,17 +188,6 @@ async def _fetch_unreadable(call: Call, name: str) -> SentFiles:
     if call.fetch_files is None:
         return NOT_SENT
     return await call.fetch_files(name, call.api.settings.limits.zone_file_mib << 20)
-
-
-def _with_preview(report: LoadReport, call: Call) -> LoadReport:
-    """Return *report* with the effects that reading the configuration again would have."""
-    try:
-        _, changes, warnings = prepare_reload(call.api.launch)
-    except InputError as error:
-        return replace(report, configuration_problems=tuple(error.problems))
-    live = (f"would change: {each}" for each in changes.live)
-    restart = (f"takes a restart: {each}" for each in changes.restart)
-    return replace(report, settings=(*live, *restart, *map(warning_line, warnings)))
 
 
 def _read_path(text: str) -> str:

@@ -32,6 +32,12 @@ class DialogCase(FileCase):
         """Talk to *node*, as after a start with these files in its configuration."""
         files = tuple(ZoneFile(str(self.folder / name), None) for name in listed)
         node.settings = replace(node.settings, zone_files=files)
+        # A dry run of RELOAD reads the configuration again, and must find the same files.
+        node.launch = replace(
+            node.launch,
+            arguments=replace(node.launch.arguments, zone_files=tuple(f.file for f in files)),
+            node=replace(node.launch.node, zone_files=files),
+        )
         managed = ManagedFiles(
             "0",
             node.store,

@@ -1,9 +1,11 @@
 """One file that `zone_files` lists for several zones."""
 
+import json
 from dataclasses import replace
 
 from twisted.internet import reactor
 
+from dns_node.config.launch import Arguments
 from dns_node.config.nodes import ZoneFile
 from dns_node.features.zone_files import found_files
 from dns_node.features.zone_files.managed_files import ManagedFiles
@@ -35,6 +37,11 @@ class SharedFileTest(DialogCase):
             ZoneFile(str(self.folder / file), origin or None) for file, _, origin in pairs
         )
         node.settings = replace(node.settings, zone_files=files)
+        # A dry run of RELOAD reads the configuration again.
+        listed = [{"file": each.file, "origin": each.origin} for each in files]
+        nodes = {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}
+        config = self.write("config.json", json.dumps({"nodes": nodes, "zone_files": listed}))
+        node.launch = replace(node.launch, arguments=Arguments(node_id="0", config=str(config)))
         managed = ManagedFiles(
             "0",
             node.store,
