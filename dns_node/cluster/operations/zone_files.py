@@ -315,7 +315,8 @@ class ForgetSource(LogOperation, frozen=True, tag="forget"):
             draft.note_zone_set_changed(zone)
         elif not any(is_listed and other.node == key.node for other, is_listed in others.items()):
             # Otherwise the file has only moved.
-            where = ", ".join(f"node {other.node} has {other.path}" for other in sorted(others))
+            keeping = (each for each in sorted(others) if others[each] or each not in copies)
+            where = ", ".join(f"node {other.node} has {other.path}" for other in keeping)
             draft.notes.append(Note.STILL_SERVED.line(name, where))
 
     def needs(self, authorization: AuthorizationContext) -> Iterator[Need]:

@@ -6,6 +6,7 @@ import pytest
 from twisted.internet import reactor
 from twisted.internet.defer import Deferred
 
+from dns_node.cluster.operations.members import PutMember
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.nodes import ZoneFile
@@ -16,6 +17,7 @@ from dns_node.features.zone_files.listing import Listing
 from dns_node.features.zone_files.loader import Loader
 from dns_node.service.reports.answer import Done
 from dns_node.service.requests.request import Edits
+from dns_node.store.rows import Member
 from dns_node.wire.names import name_text, parse_name
 from tests.features.zone_files.file_case import FileCase
 from tests.worlds import WORLD
@@ -135,6 +137,17 @@ class WithdrawalTest(FileCase):
             assert self.zones() == "b"
 
         return Deferred.fromCoroutine(story())
+
+    async def test_a_node_that_has_stopped_listing_the_file_is_not_named(self) -> None:
+        await self.node.apply(PutMember(Member("2", "", "learner", "192.0.2.3:4321")))
+        self.loaders["2"] = Loader(
+            "2", self.node.machine.writer.reader, world=WORLD, reactor=reactor
+        )
+        for node in "012":
+            await self.reload("ab", node)
+        await self.reload("b")
+        told = await self.reload("b", "1")
+        assert "node 2" in told and "node 0" not in told
 
     def test_a_file_that_was_loaded_by_hand_is_not_missed(self):
         async def story() -> None:
