@@ -80,7 +80,7 @@ def _merge_rrset(
         replaced = len(among & old - new - now) - len(among & new & now - old)
         if (replaced > 0 and (of_file or of_zone)) or (kind and of_zone and among & new - old):
             contested |= among
-        elif of_file and of_zone and not old and not is_joined:
+        if of_file and of_zone and not old and not is_joined:
             contested |= new | now
     rdatas = (now - (old - new) | (new - old)) - contested | now & contested
     if new and now and not rdatas:  # Each side removed what the other kept.

@@ -116,6 +116,15 @@ class MergeTest(FollowCase):
         await self.done("UNDO")
         assert await self.shown("", "TXT") == ['300 "token"', '300 "v=spf1 a -all"']
 
+    async def test_a_record_set_that_both_have_created_stays_whole_in_a_conflict(self):
+        await self.follow()
+        await self.done('ADD: a.example 300 TXT "v=spf1 a -all"')
+        self.edit('@ TXT "v=spf1 mx -all"', '@ TXT "token"')
+        await self.done("RELOAD")
+        assert await self.shown("", "TXT") == ['300 "v=spf1 a -all"']
+        await self.done("ZONE resolve a.example file")
+        assert await self.shown("", "TXT") == ['300 "token"', '300 "v=spf1 mx -all"']
+
     async def test_load_with_merge_keeps_only_what_may_stand_beside_the_file(self):
         await self.follow('@ TXT "v=spf1 -all"', "www A 10.0.0.1", "shop A 10.0.0.1")
         self.edit('@ TXT "v=spf1 mx -all"', "www A 10.0.0.2", "shop CNAME one.b.")
