@@ -24,7 +24,7 @@ from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import NOTE_PREFIX, StoreSnapshot
-from dns_node.wire.names import name_text
+from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import WireName
 
 Side = Literal["file", "served"]
@@ -65,6 +65,9 @@ async def list_conflicts(call: Call) -> VerbReply:
 async def resolve_conflicts(call: Call[object, Decision]) -> Answer:
     """Apply or discard the edits of a zone's files that are held back."""
     store, (apex, side, owner) = call.api.store, call.body
+    if owner is not None and not is_subdomain(owner, apex):
+        what = f"{name_text(owner)} is not in the zone {name_text(apex)}"
+        raise ActionError.of(Code.INVALID, what, "Write the name in full.")
 
     def plan(snapshot: LmdbReader) -> Edits | Done:
         if (header := snapshot.zone(apex)) is None:

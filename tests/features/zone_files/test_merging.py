@@ -230,6 +230,11 @@ class MergeTest(FollowCase):
         await self.done("RELOAD")
         assert await self.shown("www.", "A") == ["300 10.0.0.3"] and not await self.alarms()
 
+    async def test_a_decision_for_a_name_outside_the_zone_is_refused(self):
+        await self.conflict()
+        assert (await self.ask("ZONE resolve a.example file www")).exit_status == 1
+        assert await self.shown("www.", "A") == ["300 10.0.0.3"]
+
     async def test_a_conflict_ends_when_the_file_agrees(self):
         await self.conflict()
         self.edit("www A 10.0.0.3")
