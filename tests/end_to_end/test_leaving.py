@@ -47,6 +47,8 @@ def test_a_leader_that_is_removed_hands_over_and_says_that_it_was_removed(
     assert not cluster.is_healthy(leader)
     answer = cluster.say(leader, "ADD:", "lost.example.com", "A", "192.0.2.9")
     assert answer.status == REFUSED, answer
+    # Recovering would make a second cluster beside the one that goes on.
+    assert "dns-node recover" not in answer.out and "removed" in answer.out
     cluster.kill(leader, signal.SIGTERM)
     cluster.forget(leader)
     started = cluster._spawn(leader)

@@ -427,8 +427,14 @@ class LocalMember:
             on_behind=self._want_snapshot,
             on_frame=self._framed,
             on_expel=lambda node, why: self.links.refuse(node, "misconduct", why),
-            exclusion=lambda: self.links.clones.own_refusal(),
+            exclusion=self._exclusion,
         )
+
+    def _exclusion(self) -> str:
+        """Return why the other members refuse this machine, or ''."""
+        if self.members.is_removed:
+            return "this node was removed from the cluster"
+        return self.links.clones.own_refusal()
 
     def _build_links(self, listen_at: str) -> PeerLinks:
         callbacks = LinkCallbacks(
