@@ -368,7 +368,7 @@ def _describe(report: actions.SigningReport, call: Call) -> VerbReply:
         *filter(None, (state.step, progress, state.warning)),
         *map(str, state.schedule),
         *([offer] if state.may_delegate and not state.is_ending else []),
-        *([shortcut] if state.is_ending and not state.is_waiting else []),
+        *([shortcut] if state.is_ending and not (state.is_waiting or state.parent) else []),
         *(f"Key of another signer: DNSKEY {key}" for key in state.other_keys),
         *(["Its names are hidden (NSEC3)"] if state.is_hashed else []),
         *(["It has a ZONEMD record"] if state.has_digest else []),

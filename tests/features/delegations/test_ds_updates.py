@@ -132,6 +132,11 @@ def test_off_removes_the_ds_record_first_even_after_a_cancelled_off(secure):
     assert not dnskeys(secure) and not ds(secure)
 
 
+def test_no_shortcut_is_offered_while_the_parent_here_has_the_ds_record(secure):
+    lines = secure.do(f"DNSSEC {CHILD} off")
+    assert lines and not any("off force" in line for line in lines)
+
+
 @pytest.mark.parametrize("then", [(), (f"DNSSEC {CHILD} on ED25519",)])
 def test_the_ds_record_does_not_outlive_a_key_that_is_removed_by_force(secure, then):
     secure.do(f"DNSSEC {CHILD} off force", *then)
