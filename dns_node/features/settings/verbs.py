@@ -254,7 +254,8 @@ def _lines(state: SettingState, call: Call) -> Iterator[str]:
     yield f"# {setting.document}"
     yield f"# Expected: {setting.shape.expected}. Default: {default}."
     if state.is_in_file:
-        own = None if setting.name in PRIVATE else find_override(call.api.launch, setting)
-        end = f": {json.dumps(own.value)}" if own else "."
-        yield f"# This node's configuration file has the key too, and takes precedence here{end}"
+        own = find_override(call.api.launch, setting)
+        place = own.place if own and own.origin != "file" else "This node's configuration file"
+        end = f": {json.dumps(own.value)}" if own and setting.name not in PRIVATE else "."
+        yield f"# {place} sets the key too, and takes precedence here{end}"
     yield setting_line(state, call)

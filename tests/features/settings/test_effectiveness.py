@@ -125,6 +125,12 @@ def test_a_variable_is_named_and_http_can_force(node_with):
     assert client.ask("PUT", f"{path}?force=true", {"value": 60})[0] == 200
 
 
+def test_a_setting_is_shown_with_the_variable_that_overrides_it(node_with):
+    node, variable = node_with(default_ttl_s=5), "DNS_NODE_DEFAULT_TTL_S"
+    node.launch = replace(node.launch, arguments=Arguments(environment={variable: "5"}))
+    assert variable in " ".join(say(node, "SETTINGS default_ttl_s").lines)
+
+
 def test_a_forced_value_blocks_neither_undo_nor_an_export_nor_other_changes(node_with):
     node = node_with(default_ttl_s=5, workers=1)
     do(node, "SETTINGS default_ttl_s 60 force", "SETTINGS default_ttl_s 70 --force", "UNDO")
