@@ -14,6 +14,7 @@ from dns_node.cluster.operations import command
 from dns_node.cluster.operations.command import Command
 from dns_node.cluster.operations.overlays import InView, PutInOverlay
 from dns_node.cluster.operations.settings import changed_settings
+from dns_node.config.block_lists import LIFT_OWN_RULES
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.schema import Settings
@@ -195,6 +196,7 @@ def find_items_gone(changes: Iterable[KeyDiff]) -> Iterator[Message]:
         if not isinstance(before, list) or not isinstance(after, list):
             continue
         kept = {item for item in after if isinstance(item, str)}
+        kept |= {item.removesuffix(f" {LIFT_OWN_RULES}") for item in kept}  # It only got wider.
         gone = tuple(item for item in before if isinstance(item, str) and item not in kept)
         if gone:
             rest = f" and {len(gone) - ITEMS_NAMED} more" if len(gone) > ITEMS_NAMED else ""

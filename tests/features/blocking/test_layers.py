@@ -171,6 +171,14 @@ def test_more_time_for_one_device_leaves_the_bedtime_of_its_view_to_the_others(h
     assert ("schedule", "view", "paused") in report(home, "Phone")
 
 
+def test_an_exception_that_is_widened_is_not_reported_as_gone(home):
+    home.do("ALLOW add a.example")
+    body = {"names": ["a.example"], "keep_own_rules": False}
+    status, answer = home.client.ask("POST", "/v1/blocking/allow", body)
+    assert status == 200 and answer["changed"]
+    assert "items_gone" not in [each["code"] for each in answer.get("messages", ())]
+
+
 def test_the_report_shows_which_rules_an_exception_lifts(home):
     home.do("BLOCK a.example", "ALLOW a.example view=young lift-own-rules")
     home.do(f"{BEDTIME} device=Tablet", "ALLOW b.example")
