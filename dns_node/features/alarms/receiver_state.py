@@ -16,7 +16,8 @@ class Told(msgspec.Struct):
     """An alarm that the receiver may regard as firing. See `Alarm` for most fields.
 
     It *is_confirmed* if the last message about it said "firing" and was accepted. Otherwise the
-    receiver's state is unknown, because a reply may have been lost.
+    receiver's state is unknown, because a reply may have been lost. If the alarm is known to be
+    over, *end* has the text and the time in milliseconds of the message that is still to be sent.
     """
 
     text: str
@@ -25,6 +26,7 @@ class Told(msgspec.Struct):
     items: int
     recheck_s: float
     is_confirmed: bool = False
+    end: tuple[str, int] | None = None
 
 
 class _Saved(msgspec.Struct):
@@ -43,8 +45,9 @@ class ReceiverState:
         for path in self._outdated_path, self._path:
             with suppress(OSError, ValueError):  # Without it, the active alarms are sent again.
                 self._state = msgspec.json.decode(path.read_bytes(), type=_Saved)
-                for told in self.told.values():
-                    told.is_confirmed &= path == self._path
+                if path == self._outdated_path:
+                    for told in self.told.values():
+                        told.is_confirmed, told.end = False, None
 
     @property
     def told(self) -> dict[str, Told]:

@@ -57,7 +57,7 @@ class AlarmWebhook:
         self._state = ReceiverState(Path(api.launch.node.data_dir))
         self._url: str | None = None
         self._retries = Retries()
-        self._ends: dict[str, _End] = {}
+        self._ends = {s: _End(*told.end, None) for s, told in self._state.told.items() if told.end}
         """The told alarms that are no longer active, by subject."""
         self._confirmed_s: dict[str, float] = {}
         """When the receiver last accepted each told alarm, unless that was before the start."""
@@ -189,6 +189,9 @@ class AlarmWebhook:
     def _save(self) -> None:
         """Save the state. If that fails, alarms are sent all the same."""
         self._share_told()
+        for subject, told in self._state.told.items():
+            end = self._ends.get(subject)
+            told.end = (printable(end.text), end.at_ms) if end and end.due_s is None else None
         try:
             self._state.save()
         except OSError as error:

@@ -175,6 +175,24 @@ def test_a_restart_repeats_nothing_and_resolves_only_what_is_not_found_again(hoo
     assert (hook.states("lasts"), hook.states("ends")) == (["firing"], ["firing", "resolved"])
 
 
+@pytest.mark.parametrize("has_returned", [False, True])
+def test_an_end_that_waits_for_the_receiver_outlasts_a_restart(
+    hook: Hook, has_returned: bool
+) -> None:
+    hook.note("disk", "wrong")
+    hook.send()
+    hook.status = 500
+    hook.note("disk", "", "well")
+    hook.send()
+    if has_returned:
+        hook.note("disk", "wrong")
+        hook.send()
+    hook.restart()
+    hook.status = 200
+    hook.send()
+    assert hook.taken[1:] == ([] if has_returned else [("disk", "resolved", "well")])
+
+
 def test_a_lost_alarm_does_not_end_while_its_check_is_searching(hook):
     hook.fail("a")
     hook.send()
