@@ -26,6 +26,7 @@ FEATURE = Feature(
         change_verbs,
         record_verbs,
         search_verb,
+        search_verb.Search,
         served_addresses,
         hiding_guard,
         RecordListing,

@@ -9,6 +9,8 @@ from msgspec import structs
 from dns_node.features.records.actions import RecordQuery, search_records
 from dns_node.features.records.entry_search import EntryQuery, FoundEntry, search_entries
 from dns_node.features.records.zone_records import HIDDEN
+from dns_node.features.records.zones import octets_in
+from dns_node.features.transfers.secondary_listing import AWAITED, SecondaryListing
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.arguments import Number, View, owner_names
@@ -18,7 +20,8 @@ from dns_node.service.actions.messages import RecordSet, RecordSets
 from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.known_views import find_sections
-from dns_node.wire.names import reverse_name
+from dns_node.service.slices import in_slices
+from dns_node.wire.names import name_text, reverse_name
 
 DEFAULT_LIMIT: Final = 100
 LIMIT_MAX: Final = 10_000
@@ -31,7 +34,8 @@ SEARCH: Final = Verb(
     "Each word must occur in the name, the data or the comment, in any case. A type in capitals "
     "matches only that type. All zones and the views' own records are searched; view=NAME searches "
     f"what that view sees. The default limit is {DEFAULT_LIMIT} record sets, and as many "
-    "local names, devices and rules.",
+    "local names, devices and rules. A secondary zone that has not been transferred yet is found "
+    "by its name.",
     rank=131,
     topic=Topic.RECORDS,
 )
@@ -57,25 +61,51 @@ def search_for(
     if not 1 <= limit <= LIMIT_MAX:
         raise bad_line(f"the limit must be a number from 1 to {LIMIT_MAX}.")
     query = RecordQuery(search=text, limit=limit, view=view, disabled=True)
-    return Invocation(search_everywhere, query=query, render=_lines)
+    return Invocation(Search.search_everywhere, query=query, render=_lines)
 
 
 class SearchResults(RecordSets):
-    """The matching records, and the matching *entries* outside zones."""
+    """The matching records, the matching *entries* outside zones, and the matching secondary zones
+    that have no records yet (*awaited_zones*)."""
 
     entries: list[FoundEntry] = []
     has_more_entries: bool = False
+    awaited_zones: list[str] = []
 
 
-@action(right=Need("read"))
-async def search_everywhere(call: Call[RecordQuery]) -> SearchResults:
-    """Return the first matching records and entries."""
-    records = await _search_zones(call)
-    query = EntryQuery(call.query.search, call.query.limit, call.query.view)
-    found = await search_entries(Call(call.api, call.actor, query=query))
-    return SearchResults(
-        records.rrsets, records.next, entries=found.entries, has_more_entries=found.has_more
-    )
+class Search:
+    """Runs the searches of the verb SEARCH."""
+
+    def __init__(self, secondaries: SecondaryListing):
+        self._secondaries = secondaries
+
+    @action(right=Need("read"))
+    async def search_everywhere(self, call: Call[RecordQuery]) -> SearchResults:
+        """Return the first matching records, entries and awaited zones."""
+        records, limit = await _search_zones(call), call.query.limit
+        query = EntryQuery(call.query.search, limit, call.query.view)
+        found = await search_entries(Call(call.api, call.actor, query=query))
+        awaited = await self._search_awaited(call)
+        return SearchResults(
+            records.rrsets,
+            records.next,
+            entries=found.entries,
+            has_more_entries=found.has_more or len(awaited) > limit,
+            awaited_zones=awaited[:limit],
+        )
+
+    async def _search_awaited(self, call: Call[RecordQuery]) -> list[str]:
+        """Return the secondary zones without a transfer whose names contain all the words."""
+        if not (words := call.query.search.lower().split()):
+            return []
+        with call.api.store.snapshot() as snapshot:
+            await self._secondaries.follow(snapshot)
+            zones = self._secondaries.search(snapshot, octets_in(words[0]))
+            return [
+                name_text(apex)
+                async for apex, header in in_slices(zones, call.api.reactor)
+                if header is AWAITED and all(word in name_text(apex) for word in words)
+            ]
 
 
 async def _search_zones(call: Call[RecordQuery]) -> RecordSets:
@@ -141,10 +171,11 @@ def _lines(found: SearchResults, call: Call[RecordQuery]) -> Iterator[str]:
             remark = f" ; {rrset.comment}"
         yield from (f"{head} {data}{remark}" for data in rrset.records)
         yield from (f"; disabled: {head} {data}{remark}" for data in rrset.disabled or ())
+    yield from (f"; secondary zone: {name} (not transferred yet)" for name in found.awaited_zones)
     yield from map(_entry_line, found.entries)
     if found.next or found.has_more_entries:
         yield "; there are more: add a word, or raise the limit with limit=N"
-    if not found.rrsets and not found.entries:
+    if not found.rrsets and not found.entries and not found.awaited_zones:
         yield "no records, local names, devices or blocking rules match"
         if "*" in call.query.search:
             yield "A word matches any part of a name, so leave out the *."
