@@ -7,7 +7,7 @@ from typing import Annotated, Final
 from dns_node.cluster.operations.zones import DropZone
 from dns_node.diagnostics.messages import warning_line
 from dns_node.dns.zone.entered_names import read_zone_name
-from dns_node.dns.zone.owner import Owner, Secondary, compose_owner, is_upload, owner_of
+from dns_node.dns.zone.owner import RELEASED, Owner, Secondary, compose_owner, is_upload, owner_of
 from dns_node.dns.zone.record_line import parse_ttl
 from dns_node.features.records import zone_states
 from dns_node.features.records.change_verbs import change_records
@@ -43,7 +43,7 @@ from dns_node.wire.rrtypes import NS
 
 NO_LIMIT: Final = 2**62
 _CLUSTER: Final = "cluster"
-"""The source of a zone that was created or uploaded, and has no file that users could edit."""
+"""The source of a zone that was created, uploaded or promoted, and has no file to edit."""
 _OPTIONS: Final = (*NAMES, FORCE)
 _MISTAKEN_NAMES: Final = {
     "secondary|slave": "For a secondary zone, write: ZONE add-secondary ZONE PRIMARY",
@@ -265,6 +265,7 @@ def _explain_host(error: Exception, call: Call[object, messages.NewZone]) -> Ver
 
 def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
     expiry = expiry_text(zone.old_ttls_expire_at_ms) if zone.old_ttls_expire_at_ms else ""
+    source = _CLUSTER if zone.source in ("http", compose_owner(RELEASED)) else zone.source
     facts = {
         "zone": zone.name,
         "suspended": "yes" if zone.suspended else "",
@@ -272,7 +273,7 @@ def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
         "TTLs": expiry and f"lowered; the old ones run out of caches by {expiry}",
         "serial": str(zone.serial),
         "records": f"{zone.records} (EXPORT {zone.name} prints them)" if zone.records else "0",
-        "source": zone.file or (_CLUSTER if zone.source == "http" else zone.source),
+        "source": zone.file or source,
         **(_secondary_facts(zone.secondary) if zone.secondary else {}),
         "signed": "yes" if zone.signed else "no",
         "views": ", ".join(zone.views or ()),
@@ -351,8 +352,10 @@ class ZoneTable:
 def _owner_text(owner: Owner, apex: WireName, state: messages.SecondaryZoneState | None) -> str:
     """Return the listed text for a zone's *owner* (the source that manages the zone), or
     "-" if it has none."""
+    if owner == RELEASED or is_upload(owner, apex):
+        return _CLUSTER
     if state is None or not isinstance(owner, Secondary):
-        return _CLUSTER if is_upload(owner, apex) else compose_owner(owner) or "-"
+        return compose_owner(owner) or "-"
     text = f"secondary {state.catalog}" if state.catalog else "secondary"
     if owner.primary_serial is not None:
         text += f", serial {owner.primary_serial} there"

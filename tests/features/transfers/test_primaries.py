@@ -82,6 +82,25 @@ def test_an_awaited_zone_has_primaries_and_no_records(client, console, do):
     do("ZONE add example.com ns=ns.invalid", "ADD: www.example.com A 192.0.2.1", status=1)
 
 
+def test_search_finds_a_zone_before_its_first_transfer(console, do, node):
+    def found(words: str) -> list[str]:
+        return [line for line in ask(console, f"SEARCH {words}").lines if "example.com." in line]
+
+    do(ADD)
+    assert len(found("EXAMPLE")) == len(found("com example.")) == 1
+    assert not found("example.net") and not found("example.com MX")
+    transfer(node)
+    assert found("example.com") and not any(line.startswith(";") for line in found("example.com"))
+
+
+def test_a_former_secondary_zone_is_shown_as_a_zone_of_the_cluster(console, do, node):
+    do(ADD)
+    transfer(node)
+    do("ZONE primaries example.com none")
+    for line in "ZONE list", "ZONE show example.com":
+        assert "cluster" in " ".join(ask(console, line).lines).split()
+
+
 def test_a_restored_zone_has_its_primaries_again(client, do, node):
     do(ADD)
     transfer(node)
