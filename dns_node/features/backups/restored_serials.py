@@ -14,6 +14,7 @@ from dns_node.cluster.operations.records import Add, Replace
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.diagnostics.stored_messages import StoredWarning
+from dns_node.features.backups.secondaries_ahead import REASON
 from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.requests.request import Edits
 from dns_node.service.signing.restored_zones import would_go_back
@@ -31,6 +32,8 @@ def ignore_earlier_serials(change: PendingChange) -> Edits:
     """Return the edits without the serials that `would_go_back`. Their zones count on from their
     own serials instead, and the reply warns of that."""
     snapshot, edits = change.snapshot, change.edits
+    if change.actor.is_node and edits.reason == REASON:
+        return edits  # A secondary server is known to have that serial already.
     operations: list[Operation] = []
     remarks: list[str] = []
     for operation in edits.operations:

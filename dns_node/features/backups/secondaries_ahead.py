@@ -39,6 +39,8 @@ class SecondariesAhead:
         self._api, self._serials = api, serials
         self._due: DueTimes[WireName] | None = None
         """The zones that are left; None until this leader has listed them."""
+        self._raised: set[WireName] = set()
+        """The zones that this node has raised, perhaps too far to count as restored."""
 
     def _forget(self) -> None:
         self._due = None
@@ -81,11 +83,8 @@ class SecondariesAhead:
         with self._api.store.snapshot() as snapshot:
             for apex, servers in found.items():
                 header = snapshot.zone(apex)
-                if (
-                    not header
-                    or is_secondary(header)
-                    or not is_counted_from_restore(snapshot, apex)
-                ):
+                is_restored = apex in self._raised or is_counted_from_restore(snapshot, apex)
+                if not header or is_secondary(header) or not is_restored:
                     continue
                 latest, node = header.serial, snapshot.node(header.zone_id, apex) or {}
                 for server in servers:
@@ -98,6 +97,7 @@ class SecondariesAhead:
                     edit = Replace.of(soa.spelled_owner or apex, SOA, soa.ttl_s, soa.written_rdatas)
                     operations.append(edit.in_zone(apex))
                     conditions.append(ZoneSerialIs(apex, header.serial))
+                    self._raised.add(apex)
         if operations:
             edits = Edits(tuple(operations), tuple(conditions), REASON, NO_LOSS)
             answer = await self._api.store.change(
