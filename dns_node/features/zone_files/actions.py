@@ -7,7 +7,7 @@ from msgspec import structs
 
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import plain
-from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.errors import NeedsForce, Problem
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import describe_owner, is_upload, owner_of
@@ -160,7 +160,10 @@ class ZoneUploads:
             options = structs.replace(options, reason=options.reason or "new zone")
         report = await self._files.load_text(apex, text, options, call.actor, call.progress, **more)
         if report.problems:
-            raise ActionError(Code.CONFLICT, *report.problems, pointer=pointer)
+            is_http = call.options is None
+            may_force = all(isinstance(each, NeedsForce) for each in report.problems)
+            way = [ProblemItem("The change is destructive.", "/force")] * (may_force and is_http)
+            raise ActionError(Code.CONFLICT, *report.problems, *way, pointer=pointer)
         if not report.answers:
             with call.api.store.snapshot() as snapshot:
                 return Changed(snapshot.revision(), False)

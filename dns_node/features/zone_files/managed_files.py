@@ -368,9 +368,10 @@ def _without_path(problem: Problem, path: str) -> Problem:
         .replace(f"{os.path.dirname(path)}/", "")
     )
     hint = HINT if isinstance(problem, NeedsForce) and path in str(problem.hint) else problem.hint
+    kind = NeedsForce if isinstance(problem, NeedsForce) else Problem
     if isinstance(problem.what, Message) and not problem.code:
-        return Problem(where, problem.what, hint)  # The read filter needs its arguments.
-    return Problem(where, what.replace(os.path.dirname(path), "here"), hint)
+        return kind(where, problem.what, hint)  # The read filter needs its arguments.
+    return kind(where, what.replace(os.path.dirname(path), "here"), hint)
 
 
 def _write(path: Path, text: str | BinaryIO) -> None:
