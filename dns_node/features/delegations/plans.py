@@ -27,7 +27,7 @@ from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.errors import InputError, Problem
-from dns_node.diagnostics.messages import Hint, Message
+from dns_node.diagnostics.messages import Hint, Message, Severity
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import File, is_foreign, is_upload, owner_of
@@ -74,6 +74,7 @@ from dns_node.wire.soa import without_serial
 
 Glue = dict[tuple[WireName, int], RRset]
 """Address records by owner and type."""
+_NOT_MOVED = "records_not_moved"
 
 
 def require_cut(snapshot: LmdbSnapshot, apex: WireName) -> Cut:
@@ -125,8 +126,8 @@ def plan_delegation(
     records into it, and mark the delegation as managed. They begin with *creation*, which creates
     the zone if it does not exist. *may* tells whether the actor has a right.
 
-    Replacing a delegation to other servers is refused unless *is_forced*. Raises InputError if the
-    zone can't be delegated.
+    Replacing a delegation to other servers is refused unless *is_forced*, and so is a new zone that
+    hides records which can't move. Raises InputError if the zone can't be delegated.
     """
     cut = require_cut(snapshot, apex)
     _check_delegable(snapshot, cut, settings, keys)
@@ -167,6 +168,10 @@ def plan_delegation(
     )
     conditions = (*creation.preconditions, *move.preconditions, *_unchanged(snapshot, cut))
     notes = (*creation.notes, *_describe(snapshot, cut, child, move, has_stray_ds=bool(due.stray)))
+    left = next((each for each in notes if each.code == _NOT_MOVED), None)
+    if left and not (is_forced or child.header or cut.servers):
+        what = left.replace(severity=Severity.ERROR)
+        return Refused(Code.NEEDS_FORCE, (Problem("", what, HINT),))
     if signing:
         text, above = "{child:name} is signed, like {zone:name}", name_text(cut.above)
         notes += (Message.note("child_signed", text, child=name_text(apex), zone=above),)
@@ -341,7 +346,7 @@ def _describe(
         example = f"the pool {name_text(owner)}" if overlay == POOLS else rrset_name(owner, rrtype)
         why = "has other records there" if child.is_editable else "is changed elsewhere"
         yield Message.warning(
-            "records_not_moved",
+            _NOT_MOVED,
             "{records:public} of {zone:name} could not move, such as {example:public}, because "
             "{child:name} {why:public}. Clients get only what {child:name} has.",
             records=counted(len(left), "record set"),

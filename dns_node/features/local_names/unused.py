@@ -3,19 +3,28 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from dns_node.cluster.operations.command import Command
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.list_changes import changed_parts
 from dns_node.config.local_names import ABSENT, LOCAL_NAMES, PASS, LocalNameSection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.messages import Message
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.visibility import PUBLIC
 from dns_node.resolver.own_zones import find_own_data
 from dns_node.resolver.question import Question
 from dns_node.resolver.responsibility import Source, find_responsible
 from dns_node.service.changes.domain_guard import find_named
-from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
+from dns_node.service.changes.validation import (
+    AcceptedChange,
+    Occasion,
+    PendingChange,
+    command_guard,
+    warning,
+)
 from dns_node.service.known_views import visibility_in
+from dns_node.service.reports.answer import Refused
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ROOT, ancestors, name_text, parse_name, reverse_name
 from dns_node.wire.rrset import WireName
@@ -122,6 +131,24 @@ def warn_of_unused_names(change: AcceptedChange) -> Iterator[Message]:
         for each in entries
         if (reason := new.explain(each)) and not (each in known and reason == old.explain(each))
     })  # fmt: skip
+
+
+@command_guard
+def refuse_hiding_records(change: PendingChange, command: Command) -> Refused | None:
+    """Refuse unforced records whose automatic zone would hide other local names."""
+    apexes = {zone.apex for zone in command.candidates}
+    if not apexes or change.options.is_forced or not change.is_direct or not change.may_read():
+        return None
+    stored = {key: text for key in _INPUTS if (text := change.snapshot.setting(key))}
+    settings = in_force(change.settings, stored)
+    added = {name for each in command.operations for name in each.find_added_names()}
+    for entry in settings.local_names:
+        name = parse_name(entry.name)
+        is_hidden = entry.value and name not in added and not apexes.isdisjoint(ancestors(name))
+        if is_hidden and not Obstacles(change.snapshot, settings).explain(entry):
+            what = f"this would create a zone that hides the local name {name_text(name)}"
+            return Refused.because(Code.NEEDS_FORCE, f"{what} Add a local name, or use force.")
+    return None
 
 
 @warning(Occasion.ZONES_CHANGED)

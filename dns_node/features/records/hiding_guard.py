@@ -1,6 +1,6 @@
 """Refuses the edits that would leave records without an answer, or a route without effect.
 
-Whole zones, UNDO and the protocols that have no `force` are accepted, as other servers accept them.
+Zone files, UNDO and the protocols that have no `force` are accepted, as other servers accept them.
 Their replies name what is hidden (`service/reports/unanswered.py`).
 """
 
@@ -16,6 +16,7 @@ from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Hint, Message, Severity
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.find import names_below
+from dns_node.dns.zone.owner import is_upload, owner_of
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.service.changes.derivation import NotQuickError
 from dns_node.service.changes.domain_guard import find_named
@@ -36,7 +37,6 @@ from dns_node.service.reports.unanswered import find_hiding_ahead
 from dns_node.service.requests.mass_removal import HINT
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.names import ROOT, is_subdomain
-from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DNAME, NS, PTR, SOA
 
 _DELEGATE: Final = Hint(
@@ -99,29 +99,26 @@ def _may_hide(change: PendingChange, operation: Operation) -> bool:
 def _is_harmful(change: PendingChange, found: Hiding) -> bool:
     """A route below a zone, and a zone below a route, are ways to share a domain."""
     if isinstance(found, RouteShadowed):
-        return found.apex == found.suffix and _may_read(change, found.apex)
+        return found.apex == found.suffix and change.may_read(found.apex)
     if isinstance(found, RecordsUnanswered):
-        return found.obstacle is not Obstacle.ROUTE and _may_read(change, found.apex)
+        return found.obstacle is not Obstacle.ROUTE and change.may_read(found.apex)
     return False
-
-
-def _may_read(change: PendingChange, apex: WireName) -> bool:
-    """A refusal must not reveal records to an account that may not read them."""
-    return change.actor.read_filter(change.now_ms).may_read_zone(apex)
 
 
 @guard(Stage.NOT_SMALL)
 def refuse_hiding_zones(change: PendingChange) -> Refused | None:
-    """Refuse an unforced, empty public zone that would take names with records from its parent."""
+    """Refuse an unforced public zone that would take names with records from its parent, if it is
+    empty, uploaded or made from a template."""
     if change.options.is_forced or not change.can_force:
         return None
     snapshot, operations = change.snapshot, change.edits.operations
-    empty = {
+    new = {
         zone.apex
         for zone in find_named(operations)
-        if zone.adds and all(rrset.rrtype in (SOA, NS) for _, rrset in zone.adds)
+        if is_upload(owner_of(zone), zone.apex)
+        or (zone.adds and all(rrset.rrtype in (SOA, NS) for _, rrset in zone.adds))
     }
-    if not empty:
+    if not new:
         return None
     if not isinstance(snapshot, LmdbReader):
         raise NotQuickError  # The leader is deciding a batch of changes.
@@ -129,9 +126,9 @@ def refuse_hiding_zones(change: PendingChange) -> Refused | None:
         visibility = find_visibility(snapshot, change.settings)
         # Automatic PTR records move into the new zone by themselves.
         if (
-            hidden.apex in empty - visibility.reserved
+            hidden.apex in new - visibility.reserved
             and hidden.rrtype != PTR
-            and _may_read(change, hidden.above)
+            and change.may_read(hidden.above)
         ):
             (message,) = describe_hiding(RecordsHidden((hidden,)))
             return _refusal(message.replace(template=f"{message.template}.", hint=_DELEGATE))

@@ -36,6 +36,7 @@ from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.recent_history import RecentHistory
 from dns_node.system.world import Clock
 from dns_node.wire.names import name_text
+from dns_node.wire.rrset import WireName
 
 MISTAKES_MAX: Final = 10
 """Maximum number of mistakes that are reported for one change."""
@@ -80,6 +81,11 @@ class PendingChange(msgspec.Struct, frozen=True):
         """Whether the author states the edits, and `can_force` them. UNDO and other edits that the
         node has planned give a reason."""
         return self.can_force and not self.edits.reason
+
+    def may_read(self, apex: WireName | None = None) -> bool:
+        """Return whether a refusal may reveal the zone at *apex*, or else anything."""
+        shown = self.actor.read_filter(self.now_ms)
+        return shown.may_read_zone(apex) if apex else shown.may_read_all
 
 
 class AcceptedChange(msgspec.Struct, frozen=True):

@@ -101,7 +101,7 @@ def test_entries_follow_their_view_and_never_become_common(node):
     "lines",
     [
         ("ADD: www.nas.lan A 10.0.0.1", f"{ADD} force"),
-        (ADD, "ADD: www.nas.lan A 10.0.0.1"),
+        (ADD, "ADD: www.nas.lan A 10.0.0.1 force"),
         (ADD, "ZONE add lan force"),
         (ADD, "ADD: 1.0.0.10.in-addr.arpa PTR router.example.com."),
         (ADD, "ZONE add 10.0.0.0/24"),
