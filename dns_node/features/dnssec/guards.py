@@ -1,9 +1,10 @@
 """Refuses changes after which validating resolvers would reject a zone, unless they are forced."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import takewhile
 
 from dns_node.cluster.operations.command import Operation
+from dns_node.cluster.operations.records import Add, Replace
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.cluster.operations.zones import PutSigned, RestoreZone
@@ -12,14 +13,18 @@ from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import is_foreign, owner_of
 from dns_node.dns.zone.signed import is_signed
+from dns_node.features.dnssec.hosted_parent import Cut, find_cut
+from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import PendingChange, Stage, guard, only_for
+from dns_node.service.known_views import find_visibility
 from dns_node.service.reports.answer import Refused
 from dns_node.service.requests.mass_removal import HINT
+from dns_node.service.requests.request import Edits
 from dns_node.service.signing.zone_signing import is_ours
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import ancestors, is_subdomain, name_text, parent
 from dns_node.wire.rrset import Node, WireName
-from dns_node.wire.rrtypes import DNSKEY, NS
+from dns_node.wire.rrtypes import DNSKEY, DS, NS
 
 
 @guard(Stage.NOT_SMALL)
@@ -83,6 +88,48 @@ def check_lost_signatures(change: PendingChange) -> Refused | None:
             )
             return Refused(Code.NEEDS_FORCE, (Problem("", what, HINT),))
     return None
+
+
+@guard(Stage.EVERY_CHANGE)
+@only_for(DS, Import, PublishRows)
+def check_unsigned_children(change: PendingChange) -> Refused | None:
+    """Refuse to leave a public zone without keys below a DS record of a signed zone here."""
+    if change.options.is_forced or not change.can_force or not isinstance(change.request, Edits):
+        return None
+    snapshot = change.snapshot
+    for cut, node in _find_secure_cuts(snapshot, change.edits.operations):
+        if (
+            DNSKEY not in (node or {})
+            and is_signed(snapshot.node(cut.header.zone_id, cut.above))
+            and cut.apex not in find_visibility(snapshot, change.settings).private
+            and all(map(change.may_read, (cut.apex, cut.above)))
+        ):
+            what = Message.error(
+                "unsigned_child",
+                "{child:name} is not signed, so validating resolvers would reject it while "
+                "{zone:name} has a DS record for it.",
+                child=name_text(cut.apex),
+                zone=name_text(cut.above),
+            )
+            return Refused(Code.NEEDS_FORCE, (Problem("", what, HINT),))
+    return None
+
+
+def _find_secure_cuts(
+    snapshot: LmdbSnapshot, operations: Sequence[Operation]
+) -> Iterator[tuple[Cut, Node | None]]:
+    """Yield the place and the apex records of each zone that *operations* create below a DS
+    record, or give its first DS record."""
+    for each in operations:
+        if isinstance(each, Add | Replace) and each.rrtype == DS and each.rdatas:
+            header, cut = snapshot.zone(each.owner), find_cut(snapshot, each.owner)
+            if header and cut and not cut.ds:
+                yield cut, snapshot.node(header.zone_id, cut.apex)
+    for new in find_named(operations):
+        if (cut := find_cut(snapshot, new.apex)) and cut.ds and not snapshot.zone(new.apex):
+            stage = snapshot.stage(new.stage) if new.stage else None
+            node = {rrset.rrtype: rrset for owner, rrset in new.adds if owner == new.apex}
+            yield cut, snapshot.node(stage.zone_id, new.apex) if stage else node
 
 
 def _find_replacements(
