@@ -1,6 +1,7 @@
 """A PowerDNS client library rolls a ZSK, a KSK and the algorithm while Unbound validates.
 
-Unbound keeps its cache throughout. Its clock is set forward instead of waiting for TTLs.
+Unbound keeps its cache throughout. Its clock and the node's are set forward instead of waiting for
+TTLs.
 """
 
 import json
@@ -18,7 +19,8 @@ import dns.rcode
 import dns.rdatatype
 import pytest
 
-from tests.end_to_end.cluster import Cluster
+from tests.end_to_end.clocks import clock_variables, set_clock
+from tests.end_to_end.cluster import ROOT, Cluster
 from tests.end_to_end.ports import free_ports
 from tests.end_to_end.signed_parents import Parents, Unbound
 from tests.end_to_end.test_powerdns_clients import HERE, build, run
@@ -51,6 +53,10 @@ class Scene:
         cluster = Cluster(folder / "cluster", 1, node_settings={0: {"http_loc": self._address}})
         self.parents, self._clock = Parents(folder, cluster), Clock(folder / "clock")
         self.resolver = Unbound(folder / "unbound", self.parents.root, self._clock.environment())
+        clock_error, self._passed = folder / "clock-error", folder / "time-passed"
+        for file in (clock_error, self._passed):
+            set_clock(file, 0)
+        cluster.variables[0] = clock_variables(clock_error, str(ROOT), self._passed)
         for each in (cluster, self.parents, self.resolver):
             stack.callback(each.stop)
         # A node that finds no root server at its start resolves nothing until its next probe.
@@ -74,6 +80,7 @@ class Scene:
         """Resolve names until all TTLs have passed. Return the tags of the keys that sign then."""
         for _ in range(5):
             self._clock.move(1000)
+            set_clock(self._passed, int(self._clock.offset_s))
             replies = [self._resolve(name) for name in ("www", "long", "x.wild", "wild", "none")]
         signatures = (each for each in replies[0].answer if each.rdtype == dns.rdatatype.RRSIG)
         return {signature.key_tag for each in signatures for signature in each}
@@ -111,6 +118,8 @@ def test_every_answer_is_secure_while_a_library_rolls_the_keys(scene: Scene) -> 
     assert scene.wait() == {old_zsk["id"]}
     scene.send("change", zsk, active=True)
     scene.send("change", old_zsk, active=False)
+    with pytest.raises(AssertionError, match=str(old_zsk["id"])):
+        scene.send("delete", old_zsk)
     assert scene.wait() == {zsk["id"]}
     scene.send("delete", old_zsk)
 

@@ -143,6 +143,12 @@ def _plan_edit(
         return None
     _check_valid(apex, after)
     _check_parent(apex, before, after, parent)
+    if wait := _find_cached_signatures(snapshot, apex, before, after, now):
+        if parent is None:
+            raise _ParentNeededError
+        if parent.records:
+            what = f"caches may still have signatures of the key {edit.tag}."
+            raise _refusal(apex, what, f"{wait}, or add force=true.")
     reason = f"{name_text(apex)}: {edit}"
     if not after.signing:
         edits = plan_unsigning(snapshot, apex, keys) if before.signing else Edits((), reason=reason)
@@ -151,6 +157,21 @@ def _plan_edit(
         return plan_first_keys(snapshot, apex, after, keys, now, rng)
     is_whole = _data_signers(before) != _data_signers(after)
     return plan_keys(snapshot, apex, after, keys, now, reason, rng, is_whole=is_whole)
+
+
+def _find_cached_signatures(
+    snapshot: LmdbReader, apex: WireName, before: ZoneKeys, after: ZoneKeys, now: SigningTime
+) -> str:
+    """If an edit withdraws a ZSK that cached signatures may need, return what to do first."""
+    gone = before.published - after.published
+    key = next((k.pair for k in before.keys if k.pair.dnskey in gone and not k.pair.is_sep), None)
+    if key is None or all(dnskey[3] != key.algorithm for dnskey in after.published):
+        return ""  # The DS records decide when an algorithm may go.
+    if _data_signers(before) & before.published == {key.dnskey}:
+        return "Deactivate it, and wait for the longest TTL in the zone"
+    # Keys have no times of their own, so the wait counts from the last change of any key.
+    left_s = cached_ttl_s(snapshot, apex, now) - (now.ms - before.since_ms) // 1000
+    return f"Try again in {left_s} seconds" if left_s > 0 else ""
 
 
 def _data_signers(zone_keys: ZoneKeys) -> set[bytes]:

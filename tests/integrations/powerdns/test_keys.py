@@ -93,6 +93,8 @@ def test_a_zsk_is_published_ahead_and_then_replaces_the_old_one(panel):
     assert panel.served() == ({ksk, old, new}, {new})
     assert panel.delete(old) == 204
     assert panel.served() == ({ksk, new}, {new})
+    assert panel.put(new, active=False) == 204
+    assert panel.served() == ({ksk, new}, {ksk})
     assert panel.delete(new) == 204
     assert panel.served() == ({ksk}, {ksk})
 
@@ -248,3 +250,16 @@ def test_force_ends_signing_without_the_parent(panel):
     panel.register(panel.add("csk"))
     assert panel.ask("PUT", f"{ZONE}?force=true", {"dnssec": False})[0] == 204
     assert panel.ask("GET", ZONE)[1]["dnssec"] is False
+
+
+def test_a_zsk_stays_published_while_caches_may_have_its_signatures(panel):
+    ksk, old = panel.add("ksk"), panel.add("zsk")
+    panel.register(ksk)
+    new = panel.add("zsk", active=False)
+    panel.node.wait(DAY_S)
+    assert panel.delete(old) == 422
+    assert panel.put(new) == 204
+    assert panel.delete(old) == panel.put(old, published=False) == 422
+    assert panel.served() == ({ksk, old, new}, {old, new})
+    assert panel.delete(old) == 204
+    assert panel.delete(new, "?force=true") == 204
