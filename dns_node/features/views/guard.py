@@ -53,11 +53,13 @@ from dns_node.service.known_views import (
 )
 from dns_node.service.reports.answer import Refused
 from dns_node.service.reports.consequences import Consequence, NewMistake
+from dns_node.service.requests.mass_removal import HINT
 from dns_node.service.requests.view_zones import search_view_zones
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import ancestors, is_subdomain, name_text
 from dns_node.wire.rrset import WireName
+from dns_node.wire.rrtypes import NS
 
 ZONES_NAMED = 10
 _UPDATE_KEY_MOVED = "update_key_moved"
@@ -89,7 +91,8 @@ def check_views_exist(change: PendingChange) -> None:
 @guard(Stage.NOT_SMALL, order=30)
 def check_exposure(change: PendingChange) -> Refused | Precondition | None:
     """Refuse an unforced change that makes private zones public or gives them to the clients of a
-    removed view, or that moves a TSIG key with update rights to another view.
+    removed view, that moves a TSIG key with update rights to another view, or that lists a zone
+    whose names would stay public.
 
     For any other unforced change of `views`, return the precondition that the setting still has the
     value that was checked. Otherwise return None.
@@ -111,10 +114,27 @@ def _find_exposure(change: PendingChange, after: str | None) -> Iterator[Problem
     renamed = find_renamed(snapshot, operations)
     if not change.edits.reason:
         yield from islice(_find_admitted(change, after, renamed), ZONES_NAMED)
+    if change.is_direct and VIEWS in (changed := changed_settings(operations)):
+        yield from islice(_find_left_public(change, changed), ZONES_NAMED)
     for moved in _find_moved_keys(snapshot, snapshot.setting(VIEWS), after, renamed):
         if moved.code == _UPDATE_KEY_MOVED:
             hint = "Keep it there, revoke its right to update first, or force the change."
             yield Problem(VIEWS, moved.replace(severity=Severity.ERROR, hint="."), hint)
+
+
+def _find_left_public(
+    change: PendingChange, changed: Mapping[str, str | None]
+) -> Iterator[Problem]:
+    """Yield a problem for each newly private zone whose names have records in a public zone. A
+    delegation is exempt, because a signed parent needs it."""
+    snapshot = change.snapshot
+    visibility = effective_visibility(snapshot, change.settings, changed)
+    for apex in sorted(_closed_zones(snapshot, changed) - _closed_zones(snapshot, {})):
+        above = visibility.zones_for(snapshot, PUBLIC).enclosing_zone(apex)
+        if above and NS not in (snapshot.node(above[1].zone_id, apex) or {}):
+            for each in _find_public_records(snapshot, visibility, apex):
+                if change.may_read(above[0]):
+                    yield Problem(VIEWS, each.replace(severity=Severity.ERROR), HINT)
 
 
 def _find_admitted(
