@@ -2,8 +2,8 @@
 
 There are two kinds. A `Shape` reports a single ineffective value with `ParseContext.warn`; such a
 value is refused when it is newly set. A section reports unmet dependencies between its keys with a
-``find_ineffective`` method; few of these are refused, because keys are set one at a time. In a
-configuration file, or once stored, both kinds are warnings.
+``find_ineffective`` method; keys are set one at a time, so only those that are no sensible first
+step are refused, as `NeedsForce`. In a configuration file, or once stored, both kinds are warnings.
 """
 
 import dataclasses
@@ -17,12 +17,17 @@ from dns_node.config.recursion_default import find_unconfirmed
 from dns_node.config.schema import Settings
 from dns_node.config.section import join_path
 from dns_node.config.shared_settings import LIVE, in_force, is_in_file
-from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.errors import NeedsForce, Problem
 
 _CHECKED_TOGETHER: Final = frozenset(
     ("access", "devices", "device_rules", "logging", "recursion", "views")
 )
 """The sections that `Settings.find_ineffective` compares with each other."""
+_MAY_HARM: Final = (
+    "views", "logging.", "recursion.bootstrap", "recursion.ipv", "recursion.mode",
+    "recursion.reserve_upstreams", "recursion.routes", "recursion.upstream",
+)  # fmt: skip
+"""The prefixes of the keys that `find_caused_harm` examines."""
 
 
 def find_ineffective(settings: Settings, shared: Mapping[str, str]) -> list[Problem]:
@@ -72,6 +77,16 @@ def find_caused_warnings(
 
     known = {each.what for each in find(before)}
     return [each for each in find(shared) if each.what not in known]
+
+
+def find_caused_harm(
+    settings: Settings, shared: Mapping[str, str], previous: Mapping[str, str | None]
+) -> list[Problem]:
+    """Return those of `find_caused_warnings` for which a change has to be forced."""
+    if not any(name.startswith(_MAY_HARM) for name in previous):
+        return []
+    found = find_caused_warnings(settings, shared, previous)
+    return [each for each in found if isinstance(each, NeedsForce)]
 
 
 def find_unmet_dependencies(section: Any, path: str = "") -> Iterator[Problem]:

@@ -8,7 +8,7 @@ from dns_node.config.nodes import NodeEntry
 from dns_node.config.recursion import RecursionSection, RouteSection
 from dns_node.config.upstream import SCHEMES, Upstream
 from dns_node.config.views_section import ViewSection
-from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.errors import NeedsForce, Problem
 from dns_node.wire.transport import TLS, UDP, Transport
 
 
@@ -45,8 +45,7 @@ def _check_mode(
     from_root = "names are resolved from the root servers, in clear text"
     has_view_upstreams = any(view.upstreams for view in views)
     if recursion.mode != "recursive":
-        # If the mode is a cluster-wide setting, the user was warned when it was set.
-        if not recursion.upstreams and not has_view_upstreams and "recursion.mode" in given:
+        if not recursion.upstreams and not has_view_upstreams:
             what = f"is {recursion.mode}, but there are no upstreams: {from_root}."
             yield Problem("recursion.mode", what, "Set recursion.upstreams.")
     elif recursion.upstreams:
@@ -82,7 +81,7 @@ def _check_keys(recursion: RecursionSection) -> Iterator[Problem]:
         yield Problem("recursion.reserve_upstreams", what, hint)
     if not recursion.ipv4 and not recursion.ipv6:
         what = "and recursion.ipv6 are both false, so no name server can be asked."
-        yield Problem("recursion.ipv4", what, "Set one of them to true.")
+        yield NeedsForce("recursion.ipv4", what, "Set one of them to true.")
     if recursion.trust_anchors and not recursion.validation:
         what = "are not used, because recursion.validation is false."
         yield Problem("recursion.trust_anchors", what, "Set it to true, or remove the anchors.")
@@ -128,7 +127,7 @@ def _check_clear_text(listed: ServerList) -> Iterator[Problem]:
     for server in listed.servers if listed.transport is TLS else ():
         if server.scheme and not SCHEMES[server.scheme].alpn:
             what = f"{server} is asked in clear text, although TLS is switched on."
-            yield Problem(listed.path, what, "Write tls://, or switch TLS off.")
+            yield NeedsForce(listed.path, what, "Write tls://, or switch TLS off.")
 
 
 def check_loops(listed: ServerList, nodes: Mapping[str, NodeEntry]) -> Iterator[Problem]:
@@ -138,7 +137,7 @@ def check_loops(listed: ServerList, nodes: Mapping[str, NodeEntry]) -> Iterator[
         node = next((name for name, entry in nodes.items() if _answers_at(entry, place)), None)
         if node is not None:
             what = f"{server} is node {node} of this cluster, which would forward to itself."
-            yield Problem(listed.path, what, "Write the address and port of another resolver.")
+            yield NeedsForce(listed.path, what, "Write the address and port of another resolver.")
 
 
 def _answers_at(node: NodeEntry, place: Address) -> bool:

@@ -15,7 +15,7 @@ from dns_node.config.devices_section import (
 from dns_node.config.network_ranges import CONNECTED, spans_of
 from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, Logging
-from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.errors import NeedsForce, Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.suggestions import did_you_mean
 
@@ -62,7 +62,7 @@ def find_unmatched_devices(
             if not identifiers:
                 near = did_you_mean(item, (each.name for each in sections))
                 hint = near or "Add it to the setting devices. Write an id in lower case."
-                yield Problem(here, f"there is no device {item}.", hint)
+                yield (NeedsForce if near else Problem)(here, f"there is no device {item}.", hint)
             elif (first := assigned[identifiers[0]]) != view.name:
                 what = f"{item} belongs to the view {first} already."
                 yield Problem(here, what, "Remove it from one of them.")
@@ -90,10 +90,11 @@ def find_unknown_ignored_clients(
     items += [(UNCOUNTED_CLIENTS, item) for item in logging.uncounted_clients]
     for key, item in items:
         if not (is_network(item) or parse_mac(item) or devices.named(item) or item in in_views):
-            yield Problem(
+            near = did_you_mean(item, (each.name for each in sections))
+            yield (NeedsForce if near else Problem)(
                 key,
                 f"there is no device {item}, so no queries are left out for it.",
-                did_you_mean(item, (each.name for each in sections))
+                near
                 or Hint(
                     "Give the device this name with DEVICE add, or list its address.",
                     page="Give the device this name, or list its address.",

@@ -12,6 +12,7 @@ from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.config.cluster_settings import RECURSION, parse_setting, shown_value
 from dns_node.config.implied_modes import IMPLIED_MODES, ImpliedMode
+from dns_node.config.ineffective import find_caused_harm
 from dns_node.config.recursion_checks import ServerList, check_loops
 from dns_node.config.setting_origin import Overrides
 from dns_node.config.shared_settings import LIVE, effective_value, read_shared
@@ -88,6 +89,11 @@ def refuse_ineffective(change: PendingChange) -> Refused | None:
     if change.options.is_forced or not (asked := _requested(change)):
         return None
     problems = [*_find_ignored_lists(change, asked), *_find_loops(change, asked)]
+    if change.is_direct and change.may_read():
+        stored = dict(change.snapshot.settings())
+        changed = changed_settings(change.edits.operations)
+        after = {name: text for name, text in (stored | changed).items() if text is not None}
+        problems += find_caused_harm(change.settings, after, {e: stored.get(e) for e in changed})
     for network in _refused_clients(change):
         what = f"{network} would get no answers, because {QUERY} lacks it."
         problems.append(Problem(RECURSION, what, "Add it there too."))

@@ -1,7 +1,7 @@
 """The script that copies the settings to another cluster."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from dns_node.cluster.operations.needs import SIGNING
@@ -9,6 +9,7 @@ from dns_node.cluster.operations.note_keys import REFUSALS
 from dns_node.cluster.operations.settings import ANCHOR
 from dns_node.config.cluster_settings import PRIVATE, RECURSION, shown_value
 from dns_node.config.implied_modes import IMPLIED_MODES
+from dns_node.config.ineffective import find_caused_harm
 from dns_node.config.schema import Settings
 from dns_node.config.setting_origin import Overrides
 from dns_node.config.shared_settings import LIVE, read_shared
@@ -37,7 +38,9 @@ async def export_settings(call: Call[bool]) -> VerbReply:
     def compose(snapshot: LmdbSnapshot) -> VerbReply:
         states = list_settings(snapshot, settings)
         listed = [each for each in states if call.query or each.stored is not None]
-        lines = [_export_line(each, call, overrides) for each in (*listed, *_unused_modes(states))]
+        stored = dict(snapshot.settings())
+        listed += _unused_modes(states)
+        lines = [_export_line(each, call, overrides, stored) for each in listed]
         lines = lines or ["# All settings have their defaults; SETTINGS all lists them."]
         private = _privacy_lines(snapshot, settings)
         return VerbReply((*private, *lines, *_set_lines(snapshot), *_remarks(snapshot, states)))
@@ -52,13 +55,17 @@ def setting_line(state: SettingState, call: Call) -> str:
     return f"SETTINGS {state.setting.name} {shown_value(state.setting, state.stored)}"
 
 
-def _export_line(state: SettingState, call: Call, overrides: Overrides) -> str:
+def _export_line(
+    state: SettingState, call: Call, overrides: Overrides, stored: Mapping[str, str]
+) -> str:
     """Return the `setting_line` in a form that this cluster does not refuse as ineffective."""
     line, name = setting_line(state, call), state.setting.name
     if name not in LIVE or line.startswith("#"):
         return line
     is_refused = any(overrides.find_conflicts(name, [read_shared(name, state.stored)]))
     if name == RECURSION and find_refused_networks(overrides.launch.settings.access):
+        is_refused = True
+    if state.stored is not None and find_caused_harm(call.api.settings, stored, {name: None}):
         is_refused = True
     for items_key, mode_key, modes in IMPLIED_MODES:
         if name == items_key and state.stored is not None:

@@ -19,7 +19,6 @@ from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.replication.store_machine import StoreMachine
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.schema import Settings
-from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.service.changes.domain_guard import may_make_zones
@@ -35,7 +34,6 @@ from dns_node.service.reports.consequences import (
     check_default_servers,
     find_inheriting_zones,
     find_items_gone,
-    find_missing_upstreams,
     find_unseen,
 )
 from dns_node.service.reports.extent import Extent, compute_extent
@@ -229,14 +227,13 @@ class Reports:
         self, command: Command, done: log.Applied, settings: Settings
     ) -> tuple[Consequence, ...]:
         with self._machine().writer.reader() as snapshot:
-            recursion = in_force(settings, dict(snapshot.settings())).recursion
             row = snapshot.history(done.revision) if done.changed else None
             changes = row.setting_changes() if row else ()
             gone = find_items_gone([as_in_force(each, settings) for each in changes])
             whole = row and snapshot.with_whole_settings(row)
             accepted = AcceptedChange(snapshot, command, whole, settings, self._host())
             declared = self._validation.warnings(Occasion.SETTINGS_CHANGED, accepted)
-            return (*gone, *declared, *find_missing_upstreams(command, recursion))
+            return (*gone, *declared)
 
 
 def _log_warnings(actor: Actor, answer: Done) -> None:

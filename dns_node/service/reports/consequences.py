@@ -13,10 +13,8 @@ from typing import Final
 from dns_node.cluster.operations import command
 from dns_node.cluster.operations.command import Command
 from dns_node.cluster.operations.overlays import InView, PutInOverlay
-from dns_node.cluster.operations.settings import changed_settings
 from dns_node.config.block_lists import LIFT_OWN_RULES
 from dns_node.config.cluster_settings import PRIVATE
-from dns_node.config.recursion import RecursionSection
 from dns_node.config.schema import Settings
 from dns_node.diagnostics.messages import ZONES_NAMED, Hint, Message
 from dns_node.dns.zone.pool_choices import POOLS
@@ -148,21 +146,6 @@ class NewMistake:
 Consequence = Hiding | NewMistake | Message
 """A `Message` with a hidden argument is left out of the reply, unless it has a fallback."""
 ITEMS_NAMED: Final = 10
-
-
-def find_missing_upstreams(made: Command, recursion: RecursionSection) -> Iterator[Consequence]:
-    """Yield a warning if the command *made* changed the resolver's mode or upstreams, and the
-    resulting *recursion* settings need upstreams but have none."""
-    changed = changed_settings(made.operations)
-    is_about_them = "recursion.mode" in changed or "recursion.upstreams" in changed
-    if is_about_them and recursion.mode != "recursive" and not recursion.upstreams:
-        yield Message.warning(
-            "no_upstreams",
-            "the mode {mode:word} needs upstreams, and there are none; until then names are "
-            "resolved from the root servers.",
-            Hint("Write SETTINGS recursion.upstreams 9.9.9.9"),
-            mode=recursion.mode,
-        )
 
 
 def find_unseen(snapshot: StoreSnapshot, made: Command, settings: Settings) -> Iterator[Message]:
