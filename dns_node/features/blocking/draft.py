@@ -70,6 +70,7 @@ class Draft(SettingsDraft):
         """The directory with this node's downloads."""
         self.schema = snapshot.meta().schema
         self.policy: PolicySection = self.settings.recursion.policy
+        self.is_forced = options_of(call, clients).is_forced
         self.is_changed = False
         self.is_first_rule = False
         """Whether the target is a device that had neither rules nor a view that lists it."""

@@ -48,15 +48,7 @@ def warn_of_ineffective_policy(change: AcceptedChange) -> Iterator[Message]:
         if entry in known or not is_zone(entry):
             continue
         if (apex := parse_name(entry)) not in external and snapshot.zone(apex) is None:
-            yield Message.warning(
-                "list_without_zone",
-                "the list {entry:public} blocks nothing, because the cluster has no such zone.",
-                Hint(
-                    f"To block the domain itself, write BLOCK add {entry} and LIST remove {entry}",
-                    page="To block the domain itself, add it to the blocked names instead.",
-                ),
-                entry=entry,
-            )
+            yield list_without_zone(entry)
     for entry in sorted(_allowed_names(after) - _allowed_names(before)):
         if parse_allowed_name(entry)[1] * 1000 <= row.at_ms:
             yield Message.warning(
@@ -65,6 +57,19 @@ def warn_of_ineffective_policy(change: AcceptedChange) -> Iterator[Message]:
                 "UTC.",
                 entry=entry,
             )
+
+
+def list_without_zone(entry: str) -> Message:
+    """Return the warning that the list *entry* names a zone that does not exist."""
+    return Message.warning(
+        "list_without_zone",
+        "the list {entry:public} blocks nothing, because the cluster has no such zone.",
+        Hint(
+            f"To block the domain itself, write BLOCK add {entry} and LIST remove {entry}",
+            page="To block the domain itself, add it to the blocked names instead.",
+        ),
+        entry=entry,
+    )
 
 
 def _warn_of_hidden_rules(before: Settings, after: Settings) -> Iterator[Message]:

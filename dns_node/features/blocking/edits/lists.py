@@ -25,6 +25,7 @@ from dns_node.features.blocking.edits.refusals import (
     read_value,
     require,
 )
+from dns_node.features.blocking.warnings import list_without_zone
 from dns_node.resolver.feeds.layers import Layers, Rule, RuleState
 from dns_node.service.actions.errors import ActionError
 from dns_node.wire.names import parse_name
@@ -55,6 +56,8 @@ def change_lists(draft: Draft, wanted: requests.ListChange) -> None:
             read_value(shape, entry)
             _check_new_list(draft, keys, entry)
         _add_list(draft, keys, entry, shape)
+        if is_missing_zone(draft, entry) and not draft.is_forced:
+            draft.obstacles.append(list_without_zone(entry))
         warn_if_disabled(draft, entry)
     for entries, is_on in ((wanted.enable, True), (wanted.disable, False)):
         for entry in map(list_entry, entries):
