@@ -8,6 +8,7 @@ import dns.update
 import pytest
 
 from dns_node.diagnostics.errors import InputError
+from dns_node.integrations.importing.model.differences import is_harmful
 from dns_node.integrations.importing.other_server import open_server
 from dns_node.integrations.importing.source import open_configuration
 from dns_node.transfers.client import Primary
@@ -86,5 +87,6 @@ def test_a_zone_whose_journal_does_not_apply_is_refused(copy, tmp_path, file, da
 def test_a_missing_journal_is_reported_if_the_file_may_be_out_of_date(copy, tmp_path):
     shutil.rmtree(copy / "journal")
     source = open_configuration(str(copy / "knot.conf"), str(tmp_path), None)
-    assert any("data.mdb" in each for each in map(str, read(source, "changes").warnings))
+    losses = filter(is_harmful, read(source, "changes").warnings)
+    assert any("data.mdb" in each for each in map(str, losses))
     assert not any("data.mdb" in each for each in map(str, read(source, "flushed").warnings))

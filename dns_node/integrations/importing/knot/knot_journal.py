@@ -18,6 +18,7 @@ from dns_node.integrations.importing.model.binary_records import (
     build_difference,
     build_record,
 )
+from dns_node.integrations.importing.model.differences import Difference
 from dns_node.integrations.importing.model.lmdb_rows import Rows, read_rows
 from dns_node.transfers.parts import ZonePart
 from dns_node.transfers.zone_copy import build_zone
@@ -91,7 +92,7 @@ class KnotJournal:
                 raise ValueError("the zone is missing there, and zonefile-load is none")
             if changesets is None and self.may_file_lag:
                 what = f"the journal is missing, so {name} may lack its latest changes."
-                contents.warnings.append(Problem(str(path), what))
+                contents.warnings.append(Difference(str(path), what, is_loss=True))
             return _apply_changesets(contents, changesets) if changesets else contents
         except ValueError as error:
             what = f"cannot read {name} from the journal: {error}."
