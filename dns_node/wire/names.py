@@ -10,7 +10,8 @@ stay UTF-8 (RFC 6763 section 4.1.3).
 import ipaddress
 import re
 import string
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -159,9 +160,7 @@ def plain_names(parts: list[bytes], prefix: bytes = b"") -> list[bytes]:
     return names.split(b"\xff")[:-1]
 
 
-def name_text(name: WireName) -> str:
-    """Return *name* as absolute text with the final dot, special octets escaped; the root is
-    ``.``.  `parse_name` undoes it."""
+def _name_text(name: WireName) -> str:
     if name == ROOT:
         return "."
     text, at = bytearray(name), 0
@@ -172,6 +171,11 @@ def name_text(name: WireName) -> str:
     if _DOT not in name and not text.translate(None, _NAME_PLAIN):
         return text[1 : at + 1].decode()
     return "".join([_label_text(label) + "." for label in labels(name)])
+
+
+name_text: Callable[[WireName], str] = lru_cache(maxsize=1024)(_name_text)
+"""Return a name as absolute text with the final dot, special octets escaped; the root is ``.``.
+`parse_name` undoes it. Cached, because many keys of the store contain the name of their zone."""
 
 
 def _label_text(label: bytes) -> str:

@@ -1,5 +1,7 @@
 """The numeric fields of the SOA record, and serial number arithmetic (RFC 1982)."""
 
+import struct
+
 import msgspec
 
 from dns_node.wire.rrset import RRset
@@ -24,7 +26,7 @@ class SoaTimers(msgspec.Struct, frozen=True, gc=False):
 
 def soa_timers(rdata: bytes) -> SoaTimers:
     """Return the REFRESH, RETRY and EXPIRE fields of SOA rdata."""
-    return SoaTimers(*(int.from_bytes(rdata[at : at + 4]) for at in range(-16, -4, 4)))
+    return SoaTimers(*struct.unpack("!III", rdata[-16:-4]))
 
 
 def with_serial(rrset: RRset, serial: int) -> RRset:

@@ -197,6 +197,8 @@ def _hand_over(draft: Draft, zone: DraftZone) -> None:
 
 def _difference(zone: DraftZone) -> tuple[dict[WireName, dict[int, RRset]], list[RRsetDiff]]:
     changed = {o: node for o, node in zone.nodes.items() if node != (zone.originals[o] or {})}
+    if zone.is_copy and zone.is_imported:
+        return changed, []  # The history has no records of a full transfer.
     return changed, list(rrset_diffs(changed, zone.originals))
 
 
@@ -389,7 +391,8 @@ def _publish(
             left = () if zone.overlays == published.overlays else published.overlays
             former = msgspec.structs.replace(published, overlays=left)
             draft.release_rows(published.zone_id, zone.apex, former)
-        is_restored = draft.snapshot.dead_zone(zone.zone_id) is not None
+        has_old_id = zone.zone_id < draft.meta.next_zone_id
+        is_restored = has_old_id and draft.snapshot.dead_zone(zone.zone_id) is not None
         if is_restored:
             draft.effects.dead[zone.zone_id] = None
         if zone.created_from is not None:

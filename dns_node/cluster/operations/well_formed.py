@@ -28,10 +28,13 @@ def find_bad_row(
 ) -> str:
     """Describe the first malformed row in *rows*, or return ''.  Record data is validated only for
     the rows in *written*, so that a command can always refer to existing rows."""
-    if any(not is_name(owner) or _is_bad_rrset(rrset) for owner, rrset in rows):
-        return "a record is malformed"
-    bad = next((row for row in written if _has_bad_data(*row)), None)
-    return "" if bad is None else describe_bad_data(bad[0], bad[1].rrtype)
+    for owner, rrset in rows:
+        if not is_name(owner) or is_bad_rrset(rrset):
+            return "a record is malformed"
+    for owner, rrset in written:
+        if has_bad_data(owner, rrset):
+            return describe_bad_data(owner, rrset.rrtype)
+    return ""
 
 
 def describe_bad_data(owner: WireName, rrtype: int) -> str:
@@ -42,29 +45,24 @@ def describe_bad_data(owner: WireName, rrtype: int) -> str:
 def has_bad_data(owner: WireName, rrset: RRset) -> bool:
     """Return whether *rrset* has malformed record data, or case-preserved forms that don't match
     *owner* and the data."""
-    is_right = all(is_well_formed(rrset.rrtype, rdata) for rdata in rrset.rdatas)
-    return not is_right or not is_spelling_of(owner, rrset)
+    for rdata in rrset.rdatas:
+        if not is_well_formed(rrset.rrtype, rdata):
+            return True
+    return not is_spelling_of(owner, rrset)
 
 
 def is_bad_rrset(rrset: RRset) -> bool:
     """Return whether *rrset* has no records, or values out of range."""
-    if not rrset.rdatas or any(len(octets) > RDATA_OCTETS_MAX for octets in rrset.signatures):
+    if not 0 < len(rrset.rdatas) <= U16_MAX or len(rrset.signatures) > U16_MAX:
         return True
-    if len(rrset.rdatas) > U16_MAX or len(rrset.signatures) > U16_MAX:
-        return True
-    return not is_record(rrset.rrtype, rrset.ttl_s, rrset.rdatas)
-
-
-# Each change of a signed zone repeats the unchanged RRsets of its apex.
-_has_bad_data = lru_cache(maxsize=16)(has_bad_data)
-_is_bad_rrset = lru_cache(maxsize=16)(is_bad_rrset)
+    return not is_record(rrset.rrtype, rrset.ttl_s, rrset.rdatas + rrset.signatures)
 
 
 def is_record(rrtype: int, ttl_s: int, rdatas: tuple[bytes, ...]) -> bool:
     """Return whether type, TTL and the sizes of the data are in range."""
     if not 0 <= rrtype <= U16_MAX or not 0 <= ttl_s <= TTL_S_MAX:
         return False
-    return all(len(rdata) <= RDATA_OCTETS_MAX for rdata in rdatas)
+    return not rdatas or max(map(len, rdatas)) <= RDATA_OCTETS_MAX
 
 
 def is_source(node: str, path: str) -> bool:
@@ -83,7 +81,7 @@ def is_id(text: str) -> bool:
     return 0 < len(text.encode()) <= ID_OCTETS_MAX
 
 
-@lru_cache(maxsize=16384)
+@lru_cache(maxsize=2048)
 def is_name(owner: WireName) -> bool:
     """Return whether *owner* is an uncompressed wire name in lower case, of at most 255 octets."""
     return 0 < end_of_name(owner) == len(owner) and owner == owner.lower()

@@ -27,6 +27,7 @@ from dns_node.wire.rrtypes import (
     NSEC3,
     NSEC3PARAM,
     NXT,
+    PTR,
     RRSIG,
     SIG,
     SOA,
@@ -51,8 +52,9 @@ ITERATIONS_VALIDATED = 50
 do."""
 
 ALLOWED_WITH_CNAME = frozenset((CNAME, SIG, KEY, NXT, NSEC))
-_PLAIN = frozenset((A, AAAA, TXT, NSEC, NSEC3, DNSKEY, CDS, CDNSKEY))
+_PLAIN = frozenset((A, AAAA, PTR, TXT, NSEC, NSEC3, DNSKEY, CDS, CDNSKEY))
 """Types that have no type-specific validation rules."""
+_HOST_OFFSETS = {CNAME: 0, NS: 0, MX: 2, SRV: 6}
 _SINGLE = {SOA: "RFC 2181 section 6.1", CNAME: "RFC 2181 section 10.1", DNAME: "RFC 6672 section 2"}
 
 
@@ -105,13 +107,10 @@ class ZoneFinding:
 
 def node_octets(node: Node) -> int:
     """Return how many octets the records of *node* have, each with its fixed fields."""
-    return sum(map(_rrset_octets, node.values()))
-
-
-def _rrset_octets(rrset: RRset) -> int:
-    octets = sum(map(len, rrset.rdatas)) + _RECORD_OCTETS * len(rrset.rdatas)
-    if rrset.signatures:
-        octets += sum(map(len, rrset.signatures)) + _RECORD_OCTETS * len(rrset.signatures)
+    octets = 0
+    for rrset in node.values():
+        for rdata in rrset.rdatas + rrset.signatures:
+            octets += _RECORD_OCTETS + len(rdata)
     return octets
 
 
@@ -176,7 +175,7 @@ def _rrset_findings(
         text = f"{where}: {count} records; at most {limits.records_per_type} are allowed"
         text += f". To allow more, raise the cluster setting {RECORDS_PER_TYPE.name}."
         yield ZoneFinding(owner, rrtype, text, is_over_limit=True)
-    octets = _rrset_octets(rrset)
+    octets = node_octets({rrtype: rrset})
     if octets > RRSET_OCTETS_MAX:
         text = f"{where}: the records take {octets} octets; a message holds {RRSET_OCTETS_MAX}"
         yield ZoneFinding(owner, rrtype, text)
@@ -207,7 +206,7 @@ def _iteration_findings(owner: WireName, rrset: RRset) -> Iterator[ZoneFinding]:
 
 def host_targets(rrset: RRset) -> list[WireName]:
     """Return the host names that the records of *rrset* point to (CNAME, NS, MX, SRV)."""
-    skip = {CNAME: 0, NS: 0, MX: 2, SRV: 6}.get(rrset.rrtype)
+    skip = _HOST_OFFSETS.get(rrset.rrtype)
     return [] if skip is None else [rdata[skip:] for rdata in rrset.rdatas]
 
 

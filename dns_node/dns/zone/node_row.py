@@ -48,7 +48,7 @@ _LENGTHS = [bytes((octets,)) for octets in range(256)]
 _U32 = struct.Struct("!I")
 
 
-@lru_cache(maxsize=16384)
+@lru_cache(maxsize=4096)
 def owner_key(owner: WireName) -> bytes:
     """Encode *owner* as a store key that sorts in canonical DNS order; the root's key is empty."""
     found = []

@@ -53,7 +53,7 @@ class File(msgspec.Struct, frozen=True):
     path: str
 
 
-class Secondary(msgspec.Struct, frozen=True):
+class Secondary(msgspec.Struct, frozen=True, gc=False):
     """Owner of a secondary zone, which is transferred from primary servers.
 
     The zone is listed in *catalog* under *label* (empty before version 2 of the store's schema), or
@@ -107,6 +107,10 @@ class _Zone(Protocol):
     def origin(self) -> str: ...
 
 
+_parse_catalog: Final = lru_cache(maxsize=16)(parse_name)
+"""Cached, so that the members of a catalog share its name."""
+
+
 @lru_cache(maxsize=512)  # Each member of a catalog has its own, and a change has hundreds.
 def parse_owner(stored: str) -> Owner:
     """Return the owner that `compose_owner` encoded as *stored*.  Never raises."""
@@ -119,7 +123,7 @@ def parse_owner(stored: str) -> Owner:
         catalog, *label, serial = words
         with suppress(ValueError):
             return Secondary(
-                None if catalog == _NONE else parse_name(catalog),
+                None if catalog == _NONE else _parse_catalog(catalog),
                 bytes.fromhex("".join(label)),
                 int(serial) if serial else None,
             )
@@ -133,14 +137,14 @@ def parse_owner(stored: str) -> Owner:
 def compose_owner(owner: Owner) -> str:
     """Return the stored form of *owner*."""
     match owner:
-        case Cluster(text) | File(text):
-            return text
-        case Secondary(is_provisional=True):
-            return _PROVISIONAL
-        case Secondary(catalog, label, serial):
+        case Secondary(catalog, label, serial, is_provisional):
+            if is_provisional:
+                return _PROVISIONAL
             listing = f"{SECONDARY} {_NONE if catalog is None else name_text(catalog)} "
             listing += f"{label.hex()} " if label else ""
             return listing if serial is None else f"{listing}{serial}"
+        case Cluster(text) | File(text):
+            return text
         case Panel():
             return owner_prefix(owner) + (owner.username or _NONE)
         case BlockList():
@@ -181,10 +185,9 @@ def is_root_copy(apex: WireName, zone: _Zone) -> bool:
 
 def is_listed_as(zone: _Zone, listing: Secondary) -> bool:
     """Return whether *zone* is a secondary zone with the catalog and the label of *listing*."""
-    match owner_of(zone):
-        case Secondary(listing.catalog, listing.label):
-            return True
-    return False
+    if not isinstance(owner := owner_of(zone), Secondary):
+        return False
+    return owner.catalog == listing.catalog and owner.label == listing.label
 
 
 def has_own_serials(owner: Owner) -> bool:
@@ -194,9 +197,8 @@ def has_own_serials(owner: Owner) -> bool:
 
 def primary_serial(header: ZoneHeader) -> int:
     """Return the serial that the secondary zone with this *header* had at its primary."""
-    match owner_of(header):
-        case Secondary(primary_serial=int(serial)):
-            return serial
+    if isinstance(owner := owner_of(header), Secondary) and owner.primary_serial is not None:
+        return owner.primary_serial
     return header.serial
 
 
