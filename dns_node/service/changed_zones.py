@@ -51,7 +51,7 @@ _decoder = msgspec.msgpack.Decoder(_Row)
 
 
 def _zones_in(row: _Row) -> Iterator[WireName]:
-    yield from (zone.apex for zone in row.zones)
+    """Yield the zones of which *row* changes anything but the records."""
     yield from (parse_name(each[0]) for each in map(Event.NEW_OWNER.parse, row.others) if each)
     for setting in (each for each in row.settings if setting_of(each.key) == SECONDARIES):
         entries = map(msgspec.msgpack.decode, (setting.before, setting.after))
@@ -77,10 +77,17 @@ class ChangedZones:
     If the history does not reach back to that revision, as at the start, all zones are compared
     instead, a few at a time. Such a comparison includes the zones that *known* returns at its
     beginning, so that the task notices those that no longer exist.
+
+    With *needs_records*, a change of a zone's records counts only if that function returns True.
     """
 
-    def __init__(self, known: Callable[[], Iterable[WireName]] = tuple, revision: int = -1):
-        self._known = known
+    def __init__(
+        self,
+        known: Callable[[], Iterable[WireName]] = tuple,
+        revision: int = -1,
+        needs_records: Callable[[WireName], bool] | None = None,
+    ):
+        self._known, self._needs_records = known, needs_records
         self.revision = self._latest = revision
         """The last revision that has been read."""
         self._changed: dict[WireName, None] = {}
@@ -149,6 +156,7 @@ class ChangedZones:
         octets, rows = 0, snapshot.rows_of("history", compose_u64(self.revision + 1))
         for number, (_, value) in enumerate(rows, 1):
             row = _decoder.decode(value)
+            self.add(filter(self._needs_records, [zone.apex for zone in row.zones]))
             self.add(_zones_in(row))
             self.revision, octets = row.revision, octets + len(value)
             if number >= REVISIONS_AT_ONCE or octets >= OCTETS_AT_ONCE:

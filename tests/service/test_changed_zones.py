@@ -93,3 +93,10 @@ def test_each_item_is_due_once_at_its_last_time(steps):
     for now_s in range(10):
         assert sorted(times.take(now_s, 9)) == sorted(i for i in expected if expected[i] == now_s)
     assert not times
+
+
+def test_a_task_gets_changed_records_only_of_the_zones_that_it_asks_for(node):
+    drain(node, changes := ChangedZones(needs_records={parse_name("z1.example.")}.__contains__))
+    node.do("ADD: db.z1.example A 192.0.2.2", "ADD: db.z2.example A 192.0.2.2")
+    node.do("ZONE suspend z3.example")
+    assert drain(node, changes) == {"z1.example.": True, "z3.example.": True}

@@ -43,8 +43,11 @@ class FileAlarms:
         self._secondary: dict[WireName, str] = {}
         self._settled: dict[WireName, Edits] = {}
         """The edits that delete a zone's notes about conflicts that have ended."""
+        self._noted: set[WireName] = set()
+        """The zones with notes about conflicts. The records of other zones don't matter."""
         self._changes = ChangedZones(
-            lambda: {*self._conflicts, *self._unlisted, *self._secondary, *self._settled}
+            lambda: {*self._conflicts, *self._unlisted, *self._secondary, *self._settled},
+            needs_records=self._noted.__contains__,
         )
 
     @task("watching the files of zones", interval_s=1.0, has_work=lambda self: self._conflicts)
@@ -68,7 +71,9 @@ class FileAlarms:
         elif note == UNLISTED_SECONDARY_NOTE:
             self._secondary[apex] = name_text(apex)
         if not (notes := list(read_conflicts(snapshot, apex))):
+            self._noted.discard(apex)
             return
+        self._noted.add(apex)
         if line := next(describe_conflicts(snapshot, apex), ""):
             self._conflicts[apex] = line
         if ended := {c.key(apex): value for value, c in notes if c.served(snapshot, apex) is None}:
