@@ -17,7 +17,6 @@ from dns_node.cluster.event import Event
 from dns_node.diagnostics.alarm_text import AlarmText, summary_of
 from dns_node.diagnostics.errors import DamageError, DnsNodeError, StoreError
 from dns_node.service.features import Features, Function, declare
-from dns_node.service.reports.answer import Refused, Unknown
 from dns_node.system.world import Clock
 
 PlaceKind = Literal[
@@ -159,13 +158,6 @@ def failure_of(
     return AlarmKind(
         _FAILURE_PREFIX + work, audience, place, group=group and _FAILURE_PREFIX + group
     )
-
-
-def refusal_text(answer: Refused | Unknown) -> AlarmText:
-    """Return why a change was not confirmed, for an alarm or for the error that a task raises."""
-    if isinstance(answer, Unknown):
-        return AlarmText(answer.why)
-    return AlarmText.of(*answer.problems, separator=" ")
 
 
 REMOVAL: Final = AlarmKind("removal", place=Place("cluster")).about()

@@ -25,8 +25,8 @@ from dns_node.features.transfers.processes.zone_progress import (
 )
 from dns_node.features.transfers.secondary_zone_list import CATALOG
 from dns_node.features.zone_files.report import Findings
-from dns_node.service.alarms import Alarms, Place, failure_of, recognize, refusal_text
-from dns_node.service.reports.answer import Refused
+from dns_node.service.alarms import Alarms, Place, failure_of, recognize
+from dns_node.service.reports.answer import Refused, refusal_text
 from dns_node.system.typed_messages import parse_message
 from dns_node.wire.rdata import spell_rdata
 from dns_node.wire.rrset import RRset

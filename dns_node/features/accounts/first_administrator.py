@@ -10,10 +10,10 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.features.accounts.accounts import IDENTITY_OCTETS, change_account
 from dns_node.features.accounts.logins import Logins
 from dns_node.service.access.rules import TEMPLATES
-from dns_node.service.alarms import AlarmKind, Place, refusal_text
+from dns_node.service.alarms import AlarmKind, Place
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Refused
+from dns_node.service.reports.answer import Refused, refusal_text
 from dns_node.service.requests.request import Actor
 from dns_node.store.rows import AccountRow
 

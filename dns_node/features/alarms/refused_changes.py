@@ -20,9 +20,9 @@ from dns_node.cluster.operations.note_keys import REFUSALS
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.diagnostics.printable import printable
-from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check, refusal_text
+from dns_node.service.alarms import AlarmKind, Place, Subject, alarm_check
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done
+from dns_node.service.reports.answer import Done, refusal_text
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 

@@ -16,9 +16,8 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.features.aliases.addresses import REFRESH_INTERFACE, find_marked
 from dns_node.features.aliases.routes import RouteFinder
 from dns_node.features.aliases.targets import TARGETS_MAX, follow_chain
-from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done
+from dns_node.service.reports.answer import Done, refusal_text
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.wire.rrset import WireName
 

@@ -24,9 +24,9 @@ from dns_node.features.aliases.migration import keep_published_names
 from dns_node.features.aliases.routes import RouteFinder
 from dns_node.features.aliases.targets import TARGETS_MAX, Resolved, resolve
 from dns_node.service.alarm_groups import AlarmGroup
-from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check, refusal_text
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, alarm_check
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.reports.answer import Done, Refused, refusal_text
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task

@@ -12,9 +12,8 @@ from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.transfers.secondary_serials import SecondarySerials, Serials
-from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done
+from dns_node.service.reports.answer import Done, refusal_text
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task

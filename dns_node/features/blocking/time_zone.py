@@ -8,9 +8,8 @@ from dns_node.config.schedules import TIME_ZONE
 from dns_node.config.schema import Settings
 from dns_node.config.stored_json import compose_value
 from dns_node.diagnostics.errors import StoreError
-from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done
+from dns_node.service.reports.answer import Done, refusal_text
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 from dns_node.system.machine_time_zone import machine_time_zone

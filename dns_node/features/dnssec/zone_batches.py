@@ -9,10 +9,9 @@ from typing import Final
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.diagnostics.errors import DnsNodeError, StoreError
 from dns_node.dns.dnssec.validity import SigningTime
-from dns_node.service.alarms import refusal_text
 from dns_node.service.changed_zones import ZONES_AT_ONCE, ChangedZones
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Answer, Done
+from dns_node.service.reports.answer import Answer, Done, refusal_text
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.requests.resources import Resource
 from dns_node.store.reader import LmdbReader

@@ -12,10 +12,9 @@ from dns_node.cluster.replication.replica import Replica
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.zone.snapshot import SourceKey
 from dns_node.features.history.ages import Ages
-from dns_node.service.alarms import refusal_text
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.reports.answer import Done, Refused, refusal_text
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 from dns_node.service.slices import Slices

@@ -26,9 +26,8 @@ from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.features.history.expiry import STEP_OCTETS, maintain
 from dns_node.features.pools.state import PoolStates
 from dns_node.features.pools.stored import StoredPool
-from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.reports.answer import Done, Refused, refusal_text
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 from dns_node.store.entry_lists import setting_of

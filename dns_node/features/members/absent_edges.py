@@ -5,9 +5,8 @@ from collections.abc import Iterable
 from dns_node.cluster.members.edge_names import is_generated_edge_name
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.diagnostics.errors import StoreError
-from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.reports.answer import Done, Refused, refusal_text
 from dns_node.service.requests.request import Actor
 from dns_node.service.scheduler import task
 from dns_node.service.status import MemberStatus

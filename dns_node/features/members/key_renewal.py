@@ -20,9 +20,8 @@ from dns_node.cluster.operations.needs import SIGNING
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, seal, sealing_key_id, unseal
 from dns_node.cluster.operations.secrets import PutKeyring, Reseal, is_in_force
 from dns_node.diagnostics.errors import StoreError
-from dns_node.service.alarms import refusal_text
 from dns_node.service.changes.replicated_store import ReplicatedStore
-from dns_node.service.reports.answer import Done
+from dns_node.service.reports.answer import Done, refusal_text
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.store.rows import Keyring
 

@@ -46,18 +46,10 @@ from dns_node.features.pools.votes import (
     verdicts_on,
 )
 from dns_node.service.alarm_groups import AlarmGroup
-from dns_node.service.alarms import (
-    AlarmKind,
-    Audience,
-    Place,
-    Subject,
-    Urgency,
-    alarm_check,
-    refusal_text,
-)
+from dns_node.service.alarms import AlarmKind, Audience, Place, Subject, Urgency, alarm_check
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.reports.answer import Done, Refused, refusal_text
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.requests.sealed_settings import find_url
 from dns_node.service.scheduler import task

@@ -14,9 +14,8 @@ from dns_node.features.reverse.hosts import audiences
 from dns_node.features.reverse.names import is_reverse
 from dns_node.features.reverse.plan import Pending, Plan
 from dns_node.features.reverse.switches import SETTING
-from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done, Refused
+from dns_node.service.reports.answer import Done, Refused, refusal_text
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.requests.resources import Resource
 from dns_node.service.scheduler import task

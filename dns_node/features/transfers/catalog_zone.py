@@ -21,10 +21,9 @@ from dns_node.dns.zone.owner import OwnCatalog, compose_owner, is_root_copy
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import SourceKey, ZoneHeader
 from dns_node.features.transfers.processes.current_views import views_in_force
-from dns_node.service.alarms import refusal_text
 from dns_node.service.changed_zones import ChangedZones
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done
+from dns_node.service.reports.answer import Done, refusal_text
 from dns_node.service.requests.compose import zone_template
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.name_servers import choose_name_servers

@@ -30,9 +30,8 @@ from dns_node.dns.zone.owner import RELEASED, Owner, Secondary, is_listed_as, ow
 from dns_node.dns.zone.snapshot import SourceKey, ZoneSnapshot
 from dns_node.features.transfers.processes.handover import OUTDATED, Handover, read_handover
 from dns_node.features.transfers.secondary_entries import entries_of
-from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.reports.answer import Answer, Done, Refused, refusal_text
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.store.entry_lists import MARK, is_by_zone, zone_path

@@ -9,9 +9,8 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.errors import StoreError
 from dns_node.features.transfers.exchange import TransferServer
-from dns_node.service.alarms import refusal_text
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done
+from dns_node.service.reports.answer import Done, refusal_text
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.requests.view_zones import search_view_zones

@@ -29,13 +29,12 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft
-from dns_node.service.alarms import refusal_text
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.preparation import EDITS_MAX
 from dns_node.service.changes.validation import PendingChange, only_for, rewrite
 from dns_node.service.known_views import find_visibility
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Answer, Done
+from dns_node.service.reports.answer import Answer, Done, refusal_text
 from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.service.requests.resources import Resource
 from dns_node.service.scheduler import task

@@ -7,8 +7,7 @@ from msgspec import structs
 
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import Problem
-from dns_node.service.alarms import refusal_text
-from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.reports.answer import Answer, Done, Refused, refusal_text
 from dns_node.service.reports.consequences import Consequence, NewMistake, RecordsUnanswered
 from dns_node.service.reports.extent import Extent
 from dns_node.wire.rrset import WireName

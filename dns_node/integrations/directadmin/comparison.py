@@ -23,10 +23,10 @@ from dns_node.dns.zone.owner import DIRECTADMIN, Panel, owner_of
 from dns_node.features.alarms.refused_changes import RefusedChanges, refusal_key
 from dns_node.integrations.directadmin.domain_list import ListError
 from dns_node.integrations.directadmin.reconciliation import Finding, Memory, Version, compare
-from dns_node.service.alarms import AlarmKind, Audience, Place, refusal_text
+from dns_node.service.alarms import AlarmKind, Audience, Place
 from dns_node.service.held_removals import HeldRemoval
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done
+from dns_node.service.reports.answer import Done, refusal_text
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.requests.sealed_settings import find_password

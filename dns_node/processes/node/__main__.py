@@ -69,12 +69,12 @@ from dns_node.processes.node.startup import (
     waiting_text,
 )
 from dns_node.service.actions.replies import OkLine
-from dns_node.service.alarms import AlarmKind, refusal_text
+from dns_node.service.alarms import AlarmKind
 from dns_node.service.changes.validation import Validation
 from dns_node.service.features import Features
 from dns_node.service.lifecycle import Hooks, NodeEvent
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Done, Refused, Unknown
+from dns_node.service.reports.answer import Done, Refused, Unknown, refusal_text
 from dns_node.service.requests.host import read_host
 from dns_node.service.requests.request import Actor
 from dns_node.service.scheduler import BackgroundTasks, Scheduler

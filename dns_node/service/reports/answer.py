@@ -8,6 +8,7 @@ import msgspec
 from dns_node.cluster.operations import command
 from dns_node.cluster.operations.command import Unknown
 from dns_node.cluster.operations.note_keys import split_variant
+from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Message, Severity
 from dns_node.diagnostics.refusal_codes import Code
@@ -148,6 +149,13 @@ def answer_to(
 def _note(line: str) -> Message:
     note = parse_stored(line, Severity.NOTE)
     return note.replace(hint="with this value") if note.code == Note.SETTING_EXISTS.code else note
+
+
+def refusal_text(answer: Refused | Unknown) -> AlarmText:
+    """Return why a change was not confirmed, for an alarm or for the error that a task raises."""
+    if isinstance(answer, Unknown):
+        return AlarmText(answer.why)
+    return AlarmText.of(*answer.problems, separator=" ")
 
 
 def problem_of(line: str, code: Code = Code.CONFLICT) -> Problem:
