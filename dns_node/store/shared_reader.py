@@ -15,6 +15,8 @@ class SharedReader(LmdbReader):
         super().renew()
         self._transaction = RowCache(self._transaction)
         self._accounts: dict[str, AccountRow | None] = {}
+        self._zones: dict[WireName, ZoneHeader | None] = {}
+        self._entries: dict[WireName, str | None] = {}
         self._enclosing: dict[WireName, tuple[WireName, ZoneHeader] | None] = {}
         self._nodes: dict[tuple[int, WireName], Node | None] = {}
         self._secrets: dict[str, str | None] = {}
@@ -60,6 +62,18 @@ class SharedReader(LmdbReader):
         if name not in self._accounts:
             self._accounts[name] = super().account(name)
         return self._accounts[name]
+
+    def zone(self, apex: WireName) -> ZoneHeader | None:
+        """Return the header of the zone whose apex is exactly *apex*."""
+        if apex not in self._zones:
+            self._zones[apex] = super().zone(apex)
+        return self._zones[apex]
+
+    def secondary_entry(self, apex: WireName) -> str | None:
+        """Return the JSON of the entry in `transfers.secondaries` for the zone at *apex*."""
+        if apex not in self._entries:
+            self._entries[apex] = super().secondary_entry(apex)
+        return self._entries[apex]
 
     def enclosing_zone(self, owner: WireName) -> tuple[WireName, ZoneHeader] | None:
         """Return the zone with the longest apex that is *owner* or an ancestor of it."""

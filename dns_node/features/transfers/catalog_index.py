@@ -14,6 +14,7 @@ from dns_node.store.history import parse_history
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import compose_u64
 from dns_node.transfers.catalog import (
+    COO,
     TWICE,
     CatalogError,
     Member,
@@ -80,9 +81,11 @@ class CatalogIndex:
         owners = self._changed_owners(snapshot, apex, catalog) if zone_id else []
         if owners is None or zone_id != catalog.zone_id:
             catalog = _Catalog(zone_id)
-            for owner, _ in snapshot.walk(zone_id) if zone_id else ():
+            for owner, node in snapshot.walk(zone_id) if zone_id else ():
                 if label := member_label(apex, owner):
-                    catalog.read(apex, label, read)
+                    # A coo property comes after its member, which is then read again.
+                    catalog.forget(label)
+                    catalog.read(apex, label, read if owner.startswith(COO) else {owner: node}.get)
                 await slices.rest()
             self._catalogs[apex] = catalog
             self._changed.compare_all()

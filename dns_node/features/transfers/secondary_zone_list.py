@@ -36,7 +36,6 @@ from dns_node.service.node import NodeApi
 from dns_node.service.requests.mass_removal import Loss, check_mass_removal
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
-from dns_node.store.suspension import suspension_key
 from dns_node.transfers.catalog import Catalogs, Member, assign_catalogs
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
@@ -52,7 +51,7 @@ class ReconcilePlan:
     to reassign and to delete, with (old owner, new owner); a deleted zone that is also in *listed*
     is transferred afresh. *ignored* holds the (zone, catalog) of members
     that the settings or another catalog already list. *unlisted* holds the zones whose entry is
-    gone, with their owners.
+    gone, with their owners. *suspended* holds the zones of *listed* that are suspended and stay.
     """
 
     listed: dict[WireName, Secondary] = field(default_factory=dict)
@@ -60,6 +59,7 @@ class ReconcilePlan:
     remove: dict[WireName, tuple[Secondary, Owner]] = field(default_factory=dict)
     ignored: set[tuple[WireName, WireName]] = field(default_factory=set)
     unlisted: dict[WireName, Secondary] = field(default_factory=dict)
+    suspended: set[WireName] = field(default_factory=set)
 
 
 def plan(
@@ -112,12 +112,16 @@ class SecondaryZoneReconciler:
         self._unlisted = UnlistedZones(api, log, ask)
         self.awaited: dict[WireName, Secondary] = {}
         """The members of catalogs that have not been transferred yet, with their future owners."""
-        self.unsent: set[WireName] = set()
-        """The zones that have joined or left `awaited`. The caller removes them."""
+        self.unsent: dict[WireName, Secondary | None] = {}
+        """The zones that have changed in `awaited`, with their values before. The caller removes
+        them."""
         self._settings: tuple[SecondarySection, ...] = ()
         self._catalogs: dict[WireName, str] = {}
         """The catalogs, each with the reason why it is not usable, or ''."""
-        self._changed = ChangedZones(lambda: {*self.awaited, *self._index.zones(self._catalogs)})
+        # Members are transferred in this order. With sorted names, a commit writes fewer pages.
+        self._changed = ChangedZones(
+            lambda: sorted({*self.awaited, *self._index.zones(self._catalogs)}, reverse=True)
+        )
         self._index: CatalogIndex = CatalogIndex(self._changed)
         self._not_given: set[WireName] = set()
         self._gone: dict[WireName, dict[WireName, tuple[Secondary, Owner]]] = {}
@@ -201,7 +205,8 @@ class SecondaryZoneReconciler:
     def _plan(
         self, snapshot: LmdbReader, entries: SecondaryEntries, apexes: Collection[WireName]
     ) -> ReconcilePlan:
-        owners = {apex: owner_of(header) for apex in apexes if (header := snapshot.zone(apex))}
+        headers = {apex: header for apex in apexes if (header := snapshot.zone(apex))}
+        owners = {apex: owner_of(header) for apex, header in headers.items()}
         owned = {apex: owner for apex, owner in owners.items() if isinstance(owner, Secondary)}
         # A broken catalog keeps the members that it has in the store.
         catalogs = {
@@ -216,13 +221,17 @@ class SecondaryZoneReconciler:
         found = plan(frozenset(a for a in listed if not listed[a].own_catalog), catalogs, owned)
         for apex in found.unlisted.keys() & listed.keys():  # It has become an own catalog.
             found.give[apex] = found.unlisted.pop(apex), RELEASED
+        staying = (headers.keys() & found.listed.keys()) - found.remove.keys()
+        found.suspended = {apex for apex in staying if headers[apex].is_suspended}
         for apex in apexes:
             owner = None if apex in owned or apex in listed else found.listed.get(apex)
-            if owner != self.awaited.pop(apex, None):
-                self.unsent.add(apex)
+            before = self.awaited.pop(apex, None)
+            if owner != (sent := self.unsent.pop(apex, before)):
+                self.unsent[apex] = sent
             if owner:
                 self.awaited[apex] = owner
-        self.awaited = self.awaited or {}  # An emptied dict keeps its size.
+        # An emptied dict keeps its size.
+        self.awaited, self.unsent = self.awaited or {}, self.unsent or {}
         return found
 
     async def _apply_plan(
@@ -243,11 +252,9 @@ class SecondaryZoneReconciler:
                     zones, f"in the catalog {name_text(catalog)} ignored, as another list has them"
                 )
             await self._log.give(found.give)
-            await self._log.resume(found.listed.keys() - found.remove.keys())
+            await self._log.resume(found.suspended)
         else:
-            snapshot = self._api.store.shared_snapshot()
-            noted = (apex for apex in found.listed if snapshot.value(suspension_key(apex)))
-            self._not_given.update(found.give, noted)
+            self._not_given.update(found.give, found.suspended)
 
     async def _count_stored(self, catalog: WireName, count_max: float) -> int:
         """Return how many stored zones belong to *catalog*, but count only to *count_max*."""

@@ -3,7 +3,7 @@ and commits the results to the Raft log."""
 
 from collections.abc import Collection, Iterator
 from contextlib import closing
-from itertools import count
+from itertools import count, islice
 from operator import attrgetter
 from pathlib import Path
 from typing import Any, Final
@@ -75,6 +75,10 @@ AGES_TIMEOUT_S: Final = 20.0
 """Maximum time for which a new node delays its first answer, to learn which zones have expired."""
 LEADER_POLL_S: Final = 5.0
 """Interval at which other nodes ask the leader which zones it could not refresh."""
+MANY_AWAITED: Final = 1000
+"""Number of awaited members that a follower always sends to its process at once."""
+STALLED_S: Final = 10.0
+"""The leader counts as stalled if the number of awaited members is the same for this long."""
 
 _MODULE: Final = "dns_node.features.transfers.processes.copying"
 
@@ -97,7 +101,9 @@ class SecondaryZones:
         self._sent_state: Any = None
         self._status = RefreshStatus([])
         self._unsent: list[RefreshCommand] = []
-        self._polled_s = float("-inf")
+        self._polled_s = self._progress_s = float("-inf")
+        self._awaited_number = 0
+        """The number of awaited members, which last changed at `_progress_s`."""
         self._is_leading = self._is_caught_up = False
         self._key_names: tuple[object, set[str]] = None, set()
         """The keys that a version of the entries names."""
@@ -173,7 +179,7 @@ class SecondaryZones:
         )
         if self._sent_state is None or pid != self._sent_state[0]:
             self._unsent.clear()
-            self._lists.unsent = set(self._lists.awaited)
+            self._lists.unsent = dict.fromkeys(self._lists.awaited)
         if (state := (pid, orders, keys)) != self._sent_state:
             self._sent_state = state
             self._unsent.append(msgspec.structs.replace(orders, told=self._api.alarms.remembered))
@@ -216,15 +222,26 @@ class SecondaryZones:
         """Send the awaited members that have changed, and *commands*. What does not fit into the
         channel waits for the next call."""
         awaited, changed = self._lists.awaited, self._lists.unsent
-        while changed and SUBJECT in self._processes.pids:
-            some = [changed.pop() for _ in range(min(len(changed), ROWS_AT_ONCE))]
+        while changed and SUBJECT in self._processes.pids and not self._is_left_to_leader():
+            some = list(islice(changed, ROWS_AT_ONCE))
             owners = {name_text(a): compose_owner(awaited[a]) if a in awaited else "" for a in some}
             if not self._processes.tell(SUBJECT, msgspec.to_builtins(Awaited(owners))):
-                changed.update(some)
                 break
+            for apex in some:
+                del changed[apex]
         self._unsent += commands
         while self._unsent and self._processes.tell(SUBJECT, msgspec.to_builtins(self._unsent[0])):
             del self._unsent[0]
+
+    def _is_left_to_leader(self) -> bool:
+        """Return whether another node leads and is transferring many awaited members. The process
+        here could only watch, so it learns of them as they are stored, or when the leader
+        stalls."""
+        now_s, number = self._reactor.seconds(), len(self._lists.awaited)
+        if number != self._awaited_number:
+            self._awaited_number, self._progress_s = number, now_s
+        is_progressing = 0 <= now_s - self._progress_s < STALLED_S
+        return number > MANY_AWAITED and is_progressing and not self._member.log.is_leading()
 
     async def wait_for(self, *entries: SecondarySection) -> None:
         """Wait until the process has been sent the settings, and they have *entries*, for at most

@@ -329,3 +329,11 @@ def test_a_change_costs_the_same_with_ten_times_the_zones(tmp_path, change):
         return calls
 
     assert cost(30) * 1.2 >= cost(300)
+
+
+def test_rfc9432_4_3_1_a_coo_property_counts_when_a_catalog_is_read_whole(site):
+    site.configure([CATALOG_ENTRY, entry("other.invalid", catalog=True)])
+    site.copy_catalog([member(0), (COO + member(0)[0], make_rrset(PTR, 0, [OTHER])), member(1)])
+    site.copy_catalog([member(0, catalog=OTHER), member(1, catalog=OTHER)], OTHER)
+    listed = site.look()
+    assert [listed[zone(number)].owner.catalog for number in (0, 1)] == [OTHER, CATALOG]

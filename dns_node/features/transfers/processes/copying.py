@@ -20,6 +20,7 @@ import socket
 import sys
 from collections.abc import Collection, Iterable
 from contextlib import suppress
+from functools import lru_cache
 from itertools import islice
 from pathlib import Path
 from typing import Any, Final
@@ -64,6 +65,7 @@ from dns_node.store.reader import LmdbReader
 from dns_node.store.shared_reader import SharedReader
 from dns_node.store.shared_store import SharedStore
 from dns_node.system import pipe
+from dns_node.system.gc_pauses import exclude_existing_objects
 from dns_node.system.process import init_helper
 from dns_node.system.typed_messages import parse_message, send_message
 from dns_node.system.unused_memory import MemoryReclaimer, configure_allocator
@@ -98,6 +100,12 @@ DNS_PORT: Final = 53
 TLS_PORT: Final = 853
 
 _log = logging.getLogger("dns_node.copies")
+
+
+@lru_cache(maxsize=64)
+def _primaries_of(entry: SecondarySection, sources: Sources) -> tuple[Primary, ...]:
+    port = DNS_PORT if entry.tls is None else TLS_PORT
+    return tuple(Primary(one.host, one.port or port, entry.tls, sources) for one in entry.primaries)
 
 
 class ZoneRefresher:
@@ -292,11 +300,7 @@ class ZoneRefresher:
     ) -> ZoneProgress:
         """Return the state of a zone of which only *snapshot* is known."""
         owner, entry = source
-        port = DNS_PORT if entry.tls is None else TLS_PORT
-        primaries = tuple(
-            Primary(each.host, each.port or port, entry.tls, self._sources)
-            for each in entry.primaries
-        )
+        primaries = _primaries_of(entry, self._sources)
         key = self._keys.get(canonical_key_name(entry.key)) if entry.key else None
         copy = ZoneProgress(apex, primaries if key or not entry.key else (), now_s)
         copy.key, copy.catalog, copy.is_provisional = key, owner.catalog, owner.is_provisional
@@ -322,7 +326,7 @@ class ZoneRefresher:
 
     def configured(self, apexes: Iterable[WireName]) -> list[ConfiguredSecondaryZone]:
         """See `StoredZones`."""
-        with self._store.snapshot() as snapshot:
+        with self._store.snapshot(SharedReader) as snapshot:
             return [self._configuration(snapshot, apex) for apex in apexes]
 
     def _configuration(self, snapshot: LmdbReader, apex: WireName) -> ConfiguredSecondaryZone:
@@ -393,6 +397,7 @@ def main(world: World) -> int:
     os.nice(NICENESS)
     configure_allocator()
     logs.begin_helper_logging(start, "copies")
+    exclude_existing_objects()
 
     async def copy() -> None:
         await ZoneRefresher(start["data_dir"], socket.socket(fileno=start["channel"]), world).run()

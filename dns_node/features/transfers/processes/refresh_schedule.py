@@ -207,7 +207,8 @@ class RefreshSchedule:
 
     def _review_at(self, copy: ZoneProgress, review_s: float) -> None:
         copy.review_s, bucket = review_s, _bucket(copy.apex)
-        self._times.schedule(bucket, min(review_s, self._times.due_s(bucket)))
+        if review_s < self._times.due_s(bucket):
+            self._times.schedule(bucket, review_s)
 
     def _late_s(self, copy: ZoneProgress) -> float:
         # The leader gets the time to go through all zones, as it must for their first transfer.
