@@ -154,7 +154,8 @@ case "$*" in
 *"-m venv "*)
     for last; do :; done
     mkdir -p "$last/bin" "$last/lib/python3/site-packages"
-    cp "$0" "$last/bin/python" ;;
+    ln -s "$0" "$last/bin/python" ;;
+*sys.executable*) echo "$0" ;;
 *"-m ensurepip"*) [ -z "${NO_PIP:-}" ] ;;
 *"toolchain.py plan "*) echo "${TOO_SMALL:-tools}"; [ -z "${TOO_SMALL:-}" ] ;;
 *"toolchain.py install "*)
@@ -270,6 +271,20 @@ def test_the_launcher_prepares_again_when_the_requirements_changed(checkout):
         file.write("# newer\n")
     assert "preparing" in checkout.run()[2]
     assert checkout.installs == 2
+
+
+def test_the_environment_avoids_a_link_to_python_but_notices_its_new_target(checkout):
+    link, venv = checkout.folder / "python3", checkout.folder / ".venv"
+    for installs, name in enumerate(("old-python", "new-python"), 1):
+        python = Path(shutil.copy(checkout.folder / "fake-python", checkout.folder / name))
+        link.unlink(missing_ok=True)
+        link.symlink_to(python)
+        for _ in range(2):
+            assert checkout.run("--version", DNS_NODE_PYTHON=str(link))[0] == 0
+        assert (venv / "bin/python").readlink() == python.resolve()
+        assert checkout.installs == installs
+    link.unlink()  # The same as for a user who may not follow it.
+    assert checkout.run("--version") == (0, "node -P -m dns_node --version\n", "")
 
 
 def test_a_python_without_pip_and_ensurepip_is_refused_with_the_package_to_install(checkout):
