@@ -6,6 +6,7 @@ import os
 import pty
 import re
 import select
+import signal
 import subprocess
 import termios
 import time
@@ -28,6 +29,9 @@ class PtyTerminal:
         def own_terminal() -> None:
             os.setsid()
             fcntl.ioctl(0, termios.TIOCSCTTY, 0)
+            # A test run that was started with nohup or & ignores these, unlike a new window.
+            for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
+                signal.signal(number, signal.SIG_DFL)
 
         self.popen = subprocess.Popen(
             command, cwd=folder, env={**os.environ, "TERM": "vt100", **environment},
