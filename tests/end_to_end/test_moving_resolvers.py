@@ -258,7 +258,10 @@ def test_the_groups_of_two_pi_holes_keep_their_clients(home: Home, lists: str) -
     first, second = gravity(lists), gravity(lists)
     second["client"][0] |= {"ip": "127.0.0.77", "comment": "Sam's tablet"}
     for tables in (first, second):
-        home.take("teleporter.zip", teleporter_6(tables, home.upstream.port))
+        archive, before = teleporter_6(tables, home.upstream.port), home.contents()
+        home.take("teleporter.zip", archive, "--dry-run")
+        assert home.contents() == before
+        home.take("teleporter.zip", archive)
     kids = {("chat.example", client): BLOCKED for client in (TABLET, "127.0.0.77")}
     home.wait_for(kids | {("chat.example", TV): RESOLVED, ("ads.example", LAPTOP): RESOLVED})
 
@@ -360,6 +363,9 @@ def test_a_name_inside_a_hosted_zone_is_only_for_the_clients_of_the_resolver(hom
     for address in ("192.168.1.10", "192.168.1.11"):
         text = "server:\n access-control: 127.0.0.0/8 refuse\n access-control: 127.0.0.1/32 allow\n"
         text += f' local-data: "git.example.org A {address}"\n'
+        before = home.contents()
+        home.take("unbound.conf", text, "--server", "router", "--dry-run")
+        assert home.contents() == before
         home.take("unbound.conf", text, "--server", "router")
         home.wait_for({
             ("git.example.org", "127.0.0.1"): ("NOERROR", [address]),

@@ -170,7 +170,7 @@ def _check_plan(
             what = "the rules of another import would cover these zones too, as shown above."
             rehearsal.problems.append(Problem("", what, "Narrow those rules, or add --force."))
         if resolver:
-            resolver.check()
+            resolver.check(rehearsal)
             rehearsal.run(found.zones)
         else:
             rehearsal.check_views(found.zones)

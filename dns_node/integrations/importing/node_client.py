@@ -123,6 +123,8 @@ class RunningNode:
     """Whether to allow changes that remove a large part of a zone (``--force``)."""
     is_dry_run: bool = False
     """Whether to report changes without making them (``--dry-run``)."""
+    planned_devices: Sequence[object] | None = None
+    """The setting `devices` that a dry run would have stored by now, if it changes."""
 
     def check_running(self) -> None:
         """Raise InputError unless the node answers."""
@@ -232,7 +234,15 @@ class RunningNode:
         """Store *entries* as the setting `views`, and wait for all cluster members to confirm the
         change."""
         value = json.dumps(entries, separators=(",", ":"))
-        return self._change(" ".join(["SETTINGS views", value, "wait=all", *self._options()]))
+        line, options = f"SETTINGS views {value}", " ".join(["wait=all", *self._options()])
+        if self.planned_devices is None:
+            return self._change(f"{line} {options}")
+        devices = f"SETTINGS devices {json.dumps(self.planned_devices)}"
+        return self._change("BEGIN", devices, line, f"COMMIT {options}")
+
+    def unpublish(self, zone: str) -> None:
+        """Make *zone* private, also before it exists."""
+        self._change(" ".join(["ZONE unpublish", zone, *self._options()]))
 
     def publish(self, zone: str) -> None:
         """Serve the private *zone* to all clients."""

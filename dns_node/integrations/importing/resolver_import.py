@@ -135,14 +135,17 @@ class ResolverImport:
             hint = "Make the policy zones private, and then set it to any."
             yield Problem(QUERY, "roaming devices get answers only in these networks.", hint)
 
-    def check(self) -> None:
-        """Raise InputError if the node would refuse the new settings."""
-        self._submit(replace(self._node, is_dry_run=True))
+    def check(self, rehearsal: ImportRun) -> None:
+        """Raise InputError if the node would refuse the new settings. The *rehearsal* goes on as
+        if they had been stored."""
+        self._submit(rehearsal.node)
+        self._assume_devices(rehearsal)
 
     def apply(self, configuration: OtherConfiguration) -> OtherConfiguration:
         """Store the new settings, and return *configuration* as it may be imported now. Raises
         InputError."""
         change = self._submit(self._node)
+        self._assume_devices(self._run)
         self._save()
         if QUERY in self._changes and (change.not_visible_on or change.unreachable):
             return replace(configuration, zones=self._private.zones, views=self._private.views)
@@ -192,6 +195,11 @@ class ResolverImport:
 
     def _submit(self, node: RunningNode) -> Change:
         return node.put_settings(self._changes, is_awaited=QUERY in self._changes)
+
+    def _assume_devices(self, run: ImportRun) -> None:
+        """Let a dry *run* check its views with the new devices, which it has not stored."""
+        if run.node.is_dry_run and not run.node.setting(DEVICES).overridden:
+            run.node = replace(run.node, planned_devices=self._changes.get(DEVICES))
 
     def _save(self) -> None:
         if self._node.is_dry_run:

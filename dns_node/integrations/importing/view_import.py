@@ -2,14 +2,14 @@
 
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from dns_node.config.spellings import unmatched_network_hint
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import counted, to_copy
 from dns_node.integrations.importing.groups import Group, compose_entries
 from dns_node.integrations.importing.import_state import Remembered
-from dns_node.integrations.importing.node_client import RunningNode
+from dns_node.integrations.importing.node_client import Change, RunningNode
 from dns_node.integrations.importing.views_setting import (
     Entry,
     Listing,
@@ -19,6 +19,7 @@ from dns_node.integrations.importing.views_setting import (
     merge_entries,
     with_listing,
 )
+from dns_node.wire.names import ancestors, name_text, parse_name
 
 
 @dataclass(slots=True)
@@ -63,7 +64,10 @@ class ViewsSetting:
         # The old server's views inherit nothing from each other.
         known = {entry["name"] for entry in present}
         stated = [each if each["name"] in known else each | {"within": False} for each in entries]
-        self._write(with_listing(stated, listing), is_awaited=bool(private))
+        change = self._write(stated, listing, private.keys() - find_listing(present).keys())
+        if private and (late := [*change.not_visible_on, *change.unreachable]):
+            what = f"node {', '.join(late)} has not confirmed the views."
+            raise InputError([Problem("", what, "Import again when all nodes are up.")])
         self.lines += _describe(present, entries)
         self.remembered.views[self.source] = {entry["name"]: entry for entry in wanted}
 
@@ -77,7 +81,7 @@ class ViewsSetting:
         listing = find_listing(present)
         for zone, views in private.items():
             listing[zone] = listing.get(zone, set()) | views
-        self._write(with_listing(present, listing))
+        self.node.put_views(with_listing(present, listing))
         for zone, views in private.items():
             self.remembered.zones[zone].listed = tuple(sorted(views))
         for zone in sorted(set(children) - listing.keys() - set(public)):
@@ -114,12 +118,35 @@ class ViewsSetting:
         entries: list[Entry] = setting.value
         return entries
 
-    def _write(self, entries: Sequence[Entry], *, is_awaited: bool = False) -> None:
-        change = self.node.put_views(entries)
-        late = [*change.not_visible_on, *change.unreachable]
-        if late and is_awaited:
-            what = f"node {', '.join(late)} has not confirmed the views."
-            raise InputError([Problem("", what, "Import again when all nodes are up.")])
+    def _write(self, entries: Sequence[Entry], listing: Listing, added: Collection[str]) -> Change:
+        """Store *entries* with *listing*, in which the zones *added* are new.
+
+        The node refuses to list a zone whose names have public records, but the old server gave
+        its clients other answers on purpose. Force would override every other check too, so such a
+        zone is made private first.
+        """
+        try:
+            return self.node.put_views(with_listing(entries, listing))
+        except InputError:
+            if not (nested := self._find_nested(added)):
+                raise
+        others = {zone: views for zone, views in listing.items() if zone not in nested}
+        checked = replace(self.node, is_dry_run=True).put_views(with_listing(entries, others))
+        for zone in nested:
+            self.node.unpublish(zone)
+        self.lines += (f"Public records stay visible to others: {zone}" for zone in nested)
+        if self.node.is_dry_run:
+            return checked
+        return self.node.put_views(with_listing(entries, listing))
+
+    def _find_nested(self, zones: Collection[str]) -> list[str]:
+        """Return those *zones* that don't exist yet, and lie inside a zone of the cluster."""
+        hosted = self.node.zone_names()
+        return sorted(
+            zone
+            for zone in set(zones) - hosted
+            if not hosted.isdisjoint(map(name_text, ancestors(parse_name(zone))))
+        )
 
 
 def _overlapping(overlaps: Mapping[str, Sequence[str]]) -> Problem:
