@@ -8,7 +8,6 @@ limited.  The limit counts octets, never time, so that all nodes reject the same
 from collections.abc import Callable, Iterator
 from typing import Any, cast
 
-from dns_node.cluster.operations.well_formed import is_name
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone.check import node_octets
 from dns_node.store.rows import StoreSnapshot
@@ -38,7 +37,6 @@ class _MeteredSnapshot:
     def __init__(self, snapshot: StoreSnapshot, measure: Callable[[], int]):
         self._snapshot, self._measure = snapshot, measure
         self._nodes: dict[tuple[int, WireName], Node] = {}
-        self._next_zone_id = snapshot.meta().next_zone_id
         self._octets_left = READ_OCTETS_MAX
         self._has_extra = self._has_walked = False
         # Bind the frequently used methods directly; the rest go through `__getattr__`.
@@ -53,9 +51,7 @@ class _MeteredSnapshot:
         """Return the RRsets at *owner*, which the caller must not change."""
         node = self._nodes.get((zone_id, owner))
         if node is None:
-            # Nothing is stored under the id of a zone that this command creates.
-            is_absent = zone_id >= self._next_zone_id and is_name(owner)
-            node = None if is_absent else self._snapshot.node(zone_id, owner)
+            node = self._snapshot.node(zone_id, owner)
             self._spend(ROW_OCTETS if node is None else ROW_OCTETS + node_octets(node))
             if node is not None:
                 self._nodes[zone_id, owner] = node
