@@ -56,7 +56,6 @@ HARMFUL = HARMFUL_SETTINGS | {
         "LOCAL add nas.home.lan 10.0.0.2",
         "ADD: tv.home.lan A 10.0.0.3",
     ),
-    "excluding a subdomain of a set": ("ROUTE include @a a.test", "ROUTE exclude @a www.a.test"),
 }
 HARMLESS = {
     "a device that is added later": (TABLET, views_with(devices=["Printer"])),
@@ -70,6 +69,9 @@ HARMLESS = {
         RESOLVE, "LOCAL add nas.home.lan 10.0.0.2", "ADD: nas.home.lan A 10.0.0.2",
     ),
     "excluding a domain twice": ("ROUTE include @a a.test", *["ROUTE exclude @a a.test"] * 2),
+    "excluding a subdomain twice": (
+        "ROUTE include @a a.test www.a.test", *["ROUTE exclude @a www.a.test"] * 2,
+    ),
 }  # fmt: skip
 
 

@@ -19,14 +19,13 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
-from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
 from dns_node.service.changes.validation import AcceptedChange, Occasion, warning
 from dns_node.service.node import NodeApi
-from dns_node.service.reports.answer import Answer, Done, Refused
-from dns_node.store.domain_sets import compose_row, find_set, parse_row, read_sets, row_name_of
+from dns_node.service.reports.answer import Answer, Done
+from dns_node.store.domain_sets import compose_row, parse_row, read_sets, row_name_of
 from dns_node.store.rows import VALUE_OCTETS_MAX, StoreSnapshot
-from dns_node.wire.names import ROOT, ParseError, ancestors, name_text, parse_name
+from dns_node.wire.names import ROOT, ParseError, name_text, parse_name
 
 DOMAINS_MAX: Final = 300_000
 """The maximum number of domains in all sets together."""
@@ -65,14 +64,9 @@ async def change_set(call: Call[ChangeOptions, SetEdit]) -> Answer:
     """Add domains to a set, or remove them. The route whose suffix is `@NAME` applies to them."""
     name, edit = _read_name(call.path["name"]), call.body
 
-    def assign(draft: SettingsDraft) -> Done | Refused | None:
+    def assign(draft: SettingsDraft) -> Done | None:
         if absent := edit_set(draft, name, edit):
             what = "{domain:public} is not in the set. An exception needs a route of its own."
-            for domain in () if options_of(call, call.query).is_forced else absent:
-                above = (name_text(e)[:-1] for e in ancestors(parse_name(domain)) if e != ROOT)
-                if any(find_set(draft.snapshot.setting, each) == name for each in above):
-                    error = Message.error("not_in_set", what, domain=domain)
-                    return Refused.because(Code.NEEDS_FORCE, error)
             draft.notes.append(Message.warning("not_in_set", what, domain=min(absent)))
         if edit.add and not count_routes(call.api, draft.snapshot, name):
             hint = Hint(f"Add one: ROUTE add {name} SERVER")
