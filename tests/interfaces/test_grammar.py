@@ -21,6 +21,7 @@ from dns_node.service.actions.tokens import quote, split_line
 from tests.examples import first_is_quick
 from tests.features.certificates.conftest import InlineWorld
 from tests.interfaces.fake_node import VERBS, FakeNode, ask, session_at
+from tests.interfaces.http.conftest import Client
 
 FORMS = [form for forms in VERBS.forms.values() for form in forms]
 EXAMPLES = {example: form for form in FORMS for example in form.examples}
@@ -49,6 +50,7 @@ def no_hosts(monkeypatch):
 @pytest.fixture(scope="module")
 def used(tmp_path_factory):
     node = FakeNode(tmp_path_factory.mktemp("grammar"), world=InlineWorld())
+    Client(node, "allow all")  # It gives the node a real loader of zone files.
     for line in PREPARATION.splitlines():
         assert ask(session_at(node), line).exit_status == DONE, line
     yield node
