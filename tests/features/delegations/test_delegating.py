@@ -173,7 +173,9 @@ def test_new_name_servers_raise_an_alarm_until_the_command_is_repeated(node):
 def test_no_record_of_the_child_is_overwritten_and_none_of_the_parent_is_lost(node):
     node.do(f"ADD: www.{CHILD} A 192.0.2.1", f"ADD: db.{CHILD} TXT moves")
     node.do(f"COMMENT db.{CHILD} A stays")
-    notes = create(node, file=f"{FILE}db A 192.0.2.8\nwww CNAME db\n", delegate=True)[1]["notes"]
+    file = f"{FILE}db A 192.0.2.8\nwww CNAME db\n"
+    assert create(node, file=file, delegate=True)[0] == 409
+    notes = create(node, "?force=true", file=file, delegate=True)[1]["notes"]
     assert any(line.startswith("warning") for line in notes)
     assert node.below() == {"@ NS", "ns. A", "db. A", "www. A"}
     assert node.records(CHILD, f"db.{CHILD}", "A") == ["192.0.2.8"]
@@ -206,7 +208,7 @@ def test_nothing_passes_between_a_private_and_a_public_zone(node, private):
     if private == PARENT:
         assert create(node, "?force=true")[0] == 200  # A later one would be private too.
         node.do(f"REPLACE: {CHILD} NS {SERVER}")
-    node.do(VIEWS % f'"{private}"')
+    node.do(VIEWS % f'"{private}"' + " force")
     assert node.refuses(f"{DELEGATE} force")
     assert create(node, delegate=True)[0] == 409
     node.do(VIEWS % f'"{PARENT}", "{CHILD}"', DELEGATE)
@@ -219,7 +221,7 @@ def test_a_parent_that_is_managed_elsewhere_is_not_changed(node, owner):
 
 
 def test_a_secondary_zone_is_delegated_without_taking_records_and_stays_so(node):
-    create(node, file=FILE)
+    assert create(node, "?force=true", file=FILE)[0] == 200
     hand_to(node, CHILD, Secondary())
     node.do(DELEGATE)
     apex = parse_name(CHILD)

@@ -143,11 +143,11 @@ class Site:
     def close(self):
         self.node.close()
 
-    def list_private(self, zones):
+    def list_private(self, zones, option=""):
         """Have the two views, and make *zones* private to the office."""
         office = {"name": "office", "networks": [INSIDER], "zones": zones}
         views = [office, {"name": "lab", "networks": [OUTSIDERS[0]]}]
-        self.node.do(f"SETTINGS views {json.dumps(views)}")
+        self.node.do(f"SETTINGS views {json.dumps(views)} {option}")
         self.node.settings = in_force(self.node.settings, {"views": json.dumps(views)})
         self._config = WorkerSettings(access=Access(recursion=()), views=self.node.settings.views)
         self._answer_settings = answer_settings(self._config)
@@ -313,7 +313,7 @@ def test_outsiders_get_the_same_with_and_without_private_data(tmp_path, monkeypa
         for line in first_lines(rng):
             plain.node.do(line)
             site.node.do(line)
-        site.list_private(PRIVATE_ZONES)
+        site.list_private(PRIVATE_ZONES, "force")  # Public zones have some of their names.
         for line, is_private in later_lines(rng):
             status = site.node.say(line).exit_status  # Many random changes are refused.
             assert is_private or status == plain.node.say(line).exit_status, line

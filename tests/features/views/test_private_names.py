@@ -32,11 +32,11 @@ def node(tmp_path, monkeypatch):
         yield made
 
 
-def list_private(node, *zones):
+def list_private(node, *zones, option=""):
     """Return the lines of the reply."""
     views = json.dumps([{"name": "office", "networks": ["10.0.0.0/8"], "zones": zones}])
     node.settings = in_force(node.settings, {"views": views})
-    return node.do(f"SETTINGS views {views}")
+    return node.do(f"SETTINGS views {views} {option}")
 
 
 def change(node, request, actor=ME):
@@ -111,7 +111,7 @@ def test_listing_a_zone_afterwards_names_what_stays_public(node):
         {parse_name("a.corp.example"): node.nodes(PARENT)[parse_name(PARENT)]},
         "new",
     )
-    reply = " ".join(list_private(node, PRIVATE, "corp.example"))
+    reply = " ".join(list_private(node, PRIVATE, "corp.example", option="force"))
     assert DB in reply and "a.corp.example" in reply
     assert len(list_private(node, PRIVATE, "corp.example", f"new.{PARENT}")) == 1
 

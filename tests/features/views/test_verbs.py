@@ -172,7 +172,7 @@ def test_a_private_zone_is_marked_and_other_views_see_the_zone_above(console):
     views = [{**VIEWS[0], "zones": ["a.example.net"]}, VIEWS[1]]
     do(console, "ADD: a.example.net A 10.0.0.1 name-only", "ADD: example.net A 192.0.2.1")
     do(console, "ADD: zone=example.net a.example.net A 192.0.2.1 force")
-    do(console, f"SETTINGS views {json.dumps(views)}")
+    do(console, f"SETTINGS views {json.dumps(views)} force")
     assert ["office" in line for line in do(console, "ZONES")] == [False, False, False, True]
     assert shown(console, "a.example.net A view=office") == [("a", "A", "10.0.0.1", "base")]
     assert shown(console, "a.example.net A view=lab") == [("a", "A", "192.0.2.1", "base")]
