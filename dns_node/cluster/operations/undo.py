@@ -1,6 +1,6 @@
 """Undo a revision: the operations that restore what it changed, and their preconditions."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from msgspec.structs import replace
@@ -24,6 +24,13 @@ from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.cluster.operations.undo_secondaries import SecondariesUndo
 from dns_node.cluster.operations.undo_settings import MERGED, SettingsUndo
+from dns_node.cluster.operations.undo_views import (
+    Overlays,
+    find_later_names,
+    rename_changes,
+    rename_notes,
+    rename_overlays,
+)
 from dns_node.cluster.operations.zone_files import ForgetSource, Import
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.config.cluster_settings import parse_setting
@@ -140,14 +147,19 @@ def _reverse(
 ) -> tuple[tuple[Operation, ...], tuple[Precondition, ...]]:
     secondaries = SecondariesUndo(snapshot, row, is_quick=is_quick)
     operations, preconditions = secondaries.operations, secondaries.preconditions
+    has_views = any(zone.overlays or not zone.zone_id_after for zone in row.zones)
+    names = find_later_names(snapshot, row.revision) if has_views and not is_quick else {}
     for zone in row.zones:
         _undo_zone(snapshot, row, zone, operations, preconditions)
         operations += _undo_in_sources(snapshot, row, zone)
+        if zone.zone_id_before and not zone.zone_id_after:
+            operations += follow_renamed_views(snapshot, zone.apex, zone.zone_id_before, names)
         if zone.zone_id_before and not zone.has_other_overlays:
-            operations += _undo_overlays(zone.apex, zone.overlays)
+            overlays = [rename_changes(each, names) for each in zone.overlays]
+            operations += _undo_overlays(zone.apex, overlays)
             preconditions += (
                 OverlayHas(zone.apex, overlay.name, entry.owner, entry.rrtype, entry.after)
-                for overlay in zone.overlays
+                for overlay in overlays
                 for entry in overlay.edited
             )
     has_field = snapshot.meta().schema >= FIELD_SINCE
@@ -234,7 +246,12 @@ def rollback_command_parts(
     since = HistoryRow(revision, 0, "", "", "", (found,), others=tuple(others))
     operations: list[Operation] = []
     preconditions: list[Precondition] = []
-    in_overlays = list(_undo_overlays(apex, _find_overlay_changes(snapshot, apex, past)))
+    names, stored = (
+        find_later_names(snapshot, revision),
+        _stored_overlays(snapshot, apex, past.zone_id),
+    )
+    changes = compare_contents(rename_overlays(past.overlays(), names), stored)
+    in_overlays = list(_undo_overlays(apex, changes))
     if now is not None and now.zone_id == past.zone_id:
         _undo_zone(snapshot, since, found, operations, preconditions)
         operations += _undo_in_sources(snapshot, since, found)
@@ -259,9 +276,8 @@ def rollback_command_parts(
         preconditions.append(is_there)
     if in_overlays and now is not None:
         preconditions.append(ZoneIs(apex, now.zone_id, now.serial))
-    return (*operations, *in_overlays, *comments_as_at(snapshot, apex, revision)), tuple(
-        preconditions
-    )
+    notes = rename_notes(comments_as_at(snapshot, apex, revision), names)
+    return (*operations, *in_overlays, *notes), tuple(preconditions)
 
 
 def restore_access_list(
@@ -323,15 +339,20 @@ def _undo_overlays(apex: WireName, overlays: Iterable[OverlayDiff]) -> Iterator[
             )
 
 
-def _find_overlay_changes(
-    snapshot: LmdbSnapshot, apex: WireName, past: PastZone
-) -> Iterator[OverlayDiff]:
-    """Return the changes to the zone's views and pools since its earlier version *past*, so that a
-    rollback can undo them too."""
-    dead, now = snapshot.dead_zone(past.zone_id), snapshot.zone(apex)
+def follow_renamed_views(
+    snapshot: LmdbSnapshot, apex: WireName, zone_id: int, names: Mapping[str, str]
+) -> Iterator[PutInOverlay]:
+    """Yield the operations that give the deleted zone *zone_id*, once it is restored, the new
+    *names* of its views."""
+    stored = _stored_overlays(snapshot, apex, zone_id) if names else {}
+    return _undo_overlays(apex, compare_contents(rename_overlays(stored, names), stored))
+
+
+def _stored_overlays(snapshot: LmdbSnapshot, apex: WireName, zone_id: int) -> Overlays:
+    """Return the views and pools that the zone at *apex* has, or gets back with *zone_id*."""
+    dead, now = snapshot.dead_zone(zone_id), snapshot.zone(apex)
     overlays = (dead and dead.header and dead.header.overlays) or (now and now.overlays) or ()
-    stored = {overlay.name: dict(snapshot.walk(overlay.zone_id)) for overlay in overlays}
-    return compare_contents(past.overlays(), stored)
+    return {overlay.name: dict(snapshot.walk(overlay.zone_id)) for overlay in overlays}
 
 
 def _expected_serial(snapshot: StoreSnapshot, zone: ZoneDiff) -> int:

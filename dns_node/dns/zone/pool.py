@@ -5,7 +5,7 @@ returns.
 """
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from ipaddress import IPv6Address, ip_address, ip_network
 from typing import Annotated, Final
 
@@ -159,6 +159,15 @@ def parse_pool(rrset: RRset | None) -> Pool | None:
         return validate_pool(msgspec.json.decode(rrset.rdatas[0], type=Pool))
     except (msgspec.MsgspecError, UnicodeError, InputError):
         return None
+
+
+def with_renamed_views(rrset: RRset, names: Mapping[str, str]) -> RRset:
+    """Return the stored pool *rrset*, with its members in the views of the new *names*."""
+    pool = parse_pool(rrset)
+    if pool is None or not any(member.view in names for member in pool.members):
+        return rrset
+    members = (replace(each, view=names.get(each.view, each.view)) for each in pool.members)
+    return compose_pool(replace(pool, members=tuple(members)))
 
 
 def adds_checks(before: Pool | None, after: Pool | None) -> bool:

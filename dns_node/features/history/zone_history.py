@@ -8,7 +8,12 @@ from msgspec import UNSET, Meta, Struct, UnsetType, field
 
 from dns_node.cluster.operations.conditions import ZoneIs
 from dns_node.cluster.operations.needs import Need, plain
-from dns_node.cluster.operations.undo import comments_as_at, restore_access_list
+from dns_node.cluster.operations.undo import (
+    comments_as_at,
+    follow_renamed_views,
+    restore_access_list,
+)
+from dns_node.cluster.operations.undo_views import find_later_names, rename_notes
 from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
@@ -423,10 +428,12 @@ async def restore_zone(call: Call[RestoreQuery]) -> Changed:
 
     def plan(snapshot: LmdbReader) -> Edits:
         _require_same_owner(call, snapshot, apex, revision)
+        names = find_later_names(snapshot, revision)
         operations = (
             RestoreZone(apex, zone_id),
+            *follow_renamed_views(snapshot, apex, zone_id, names),
             *restore_access_list(snapshot, apex, revision),
-            *comments_as_at(snapshot, apex, revision),
+            *rename_notes(comments_as_at(snapshot, apex, revision), names),
         )
         entry = restore_entry(snapshot, call.api.settings, apex, revision + 1)
         return Edits(operations + entry.operations, (ZoneIs(apex, None), *entry.preconditions))

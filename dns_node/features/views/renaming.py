@@ -17,7 +17,7 @@ from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.messages import Hint, Message
-from dns_node.dns.zone.pool import compose_pool, parse_pool
+from dns_node.dns.zone.pool import with_renamed_views
 from dns_node.dns.zone.pool_choices import POOL, POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.service.changes.validation import PendingChange, only_for, rewrite
@@ -117,10 +117,8 @@ def _move_zone(
             yield PutInOverlay(apex, new, tuple(rrsets))
     overlay, changed = header.overlay(POOLS), []
     for owner, node in snapshot.walk(overlay.zone_id) if overlay else ():
-        pool = parse_pool(node.get(POOL))
-        if pool and any(member.view in names for member in pool.members):
-            members = (structs.replace(m, view=names.get(m.view, m.view)) for m in pool.members)
-            changed.append((owner, POOL, compose_pool(structs.replace(pool, members=(*members,)))))
+        if (pool := with_renamed_views(node[POOL], names)) != node[POOL]:
+            changed.append((owner, POOL, pool))
     if changed:
         yield PutInOverlay(apex, POOLS, tuple(changed))
 

@@ -80,6 +80,24 @@ def test_records_and_pool_members_move_in_one_revision_that_can_be_undone(node, 
     assert (contents(node, "office"), node.edited("staff")) == (office, {})
 
 
+@pytest.mark.parametrize(
+    ("loss", "way_back"),
+    [
+        (f"REMOVE: pc7.{ZONE} A view=office", "UNDO {last}"),
+        (f"ZONE remove {ZONE} view=office force", f"UNDO {ZONE} {{first}}"),
+        (f"ZONE remove {ZONE} force", "UNDO {last}"),
+        (f"ZONE remove {ZONE} force", f"UNDO {ZONE} {{first}}"),
+    ],
+)
+def test_records_that_come_back_follow_a_later_renaming(node, loss, way_back):
+    office, first = contents(node, "office"), revision(node)
+    node.do(loss)
+    last = revision(node)
+    node.do(RENAME)
+    node.do(way_back.format(first=first, last=last) + " force")
+    assert (contents(node, "staff"), node.edited("office")) == (office, {})
+
+
 def test_a_view_is_renamed_over_http_by_setting_views_with_its_new_name(node):
     office = contents(node, "office")
     body = {"value": [LAB, OFFICE | {"name": "staff", "recursion": True}]}
