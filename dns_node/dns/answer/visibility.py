@@ -13,7 +13,7 @@ bootstrapping signals and backends.  The native core has the same rules in ``vie
 Clients in no view have the view name `PUBLIC`.
 """
 
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from copy import copy
 from functools import lru_cache
 from typing import Final, Protocol, Self
@@ -22,7 +22,7 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.private_zones import Privacy
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import is_in_file, read_shared
-from dns_node.config.stored_views import listed_zones
+from dns_node.config.stored_views import listed_zones, nesting_of
 from dns_node.config.views_section import ViewSection
 from dns_node.dns.zone.overlay import HiddenRuns, OverlayReader
 from dns_node.dns.zone.snapshot import ZoneSnapshot
@@ -36,8 +36,10 @@ class ZoneVisibility:
     """Determines which zones the clients of each view can see. *sections* are the views'
     definitions from the configuration."""
 
-    def __init__(self, sections: Iterable[ViewSection] = ()):
+    def __init__(self, sections: Sequence[ViewSection] = ()):
         self._listed = {each.name: frozenset(map(parse_name, each.zones)) for each in sections}
+        self.nesting = nesting_of({each.name: each.within for each in sections})
+        """The views from which each view inherits, outermost first."""
         self._runs = HiddenRuns()
         self._hide(Privacy())
 

@@ -7,7 +7,7 @@ from typing import Final
 
 from dns_node.config.reverse_records import REVERSE_RECORDS, read_followed_zones
 from dns_node.dns.answer.visibility import PUBLIC, ZoneVisibility
-from dns_node.dns.zone.differences import merge
+from dns_node.dns.zone.differences import merge, merge_all
 from dns_node.dns.zone.node_row import parse_owner_key, parse_rdatas
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
@@ -33,9 +33,17 @@ def addresses_in(layers: dict[str, Node]) -> set[bytes]:
 
 
 @lru_cache(maxsize=4)
-def audiences(visibility: ZoneVisibility) -> dict[WireName, list[str]]:
-    """Return the views of each private zone. Nothing else in `views` matters for PTR records."""
-    return {apex: sorted(visibility.views_listing(apex)) for apex in visibility.private}
+def audiences(visibility: ZoneVisibility) -> dict[WireName, list[tuple[str, ...]]]:
+    """Return the views of each private zone, each after its outer views. Nothing else in `views`
+    matters for PTR records."""
+    return {
+        apex: sorted(_layers_of(visibility, view) for view in visibility.views_listing(apex))
+        for apex in visibility.private
+    }
+
+
+def _layers_of(visibility: ZoneVisibility, view: str) -> tuple[str, ...]:
+    return *visibility.nesting.get(view, ()), view
 
 
 class Hosts:
@@ -155,7 +163,8 @@ class Hosts:
             return 0
         base, ttls_s = layers.get(_BASE, {}), []
         for view in self._audience(reverse_apex):
-            node = base if view == PUBLIC else merge(base, layers.get(view, {}))
+            own = (layers.get(each, {}) for each in _layers_of(self._visibility, view))
+            node = base if view == PUBLIC else merge_all(base, own)
             rrset = node.get(_TYPES[len(address)])
             if not (self._visibility.is_visible(apex, view) and rrset and address in rrset.rdatas):
                 return Obstacle.PRIVATE
