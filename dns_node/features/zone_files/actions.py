@@ -36,6 +36,7 @@ from dns_node.service.requests.request import Edits, Options
 from dns_node.service.requests.zone_templates import DEFAULT, compose_zone_file, find_own_servers
 from dns_node.wire.names import name_text
 from dns_node.wire.rrset import WireName
+from dns_node.wire.soa import serial_after
 
 
 def _read_names(call: Call[Any, NewZone]) -> tuple[WireName, tuple[str, ...]]:
@@ -198,7 +199,9 @@ def _fill_template(
     own = find_own_servers(apex, templates[name], settings)
     with store.snapshot() as snapshot:
         chosen = choose_name_servers(snapshot, apex, settings, store.host, own, may_ask=may_ask)
-    serial = serial_floor(store.now_ms()) or 1
+        retired, floor = snapshot.retired_serial(apex), serial_floor(store.now_ms())
+    # A secondary server may still have a former zone of this name.
+    serial = (floor or 1) if retired is None else serial_after(retired, floor)
     text = compose_zone_file(apex, templates[name], settings, chosen, serial=serial)
     if own or not may_ask:
         return text, []
