@@ -14,6 +14,7 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.features.transfers.secondary_serials import SecondarySerials, Serials
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done, refusal_text
+from dns_node.service.requests.compose import serial_floor
 from dns_node.service.requests.mass_removal import NO_LOSS
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
@@ -21,6 +22,8 @@ from dns_node.service.signing.restored_zones import is_counted_from_restore
 from dns_node.service.signing.zone_signing import is_ours, next_soa
 from dns_node.service.slices import in_slices
 from dns_node.store.layout import parse_zone_key
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.store.past_zone import search_rows
 from dns_node.system.due_times import DueTimes
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
@@ -77,6 +80,14 @@ class SecondariesAhead:
                 self._due.discard(apex)
         return True
 
+    def _is_former(self, snapshot: LmdbSnapshot, apex: WireName, serial: int) -> bool:
+        """Return whether the zone has had *serial* so long ago that it counts as later again. To
+        overtake it would be a step back for the servers that are up to date."""
+        if not is_later(serial_floor(self._api.store.now_ms()), serial):
+            return False
+        rows = filter(None, search_rows(snapshot, apex, 0))
+        return any(zone.serial_before == serial for row in rows for zone in row.zones)
+
     async def _overtake(self, found: Serials) -> None:
         operations, conditions = [], []
         with self._api.store.snapshot() as snapshot:
@@ -87,7 +98,11 @@ class SecondariesAhead:
                     continue
                 latest, node = header.serial, snapshot.node(header.zone_id, apex) or {}
                 for server in servers:
-                    if server.serial is not None and is_later(server.serial, latest):
+                    if (
+                        server.serial is not None
+                        and is_later(server.serial, latest)
+                        and not self._is_former(snapshot, apex, server.serial)
+                    ):
                         latest = server.serial
                 if latest != header.serial and (
                     not is_signed(node) or is_ours(snapshot, apex, header, self._api.store.keys())
