@@ -24,7 +24,7 @@ FAR = 3
 """Longer chains of imports count as this long: they say little about what a test covers."""
 WHOLE_SYSTEM = tuple(
     f"tests/{name}"
-    for name in ("artifacts", "chaos", "convergence", "deploy", "end_to_end", "page", "simulation")
+    for name in ("artifacts", "chaos", "deploy", "driver", "end_to_end", "page", "simulation")
 )
 """Suites with modules that take minutes. Their long tests run only if the module was edited."""
 PROJECT_RULES = {

@@ -1,104 +1,122 @@
-"""The rules about the cluster at rest. Each function describes a violation, or returns ''."""
+"""The rules about whole nodes at rest. Each function describes a violation, or returns ''."""
 
-import json
 import re
+from functools import partial
 
-import dns.message
-import dns.rdatatype
+from tests.driver import names, oracle
+from tests.driver.cluster_site import run_command
+from tests.driver.exports import find_export_difference
+from tests.driver.picture import Key
+from tests.driver.verdicts import check
 
-from tests.driver.requests import NAMES
-from tests.driver.site import CATALOG, SECONDARY, Site
-
-CAUSED_BY_REQUESTS = (
-    *("acme", "alias", "ineffective settings", "policy", "pool", "zone check"),
-    *(f"copy {name}" for name in NAMES),  # The primaries have other zones.
+DAY_S = 86_400
+REMEDIES = (
+    r"LOAD \S+ replace force",
+    r"DELEGATE \S+(?= updates)",
+    r"DELEGATE \S+ manual",
 )
-"""How the subjects of alarms begin that a drawn request may cause for good, for example by naming
-a server that does not exist."""
+"""The commands that alarms name after a request has taken a zone from its file, or removed a
+delegation."""
 
 
-def find_disagreement(site: Site) -> str:
-    """All nodes vote, and have a leader and the same data."""
-    states = [site.document(n, "STATUS") for n in site.nodes]
-    if not all(state and state["leader"] for state in states):
-        return f"the nodes report {[state and state['alarms'] for state in states]}"
-    if not {"leader", "follower"}.issuperset(roles := [state["role"] for state in states]):
-        return f"the nodes are {roles}"
-    found = [(state["revision"], state["digest"]) for state in states]
-    return "" if len(set(found)) == 1 else f"the nodes have {found}"
+def _public_zones(picture) -> list[str]:
+    return [zone for zone in picture.zones if oracle.is_visible(picture, zone, ())]
 
 
-def find_alarms(site: Site) -> str:
-    """No alarm is left, and a node without one says that it is healthy."""
-    for n in site.nodes:
-        status, text = site.send(n, "GET", "/v1/alarms")
-        if status != 200:
-            return f"node {n} does not list its alarms: {text}"
-        alarms = json.loads(text)["alarms"]
-        for each in alarms:
-            if not each["subject"].startswith(CAUSED_BY_REQUESTS):
-                return f"node {n}: {each['subject']}: {each['text']}"
-        if not alarms and not (state := site.document(n, "STATUS"))["healthy"]:
-            return f"node {n} is not healthy: {state['alarms']}"
-    return ""
-
-
-def find_internal_error(site: Site) -> str:
-    """No process has logged a bug."""
-    for process in (*site.cluster.ended, *site.cluster.processes.values()):
-        log = "\n".join(process.err.since())
-        if found := re.search(r"(?m)^.*\n?Traceback .*(\n .*)*\n.*", log):
-            return found[0]
-    return ""
-
-
-def list_zones(site: Site) -> dict[str, dict]:
-    """Return the zones of the cluster, by name."""
-    return {each["name"]: each for each in site.document(0, "ZONE list")["zones"]}
-
-
-def _setting(site: Site, name: str) -> str:
-    return site.cluster.say(0, f"SETTINGS {name}").out
-
-
-def find_incomplete_catalog(site: Site) -> str:
-    """The catalog lists each zone that the public is served."""
-    if f'"{CATALOG}"' not in _setting(site, "transfers.catalog"):
+def find_incomplete_catalog(site, judge) -> str:
+    """The catalog lists exactly the zones that the public is served."""
+    picture = judge.read()
+    if picture.setting("transfers.catalog") != names.CATALOG:
         return ""
-    if not site.serial(0, CATALOG):
-        return "there is no catalog zone"
-    listed = {
-        each[0].to_text() for each in site.transfer(CATALOG) if each.rdtype == dns.rdatatype.PTR
+    facts = picture.zones.get(names.CATALOG, {})
+    listed = {min(value.values)[:-1] for key, value in facts.items() if key[3:] == ("PTR", "")}
+    served = {
+        each for each in _public_zones(picture) if not each.endswith((".invalid", names.CATALOG))
     }
-    zones = [name for name, zone in list_zones(site).items() if not name.endswith(".invalid.")]
-    missing = [name for name in zones if name not in listed and site.serial(0, name)]
-    missing.remove(f"{CATALOG}.")
-    return f"the catalog lacks {len(missing)} zones, such as {missing[0]}" if missing else ""
+    return f"the catalog differs in {sorted(listed ^ served)[:5]}" if listed != served else ""
 
 
-def find_stale_secondary(site: Site) -> str:
+def find_stale_secondary(site, judge) -> str:
     """The secondary has been notified of each change."""
-    if SECONDARY not in _setting(site, "transfers.notify"):
+    picture, known = judge.read(), site.secondary.serials
+    if names.SECONDARY not in str(picture.setting("transfers.notify")) or site.secondary.is_cut_off:
         return ""
-    behind = [
-        name
-        for name, zone in list_zones(site).items()
-        if site.secondary.serials.get(name) != zone["serial"]
-        and site.secondary.serials.get(name)
-        != (site.serial(0, name) or site.secondary.serials.get(name))
+    zones = [
+        zone for zone in _public_zones(picture) if known.get(f"{zone}.") != picture.serials[zone]
     ]
+    behind = [zone for zone in zones if site.serial(0, zone)]
     return f"the secondary is behind in {len(behind)} zones, such as {behind[0]}" if behind else ""
 
 
-def find_stale_copy(site: Site) -> str:
+def find_stale_copy(site, judge) -> str:
     """The cluster has each version that a working primary has announced."""
-    followed = _setting(site, "transfers.secondaries")
-    primaries = [each for each in site.primaries if each.address in followed and not each.is_down]
-    zones = list_zones(site) if primaries else {}
-    for primary in primaries:
-        wanted = {primary.catalog: 1} | primary.announced
-        if behind := [
-            name for name, new in wanted.items() if zones.get(name, {}).get("serial", 0) < new
-        ]:
-            return f"{len(behind)} of {len(wanted)} zones are not current, such as {behind[0]}"
+    picture = judge.read()
+    for primary in site.primaries:
+        if primary.address in str(picture.setting("transfers.secondaries")) and not primary.is_down:
+            wanted = {primary.catalog: 1} | primary.announced
+            if behind := [z for z, new in wanted.items() if picture.serials.get(z[:-1], 0) < new]:
+                return f"{len(behind)} of {len(wanted)} zones are not current, such as {behind[0]}"
     return ""
+
+
+SPREADING = {
+    "copies are complete": find_stale_copy,
+    "the catalog is complete": find_incomplete_catalog,
+    "secondary servers are notified": find_stale_secondary,
+}
+
+
+def _has_lasting_cause(picture, subject: str) -> bool:
+    """Return whether a request has stored what the alarm is about, and that may fail for good: it
+    names a server that does not exist, for example."""
+    kind, _, name = subject.removesuffix(".").rpartition(" ")
+    zone, stored = picture.zone_of(name), str(picture.settings[1])
+    causes = {
+        "acme": "acme.names" in stored,
+        "policy": any(each in stored for each in ("_lists", "services", "policy.zones")),
+        "alias": Key("records", zone, name, "ALIAS") in picture.facts,
+        "pool": Key("pool", zone, name) in picture.facts,
+        "copy": name in str(picture.setting("transfers.secondaries")) and name in names.FORWARD,
+        "zone": kind == "zone check" and picture.has_zone(name),
+    }
+    return subject == "ineffective settings" or causes.get(subject.split()[0], False)
+
+
+def find_alarms(site, judge) -> str:
+    """No alarm is left without a cause, and a node without one says that it is healthy."""
+    picture, alarms = judge.read(), site.alarms()
+    left = [
+        f"{subject}: {text}" for subject, text in alarms if not _has_lasting_cause(picture, subject)
+    ]
+    states = [] if alarms else [site.document("STATUS", n) for n in site.nodes]
+    return "\n".join(left or [f"not healthy: {s['alarms']}" for s in states if not s["healthy"]])
+
+
+def finish(run) -> None:
+    """End all faults, do what the alarms say, and check the rules that take longer."""
+    site, judge = run.site, run.judge
+    alarms = partial(find_alarms, site, judge)
+    for primary in site.primaries:
+        primary.is_down = False
+    site.pool_members.down.clear()
+    for key in judge.picture.keys("signing"):  # A manual rollover rightly waits, with an alarm.
+        site.say(f"DNSSEC {key.zone} automatic")
+    if "zone files" in alarms():  # So does a file whose change was undone.
+        site.say("LOAD followed.zone")
+    for zone in run.file_zones if "file conflicts" in alarms() else ():
+        site.say(f"ZONE resolve {zone} served")
+    if "key export" in alarms():  # And a renewed key.
+        run_command(site.cluster, "key", "export", "-", "--passphrase-file", "-")
+    for remedy in (each for pattern in REMEDIES for each in re.findall(pattern, alarms())):
+        site.say(remedy)
+    judge.accept()
+    if alarms():
+        site.run_for(60)
+    for _ in range(2):  # The next step of a rollover waits for the registry.
+        if alarms():
+            run.pass_time(2 * DAY_S)
+    site.wait_until(alarms, "every alarm ends", 12)
+    run.check_at_rest()
+    problem = find_export_difference(site, judge.picture, run.transcript)
+    check(not problem, "an export is complete, or says what it lacks", problem)
+    run.check_step()

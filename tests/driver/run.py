@@ -1,276 +1,276 @@
-"""Draws a sequence of steps, and plays it on a new cluster."""
+"""The state of one run, which the steps share: how a request is sent and judged, and what must hold
+at rest."""
 
+import json
 import os
 import re
-import traceback
-from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
-from functools import partial
-from math import inf
+from collections import Counter
+from functools import cache, partial
 from pathlib import Path
 
-from tests.driver import changes, faults, rules  # noqa: F401  # They declare the steps.
-from tests.driver.caches import Caches
-from tests.driver.exports import find_export_difference
-from tests.driver.promises import SERVED, Promises
-from tests.driver.requests import ZONES, Requests
-from tests.driver.site import DISK_OCTETS, START_S, Site
-from tests.driver.step import KINDS, NODE
-from tests.driver.violation import ViolationError, check
-from tests.simulator.namespace import FOLDER, mount_disk, run_isolated
-from tests.simulator.running import simulating, simulation, world
-from tests.simulator.simulation import UPTIME_S
+from dns_node.processes.node.features import FEATURES
+from dns_node.service.actions.action import Action
+from dns_node.service.features import declarations
+from dns_node.store.audit import audit
+from dns_node.wire.names import parse_name
+from tests.driver import names, oracle, rules, scopes
+from tests.driver.cluster_site import DISK_OCTETS, ClusterSite
+from tests.driver.judge import Judge
+from tests.driver.local_site import LocalSite
+from tests.driver.picture import Key
+from tests.driver.scripts import Scripts
+from tests.driver.signing import SigningInvariants
+from tests.driver.verdicts import check, require
+from tests.interfaces.fake_node import VERBS
+from tests.simulator.namespace import FOLDER, mount_disk
+from tests.simulator.running import simulation
 
-HOUR_S, DAY_S = 3600, 86_400
+DONE, REFUSED, UNKNOWN, NO_NODE = range(4)
+DAY_S = 86_400
 SPREAD_S = 90
 """The time within which a change reaches catalogs, secondary servers and secondary zones."""
 AWAKE_S = 12
-"""While a long time passes, the cluster runs for this long after each jump."""
-OPENING = (
-    f"DNSSEC {ZONES[0]} on separate",
-    "VIEW add kids 192.0.2.0/24",
-    "DEVICE add Tablet 192.0.2.20",
-    "ROUTE add @regional 192.0.2.53",
+"""While a long time passes, the nodes run for this long after each jump."""
+POOL_CHECKS_S = 18
+"""A member of a pool is up after three checks, which take five seconds each."""
+OF_POWERDNS = {"PATCH": scopes.records, "PUT": scopes.of_zone("grant", "state")}
+RESOLVING = re.compile(
+    r"VIEW|BLOCK|ALLOW|LOCAL|ROUTE|DEVICE|NTA|LIST|SERVICE|SET|\S+ /v1/(?!rrset|zone|change|pool)"
 )
-"""Creates some of the things that the examples of the verbs refer to."""
-FILE_ZONES = ("shop.example",)
-REMEDIES = r"LOAD \S+ replace force", r"DELEGATE \S+(?= updates)"
-"""The commands that alarms name after a request has taken a zone from its file, or removed a
-delegation."""
-FAULTY_STEPS = 12
-"""Faults end this often, or most requests would only wait for their time-outs."""
-LARGE_EVERY = 4
-"""Every seed that is a multiple of this has few steps, with hundreds of zones."""
-LARGE_OPENINGS = ("load_zones", "serve_secondary", "rest"), (*["follow_primary"] * 3, "rest")
+"""The requests that may change the resolver's answers."""
 
 
-@dataclass
-class Plan:
-    """A cluster, whose node 0 follows one file for all *file_zones*, and the *steps* to take."""
-
-    steps: list[list]
-    seed: int = 0
-    nodes: int = 1
-    file_zones: Sequence[str] = FILE_ZONES
+@cache
+def _routes() -> list[tuple[re.Pattern, str]]:
+    actions = [(each.route, run.__name__) for each, run, _ in declarations(FEATURES, Action)]
+    return [(re.compile(re.sub(r"\{\w+\}", "[^/]+", route)), name) for route, name in actions]
 
 
-@dataclass
-class Outcome:
-    """The *rule* that step number *taken* broke, or ''. Equal fingerprints mean an exact replay."""
-
-    rule: str = ""
-    details: str = ""
-    taken: int = 0
-    fingerprint: int = 0
-    simulated_s: float = 0.0
-    transcript: list[str] = field(default_factory=list)
-
-
-def draw(seed: int) -> Plan:
-    """Return a random plan. Each seed leaves out some kinds of steps and favours others, because
-    faults hide in long runs of a few features."""
-    rng, is_large = Requests(seed), seed % LARGE_EVERY == 0
-    kinds = [each for each in KINDS.values() if is_large or not each.is_large]
-    limit = 4 if is_large else inf
-    weights = [min(each.weight, limit) * (2 if each.is_large else 1) for each in kinds]
-    weights = [each * rng.choice((0, 1, 1, 3)) for each in weights]
-    first = [KINDS[name] for name in rng.choice(LARGE_OPENINGS)] if is_large else []
-    drawn = rng.choices(kinds, weights, k=15 if is_large else 200)
-    steps = [each.draw(rng) for each in (*first, *drawn)]
-    file_zones = [*FILE_ZONES, *["parked.example"] * (rng.random() < 0.05)]
-    return Plan(steps, seed, rng.choice((1, 1, 3)), file_zones)
+def scope_of(text: str):
+    """Return the scope of the action that a line or an HTTP request calls."""
+    if text.startswith("GET /") or "dry_run=true" in text:
+        return scopes.nothing
+    if " /api/" in text:
+        return OF_POWERDNS[text.split()[0]]
+    if re.match(r"[A-Z]+ /v1/", text):
+        found = (name for route, name in _routes() if route.fullmatch(text.partition("?")[0]))
+        return scopes.SCOPES.get(next(found, ""), scopes.nothing)
+    try:
+        return scopes.SCOPES.get(VERBS.parse(text).invocation.action.__name__, scopes.nothing)
+    except Exception:  # The node must refuse it too.
+        return scopes.nothing
 
 
 class Run:
-    """The state of one run, which the steps share."""
+    """*transcript* collects all requests and replies, and *outcomes* counts them."""
 
-    def __init__(self, plan: Plan, transcript: list[str]):
-        self.site = Site(plan.nodes, transcript)
-        self.promises, self.caches = Promises(self.site), Caches(self.site)
-        self.file_zones, self.file_address = plan.file_zones, changes.ADDRESSES[0]
-        self.disturbed_zones: set[str] = set()
-        """The zones that drawn requests may have taken from their file."""
-        self.update_id = 0
-        self.loaded = 0
-        """The number of zones that `load_zones` has loaded."""
-        self.backed_up: dict[str, str] | None = None
-        """The promises at the time of the last backup."""
+    def __init__(self, plan, transcript: list[str]):
+        self.transcript, self.outcomes, self.file_zones = transcript, Counter(), plan.file_zones
+        self.site = ClusterSite(plan.nodes) if plan.nodes else LocalSite()
+        self.is_whole, self.is_calm = bool(plan.nodes), True
+        self.judge, self.scripts = Judge(self.site, plan.seed), Scripts(self.site)
+        self.signing = SigningInvariants(self.site, self.judge)
+        self.disturbed: set[str] = set()
+        """The zones that requests may have taken from their file."""
+        self.backup = None
+        self._lowered: dict[Key, tuple] = {}
+        """The RRsets that are as `ZONE lower-ttls` left them, with what they were before."""
+
+    @property
+    def picture(self):
+        """The facts as the judge last saw them."""
+        return self.judge.picture
 
     def begin(self) -> None:
-        """Start the cluster, and give it its first zones."""
-        site, file = self.site, str(FOLDER / "followed.zone")
-        os.chdir(FOLDER)  # The examples name the next file.
-        Path("example.com.zone").write_text(f"$TTL 600\n{changes.HEAD}www A 192.0.2.1\n")
-        changes.write_zone_file(DAY_S, self.file_address)
-        files = [{"file": file, "origin": zone} for zone in self.file_zones]
-        site.cluster.config["nodes"]["0"]["zone_files"] = files
-        site.cluster.write_config()
-        self.end_faults()
-        site.token = site.cluster.done_with_keys(0, "ACCOUNT add driver administrator").lines[0]
-        for zone in (*ZONES[:2], changes.SCRIPTED):
-            site.cluster.done(0, f"ZONE add {zone}")
-            for host in "www", "home":
-                site.cluster.done(0, f"ADD: {host}.{zone} {DAY_S} A 10.0.0.7")
-        for line in OPENING:
-            site.cluster.done(0, line)
-        self.promises.addresses = {f"edited.{zone}": self.file_address for zone in self.file_zones}
-        self.check_at_rest()
+        """Start the nodes, with the accounts and the zones that every plan has."""
+        os.chdir(FOLDER)
+        file = Path("followed.zone").resolve()
+        file.write_text(
+            f"$TTL 3600\n{names.HEAD}www A 10.0.0.7\ndb A 10.0.0.8\nedited A 10.0.0.1\n"
+        )
+        self.site.begin([{"file": str(file), "origin": zone} for zone in self.file_zones])
+        self.judge.tokens[names.ADMIN] = self.site.token
+        zones = (
+            names.SERVERS,
+            names.SCRIPTED,
+            names.FIRM,
+            names.SHOP,
+            names.CORP,
+            *names.REVERSE[:2],
+        )
+        for line in (
+            *(f"ZONE add {zone} force" for zone in zones),
+            f"ADD: {names.NAME_SERVER} 60 A {names.NAME_SERVER_ADDRESS}",
+            f"ADD: {names.HOSTED_TARGET} 60 A 198.51.100.2",
+            *(f"VIEW add {view} {names.NETWORKS[view]}" for view in ("office", "guests")),
+            *(f"ACCOUNT add {account} {role}" for account, role in names.ROLES.items()),
+            *[f"SETTINGS transfers.notify add {names.SECONDARY}"] * self.is_whole,
+        ):
+            answer = self.site.say(line)
+            assert answer.status == DONE, (line, answer)
+            if line.startswith("ACCOUNT"):
+                self.judge.tokens[line.split()[2]] = answer.lines[0]
+        body = {"name": names.KEY, "algorithm": "hmac-sha256", "key": names.KEY_SECRET}
+        self.site.request(self.site.token, "POST /api/v1/servers/localhost/tsigkeys", body)
+        self.site.say(f"ACCOUNT set {names.KEY} allow update on {names.FIRM}, {names.LAB}")
+        self.judge.secrets.update(self.judge.tokens.values())
+        self.judge.accept()
+        self.judge.check_access(self.judge.picture, None)
 
-    def begin_again(self) -> None:
-        """Go on with a cluster that `restore` or `recover` has made."""
-        self.end_faults()
-        self.site.say(0, "SETTINGS quiet false")
-        self.disturbed_zones |= {*self.file_zones}
-        for zone in ZONES:
-            self.caches.forget(zone)
-        self.check_at_rest()
+    # Requests
 
-    def note_drawn(self, n: int, request: str, reply: str, *, is_decided: bool) -> None:
-        """Take into account a drawn request that node *n* has not refused."""
-        self.promises.note_drawn(n, request, is_decided=is_decided)
-        is_undo = "undo" in request.lower()
-        if is_undo:
-            self.promises.forget_scripts()
-        for zone in (each for each in (*ZONES, *self.file_zones) if each in request or is_undo):
-            self.disturbed_zones.add(zone)
-            if "force" in request or "warning" in reply:
-                self.caches.forget(zone)
+    def send(self, n: int, sender: str, text: str, body=None) -> tuple[int, str]:
+        """Return the outcome and the reply of a line or an HTTP request. It must leak nothing."""
+        if sender == "console":
+            answer = self.site.say(text, n)
+            outcome, reply = answer.status, answer.out + answer.err
+        else:
+            status, reply = self.site.request(
+                require(self.judge.tokens.get(sender)), text, body, n=n
+            )
+            check(status != 500, "there is no internal error", reply)
+            outcome = {2: DONE, 3: REFUSED, 4: REFUSED}.get(status // 100, UNKNOWN)
+        self.transcript.append(f"    {n} {sender}> {text[:200]} {body or ''!r:.200}")
+        self.transcript += (f"     < {each[:400]}" for each in reply.splitlines()[:6])
+        if re.match(r"WHY|GET /v1/resolver/explain", text):  # It asks as a client would.
+            self.site.root.asked.clear()
+        self.judge.check_reply(sender, f"{text} {body or ''}", reply)
+        return outcome, reply
 
-    def take(self, name: str, *arguments) -> None:
-        """Take one step."""
-        kind = KINDS[name]
-        if kind.arguments[:1] == (NODE,):
-            arguments = arguments[0] % len(self.site.nodes), *arguments[1:]
-        kind.take(self, *arguments)
-        problem = rules.find_internal_error(self.site)
-        check(not problem, "there is no internal error", problem)
+    def request(
+        self, n, sender, text, body=None, *, scope=None, renamed=None, is_return=False
+    ) -> str:
+        """Send a request, judge its effect, and return the reply. A failure ends the step."""
+        if text.startswith("VIEW rename") or renamed:
+            renamed = renamed or text.split()[2:4]
+            scope = scopes.renaming(*renamed)
+        words = f"{text} {json.dumps(body) if isinstance(body, dict) else ''}"
+        send = partial(self.send, n, sender, text, body)
+        return self.perform(words, scope or scope_of(text), send, sender, renamed, is_return)
+
+    def perform(self, text, scope, send, account="", renamed=None, is_return=False) -> str:
+        """Judge the request *text*, which `send()` sends."""
+        judge, may_resolve = self.judge, scope is not scopes.nothing and RESOLVING.match(text)
+        judge.look()
+        before, revision = judge.picture, self.site.revision()
+        resolved = may_resolve and self.is_calm and judge.resolve_all()
+        named, (outcome, reply) = scopes.Named(text, before, account), send()
+        self.outcomes[outcome] += 1
+        if outcome == UNKNOWN:
+            judge.undecided.append((named, scope))
+        is_partial = outcome == REFUSED and text.startswith(("RELOAD", "LOAD"))  # Of several zones.
+        changes = judge.look(named, scope if outcome == DONE or is_partial else scopes.nothing)
+        if outcome == UNKNOWN or changes or re.search(r"DNSSEC|/dnssec", text):
+            self._note_request(named, changes, is_return)
+        is_several = (
+            "RELOAD" in text and len({key.zone for key in changes}) > 1
+        )  # One for each zone.
+        if self.site.revision() != revision and changes and not (judge.undecided or is_several):
+            judge.remember(before, renamed)
+        if self.is_calm:
+            judge.check_clients()
+            if any(key.kind in ("zone", "account") for key in changes):
+                judge.check_access(before, named, is_return=is_return)
+            if resolved and any(key.kind in ("setting", "domain") for key in changes):
+                judge.check_resolved(named, scope, resolved)
+        if renamed and outcome == DONE:
+            self._lowered = scopes.with_view_renamed(self._lowered, *renamed)
+        require(outcome == DONE)
+        return reply
+
+    def _note_request(self, named, changes, is_return) -> None:
+        """Take into account what a request means for later checks."""
+        zones = named.words & {*names.FORWARD, *names.REVERSE, *self.file_zones}
+        self.disturbed |= zones | {key.zone for key in changes if "RELOAD" not in named.text}
+        if re.search(r"DNSSEC|/dnssec", named.text):
+            self.judge.ending |= zones if "off" in named.words else set()
+        for zone in zones if "force" in named.words and "DNSSEC" in named.text.upper() else ():
+            self.signing.start_afresh(parse_name(zone))  # Its operator has knowingly broken it.
+        is_restore = re.match(r"ZONE restore-ttls|DELETE \S+/lowered-ttls", named.text)
+        for key in [
+            each for each in self._lowered if is_restore and each.zone in zones and changes
+        ]:
+            found, (old, low) = self.judge.picture.facts.get(key), self._lowered.pop(key)
+            check(
+                found == old or named.before.facts.get(key) != low, "lowered TTLs are restored", key
+            )
+        for key, (old, new) in changes.items():
+            if (
+                "lower-ttls" in named.words
+                and Key("state", key.zone, "ttls:") not in named.before.facts
+            ):
+                self._lowered |= {key: (old, new)} if key.kind == "records" else {}
+            elif "rename" not in named.words:
+                self._lowered.pop(key, None)
+
+    # Faults and time
 
     def end_faults(self) -> None:
         """Repair the machines, and wait for the cluster."""
-        site = self.site
+        if self.is_calm:
+            return
         simulation().cancel_after_turns()
+        self.site.watch()
         for process in simulation().processes():
             process.stalled_until_s = 0.0
-        site.cluster.heal()
-        for n in site.nodes:
-            site.cluster.machines[n].ahead_s = 0.0
-            mount_disk(site.cluster.data_dir(n), DISK_OCTETS)
-            site.start(n)
-        site.wait_until(self._find_unready, "the cluster returns after faults", START_S)
-
-    def _find_unready(self) -> str:
-        site = self.site
-        for n in site.nodes:
-            if "was removed" in str((site.document(n, "STATUS") or {}).get("alarms")):
-                site.erase(n)
-            site.start(n)
-        return rules.find_disagreement(site)
-
-    def check_promises(self) -> None:
-        """End the faults, and check that what got OK is served."""
-        self.end_faults()
-        self.site.wait_until(self.promises.find_broken, SERVED, AWAKE_S)
-
-    def check_at_rest(self) -> None:
-        """End the faults of the cluster, but not those of other servers, and check the rules."""
-        site = self.site
-        self.check_promises()
-        site.wait_until(self.promises.find_dropped_lines, "no piped line is dropped", 60)
-        self.promises.settle()
-        for rule, find_problem in {
-            "copies are complete": rules.find_stale_copy,
-            "the catalog is complete": rules.find_incomplete_catalog,
-            "secondary servers are notified": rules.find_stale_secondary,
-        }.items():
-            site.wait_until(partial(find_problem, site), rule, SPREAD_S)
-        self._check_signatures()
-
-    def _check_signatures(self) -> None:
-        self.caches.look()
-        for zone in ZONES:
-            if problem := self.caches.find_bogus(zone):
-                alarms = [
-                    (self.site.document(n, "STATUS") or {}).get("alarms") for n in self.site.nodes
-                ]
-                check(zone in str(alarms), "signed zones validate", problem)
+        self.site.cluster.heal()
+        for n in self.site.nodes:
+            self.site.cluster.machines[n].ahead_s = 0.0
+            mount_disk(self.site.cluster.data_dir(n), DISK_OCTETS)
+        self.site.start()
+        self.site.wait_until(self.scripts.find_dropped_lines, "no piped line is dropped", 60)
+        self.scripts.settle()
+        self.site.run_for(AWAKE_S if self.judge.undecided else 1)
+        self.judge.look()
+        self.judge.undecided, self.is_calm = [], True
+        self.judge.forget_access()
 
     def pass_time(self, seconds: float) -> None:
         """Let a long time pass, in jumps that are short at first and at most a day."""
-        jump_s = HOUR_S / 2
+        jump_s = 1800
         while seconds > 0:
-            simulation().skip(jump_s := min(2 * jump_s, DAY_S, seconds))
-            world().clock.sleep(AWAKE_S)
-            self._check_signatures()
+            self.site.skip(jump_s := min(2 * jump_s, DAY_S, seconds))
+            self.site.run_for(AWAKE_S)
+            self.signing.check_registry(self.site.zones_for())
             seconds -= jump_s
 
-    def finish(self) -> None:
-        """End all faults, and check the rules that take longer."""
-        site = self.site
-        self.check_at_rest()
-        for primary in site.primaries:
-            primary.is_down = False
-        for zone in ZONES:  # A manual rollover rightly waits for the operator, with an alarm.
-            site.say(site.nodes[0], f"DNSSEC {zone} automatic")
-        if "zone files" in rules.find_alarms(site):  # So does a file whose change was undone.
-            site.say(0, f"LOAD {FOLDER / 'followed.zone'}")
-        for zone in self.file_zones:  # So does a conflict between a file and other changes.
-            if "file conflicts" in rules.find_alarms(site):
-                site.say(0, f"ZONE resolve {zone} served")
-        if "key export" in str(site.document(0, "STATUS")["alarms"]):  # And a renewed key.
-            site.command(0, "key", "export", "-", "--passphrase-file", "-")
-        for remedy in REMEDIES:
-            if found := re.search(remedy, rules.find_alarms(site)):
-                site.say(0, found[0])
-        if rules.find_alarms(site):
-            world().clock.sleep(60)
-        if rules.find_alarms(site):
-            self.pass_time(2 * DAY_S)
-        if "rollover" in rules.find_alarms(site):  # Its next step waits for the registry.
-            self.pass_time(2 * DAY_S)
-        site.wait_until(partial(rules.find_alarms, site), "every alarm ends", AWAKE_S)
-        self.check_at_rest()
-        problem = find_export_difference(site, list(self.promises.addresses))
-        check(not problem, "an export is complete, or says what it lacks", problem)
-        self.take("sleep", 0)
+    # Checks
 
+    def check_step(self) -> None:
+        """Check what must hold after every step."""
+        if not self.is_whole:
+            self.site.tick()
+        self.signing.check_changes()
+        self.judge.look()
+        self.judge.check_lookups()
+        _, is_found, rest = self.site.log().partition("Traceback ")
+        check(not is_found, "there is no internal error", rest[:5000])
 
-def _play(fields: dict) -> dict:
-    plan, outcome = Plan(**fields), Outcome()
-    with simulating(plan.seed) as running:
-        run = Run(plan, outcome.transcript)
-        try:
-            run.begin()
-            for each in plan.steps:
-                outcome.taken += 1
-                outcome.transcript.append(f"{running.now_s - UPTIME_S:.3f} {each}")
-                run.take(*each)
-                if outcome.taken % FAULTY_STEPS == 0:
-                    run.end_faults()
-            run.finish()
-        except Exception as error:
-            is_verdict = isinstance(error, ViolationError)
-            found = error.args if is_verdict else ("the driver can go on", traceback.format_exc())
-            outcome.rule, outcome.details = found
-            world().clock.sleep(1)  # The last log lines are still on their way.
-            for n, process in run.site.cluster.processes.items():
-                outcome.transcript += (f"log {n}: {line}" for line in process.err.since()[-30:])
-        outcome.fingerprint, outcome.simulated_s = running.fingerprint, running.now_s - UPTIME_S
-    return vars(outcome)
+    def check_published(self) -> None:
+        """Check all that the nodes publish now."""
+        self.judge.look()
+        for subject, text in self.site.alarms():
+            check(not subject.startswith("duty "), "no task fails", text)
+        self.signing.check_at_rest()
+        self.judge.check_clients(is_complete=True)
+        self.judge.check_resolver()
 
-
-def play(plan: Plan) -> Outcome:
-    """Take the steps of *plan*, up to the first violation."""
-    return Outcome(**run_isolated(_play, vars(plan)))
-
-
-def shorten(plan: Plan, outcome: Outcome) -> tuple[Plan, Outcome]:
-    """Return a plan with fewer steps that breaks the same rule, and its outcome."""
-    steps = plan.steps[: outcome.taken]
-    size = len(steps)
-    while size > 1:
-        size = (size + 1) // 2
-        for start in reversed(range(0, len(steps), size)):
-            fewer = steps[:start] + steps[start + size :]
-            if (tried := play(replace(plan, steps=fewer))).rule == outcome.rule:
-                steps, outcome = fewer[: tried.taken], tried
-    return replace(plan, steps=steps), outcome
+    def check_at_rest(self) -> None:
+        """End the faults of the nodes, but not those of other servers, and check all rules."""
+        site, judge = self.site, self.judge
+        self.end_faults()
+        site.settle(POOL_CHECKS_S if judge.picture.keys("pool") else 1)
+        if self.is_whole:
+            site.start()
+            for rule, find_problem in rules.SPREADING.items():
+                site.wait_until(partial(find_problem, site, judge), rule, SPREAD_S)
+        self.check_published()
+        wrong = list(
+            oracle.find_wrong_derived(judge.picture, site.addresses, site.pool_members.down)
+        )
+        check(not wrong, "derived records follow from the others", wrong)
+        with site.snapshot() as snapshot:
+            check(not (faults := audit(snapshot)), "the audit passes", faults)
+            stored = (snapshot.path / "data.mdb").read_bytes() + site.log().encode()
+        for secret in judge.secrets:
+            check(secret.encode() not in stored, "secrets are not stored or logged", secret)

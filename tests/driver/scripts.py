@@ -1,9 +1,12 @@
 """Scripts that add names, and the rule that a script has no holes."""
 
 import re
+from collections import defaultdict
 from collections.abc import Collection
 from dataclasses import dataclass, field
 from math import inf
+
+from tests.end_to_end.cluster import REPLY
 
 ADDRESS = "10.0.0.9"
 _REPORT = re.compile(r"standard input(?:.*ran up to line (\d+))?.*lines from (\d+) on")
@@ -65,3 +68,29 @@ class Script:
         return (
             f"{len(lost)} changes are missing, from line {lost[0]}" if len(lost) > failures else ""
         )
+
+
+class Scripts(defaultdict):
+    """The script of each process of *site* whose console has been given lines."""
+
+    def __init__(self, site):
+        super().__init__(Script)
+        self._site = site
+
+    def find_dropped_lines(self) -> str:
+        """Describe a hole in a script that its node has not reported, or return ''."""
+        for process, script in self.items():
+            log, said = "\n".join(process.err.since()), "\n".join(process.out.since())
+            failures = sum(reply != "OK" for reply in re.findall(REPLY, said, re.M))
+            failures += sum(map(int, re.findall(r"(?m)^(\d+) of \d+ commands", log)))
+            served = {name for name in script.names() if self._site.cluster.values(0, name)}
+            if hole := script.find_hole(served, log, failures if process.is_running() else inf):
+                return hole
+        return ""
+
+    def settle(self) -> None:
+        """Stop checking the lines that have been piped so far."""
+        for process, script in self.items():
+            script.changes.clear()
+            if reported_range("\n".join(process.err.since())):
+                process.close_stdin()  # The alarm lasts as long as the writer.

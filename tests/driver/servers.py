@@ -1,16 +1,31 @@
-"""The servers outside the cluster. They run in threads of the test, and use only dnspython."""
+"""The servers outside the cluster. They run in threads of the test."""
 
 import socket
 from contextlib import suppress
 from functools import partial
 
+import dns.dnssec
 import dns.flags
 import dns.message
 import dns.opcode
 import dns.rcode
 import dns.rdatatype
 import dns.rrset
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from dns.rdatatype import CDS
 
+from dns_node.wire.names import ancestors
+from tests.driver import signatures
+from tests.driver.names import (
+    BOGUS,
+    BOGUS_ADDRESS,
+    INWARD,
+    INWARD_TARGET,
+    OUTSIDE_TTL_S,
+    POOL_MEMBERS,
+    SIGNED,
+    is_within,
+)
 from tests.end_to_end import dns_client
 from tests.simulator.running import world
 
@@ -18,6 +33,9 @@ RESEND_S, SENDS_MAX = 5, 5
 """How a primary repeats a NOTIFY that gets no reply."""
 RETRY_S = 30
 """When a secondary asks again if it gets no serial."""
+YEARS_S = 5 * 365 * 86_400
+_KEY = Ed25519PrivateKey.from_private_bytes(bytes(32))
+ANCHOR = dns.dnssec.make_dnskey(_KEY.public_key(), "ED25519", 257)
 
 
 def rrset(name, rrtype, *values, ttl_s=3600):
@@ -77,26 +95,74 @@ class Server:
             link.sendall(reply.to_wire(max_size=65_535, prepend_length=True))
 
 
-class Internet(Server):
-    """A root server that is responsible for all names. Each has this server's address, so an
-    answer shows where it came from. *ds* has the DS records of the cluster's zones."""
+class Registry:
+    """The parent of all public zones that have none in the cluster. It keeps their *ds* records,
+    and follows CDS records only if these can be validated with them (RFC 7344 section 4.1)."""
 
-    def __init__(self, address):
-        super().__init__(address)
+    def __init__(self):
         self.ds = {}
+        self.cached = {}
+        """For each zone, the records before the last change, and when they leave all caches."""
+
+    def poll(self, zones):
+        """Read the CDS records of the public *zones*, given as {apex: {owner: {type: RRset}}}."""
+        for apex, nodes in zones.items():
+            if CDS not in nodes[apex] or zones.keys() & list(ancestors(apex))[1:]:
+                continue
+            old, new = self.ds.get(apex), frozenset(filter(any, nodes[apex][CDS].rdatas))
+            if old and old != new and signatures.is_trusted_by(old, apex, nodes):
+                self.cached[apex] = self.ds.pop(apex), world().clock.time() + OUTSIDE_TTL_S
+            if new:
+                self.ds.setdefault(apex, new)
+
+    def visible(self, apex):
+        """Return the sets of DS records that resolvers may have for *apex*."""
+        old, until_s = self.cached.get(apex, (None, 0))
+        return list(filter(None, [self.ds.get(apex), world().clock.time() < until_s and old]))
+
+
+class Internet(Server):
+    """A root server that is responsible for all names, and signs those in `SIGNED`. A name has its
+    *addresses*, or else that of this server, so an answer shows where it came from. The DS records
+    are those of *registry*, which reads the *public_zones()* whenever it is asked."""
+
+    def __init__(self, address, addresses, registry, public_zones):
+        super().__init__(address)
+        self._addresses, self._registry, self._public_zones = addresses, registry, public_zones
+        self.asked = []
+        """The name in each query."""
 
     def answer(self, query, reply):
-        name, rrtype = query.question[0].name, dns.rdatatype.to_text(query.question[0].rdtype)
+        name, kind = query.question[0].name.canonicalize(), query.question[0].rdtype
+        self.asked.append(text := name.to_text(omit_final_dot=True))
+        rrtype, values = dns.rdatatype.to_text(kind), []
         reply.flags |= dns.flags.RA
-        if rrtype == "A":
-            reply.answer.append(rrset(name, "A", self.address, ttl_s=60))
-        elif rrtype == "NS" and name == dns.name.root:
-            reply.answer.append(rrset(name, "NS", "ns."))
+        if text == INWARD:
+            rrtype, values = "CNAME", [f"{INWARD_TARGET}."]
+        elif rrtype == "DS":
+            self._registry.poll(self._public_zones())
+            found = sorted(self._registry.ds.get(name.to_wire(), ()))
+            values = [str(dns.rdata.from_wire("IN", kind, each, 0, len(each))) for each in found]
+        elif (text, rrtype) == (SIGNED, "DNSKEY"):
+            values = [str(ANCHOR)]
+        elif (name, rrtype) == (dns.name.root, "NS"):
+            values = ["ns."]
             reply.additional.append(rrset("ns.", "A", self.address))
-        elif rrtype == "DS" and name in self.ds:
-            reply.answer.append(self.ds[name])
-        else:
+        elif rrtype in ("A", "AAAA"):
+            addresses = self._addresses.get(text, [self.address])
+            values = [each for each in addresses if (":" in each) == (rrtype == "AAAA")]
+        if not values:
             reply.authority.append(soa(".", 1))
+            return
+        reply.answer.append(records := rrset(name, rrtype, *values, ttl_s=OUTSIDE_TTL_S))
+        if is_within(text, SIGNED):
+            now_s, signer = int(world().clock.time()), dns.name.from_text(SIGNED)
+            signature = dns.dnssec.sign(
+                records, _KEY, signer, ANCHOR, now_s - YEARS_S, now_s + YEARS_S
+            )
+            reply.answer.append(dns.rrset.from_rdata(name, OUTSIDE_TTL_S, signature))
+        if text == BOGUS:
+            reply.answer[0] = rrset(name, "A", BOGUS_ADDRESS)
 
 
 class Primary(Server):
@@ -159,28 +225,25 @@ class Primary(Server):
 
 
 class Secondary(Server):
-    """A secondary that keeps only the *serials* of its zones, and learns them only by NOTIFY.
-    `find_serial(zone)` asks the cluster."""
+    """A secondary that has the *serials* of which it was notified; `find_serial(zone)` asks the
+    cluster. While it is cut off, it keeps its *copies* of the public zones."""
 
     def __init__(self, address, find_serial):
         super().__init__(address)
         self.serials, self._find_serial, self._notified = {}, find_serial, {}
+        self.is_cut_off, self.copies = False, {}
         self._has_news = world().new_event()
         world().start_thread("secondary", self._refresh)
 
     def answer(self, query, reply):
         zone = query.question[0].name.to_text()
         if query.opcode() == dns.opcode.NOTIFY:
-            self.refresh(zone)
+            self._notified[zone] = True
+            self._has_news.set()
         elif zone in self.serials:
             reply.answer.append(soa(zone, self.serials[zone]))
         else:
             reply.set_rcode(dns.rcode.REFUSED)
-
-    def refresh(self, zone):
-        """Ask for the serial of *zone* soon."""
-        self._notified[zone] = True
-        self._has_news.set()
 
     def _refresh(self):
         failed = {}
@@ -190,7 +253,27 @@ class Secondary(Server):
             self._has_news.clear()
             zones, failed, self._notified = failed | self._notified, {}, {}
             for zone in zones:
-                if (serial := self._find_serial(zone)) is None:
+                if self.is_cut_off or (serial := self._find_serial(zone)) is None:
                     failed[zone] = True
                 else:
                     self.serials[zone] = serial
+
+
+class PoolMembers:
+    """The members of all pools. They accept connections at port 80, unless they are *down*."""
+
+    def __init__(self):
+        self.down, self._listeners = set(), {}
+        self.follow()
+
+    def follow(self):
+        """Open or close the ports, and drop the connections that are waiting."""
+        for address in self.down & self._listeners.keys():
+            self._listeners.pop(address).close()
+        for address in set(POOL_MEMBERS) - self.down - self._listeners.keys():
+            self._listeners[address] = socket.create_server((address, 80), backlog=4000)
+            self._listeners[address].setblocking(False)
+        for listener in self._listeners.values():
+            with suppress(BlockingIOError):
+                while True:
+                    listener.accept()[0].close()

@@ -29,6 +29,7 @@ from dns_node.service.actions.results import document_of
 from dns_node.service.features import declarations
 from dns_node.service.requests.request import Actor
 from dns_node.transfers.secondary_zone_state import CopyState
+from tests.driver.scopes import SCOPES
 from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client
 
@@ -362,6 +363,11 @@ def test_every_action_is_in_exactly_one_table() -> None:
     expected = [*PUBLIC, *FOR_ANY_ACCOUNT, *REFUSED, *FILTERED, *LINES]
     assert sorted(declared.route or run.__name__ for declared, run in ACTIONS) == sorted(expected)
     assert {each.route for each, _ in ACTIONS if each.right is Access.ANYBODY} == PUBLIC
+
+
+def test_every_action_that_may_write_has_a_scope() -> None:
+    writing = {run.__name__ for each, run in ACTIONS if not each.route.startswith("GET")}
+    assert writing == SCOPES.keys()
 
 
 def test_all_other_routes_need_an_account(cluster: Cluster) -> None:

@@ -126,8 +126,9 @@ class FakeReplica:
 
     node, failure = "0", ""
 
-    def __init__(self, machine: StoreMachine, schema: int = STORE_SCHEMA):
-        self.machine, self.schema = machine, schema
+    def __init__(self, machine: StoreMachine, schema: int = STORE_SCHEMA, voters: int = 2):
+        self.machine, self.schema, self.voters = machine, schema, voters
+        self.applied: Event[[]] = Event()
         self.progress = SimpleNamespace(own_applied=0, now_ms=lambda: NOW_MS)
         self.progress.find_entry = lambda revision: machine.applied()[0]
         self.progress.read_time = lambda: SigningTime.at(self.progress.now_ms())
@@ -145,7 +146,9 @@ class FakeReplica:
         if self.is_lost:
             return Unknown(command.operation_id, "no leader for 5 s")
         index, _ = self.machine.applied()
-        return self.machine.apply([(index + 1, 1, compose_entry((command,), self.schema))])[0][1]
+        outcomes = self.machine.apply([(index + 1, 1, compose_entry((command,), self.schema))])
+        self.applied.emit()
+        return outcomes[0][1]
 
     async def wait_visible(
         self, revision: int, mode: str, deadline_s: float
@@ -154,11 +157,11 @@ class FakeReplica:
         return self.visible
 
     def status(self) -> ReplicaStatus:
-        """Return the status of a leader of two."""
+        """Return the status of a leader."""
         members = (
             MemberProgress("0", "voter", 9, 0.0, True, MemberRelease("1.0.0", STORE_SCHEMA)),
             MemberProgress("1", "voter", 6, 0.0, True),
-        )
+        )[: self.voters]
         return ReplicaStatus("0", "leader", leader="0", commit_index=9, members=members)
 
 
@@ -207,6 +210,8 @@ class FakeMember:
         self.kept_out = self.keys_of_peers = dict
         self.announce_own_keys = lambda keys: None
         self.links = SimpleNamespace(clones=Clones(lambda: 0.0))
+        self.log = SimpleNamespace(is_leading=lambda: True, leader=lambda: "0")
+        self.log.voters, self.log.members = lambda: ["0"], dict
         self.progress = ""
 
     @property
@@ -337,15 +342,16 @@ class FakeNode(NodeApi):
         *,
         world: World = WORLD,
         reactor: Any = None,
+        voters: int = 2,
         **settings: Any,
     ):
         node = {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}
         found = parse_settings({"nodes": {"0": node}, **settings}, base_dir=str(folder))
         self.machine = _open_store(Path(folder))
-        self.replica, self.workers = FakeReplica(self.machine, schema), FakeWorkers()
+        self.replica, self.workers = FakeReplica(self.machine, schema, voters), FakeWorkers()
         self.handlers: dict[str, Any] = {}
         """The functions that answer the questions of other members, by topic."""
-        member = FakeMember(self)
+        self.member = member = FakeMember(self)
         super().__init__(
             Launch(found, found.node("0"), None, Arguments(), Budget(1, 1, 1 << 30, 65_536, True)),
             member,
@@ -387,7 +393,7 @@ class FakeNode(NodeApi):
         self.refused = self.features.get(RefusedChanges)
         self._fields = ReportedFields(self.features, NodeStatus)
         members = tuple(Member(str(n), f"key{n}", "voter", f"127.0.0.1:432{n + 1}") for n in (0, 1))
-        asyncio.run(self.apply(FormCluster("cluster", members), first_keys()))
+        asyncio.run(self.apply(FormCluster("cluster", members[:voters]), first_keys()))
 
     @property
     def settings(self) -> Settings:

@@ -8,7 +8,7 @@ import dns.exception
 import dns.rcode
 import pytest
 
-from tests.convergence.lone_node import COPY, DAY_S, Primary, on_lone_node
+from tests.driver.lone_node import COPY, DAY_S, Primary, on_lone_node
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.waiting import always, eventually
 from tests.simulator.namespace import FOLDER

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.convergence.lone_node import COPY, Primary, on_lone_node
+from tests.driver.lone_node import COPY, Primary, on_lone_node
 from tests.driver.servers import rrset, soa
 from tests.end_to_end.waiting import always, eventually
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.convergence.lone_node import COPY, Primary, on_lone_node
+from tests.driver.lone_node import COPY, Primary, on_lone_node
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
 

@@ -5,7 +5,7 @@ import shlex
 import shutil
 from itertools import count
 
-from tests.driver.site import DISK_OCTETS
+from tests.driver.cluster_site import DISK_OCTETS
 from tests.end_to_end.cluster import HEALTHY, Cluster
 from tests.end_to_end.damage.trials import APEX, SIGNED
 from tests.end_to_end.waiting import eventually

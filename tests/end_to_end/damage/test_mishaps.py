@@ -10,7 +10,7 @@ from dns_node.store.audit_process import audit_directory
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.reader import LmdbReader
 from tests import released
-from tests.driver.site import DISK_OCTETS
+from tests.driver.cluster_site import DISK_OCTETS
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.damage.mishaps import FAILED, KINDS, Mishaps, run_trials
 from tests.end_to_end.damage.remedies import Operator

@@ -21,8 +21,8 @@ from dns_node.store import backup_file
 from dns_node.store.lmdb_snapshot import SUSPECT, Tables
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrtypes import A
-from tests.convergence.lone_node import APEX, ZONE, LoneNode, entered, nodes_in
-from tests.convergence.signatures import find_faults
+from tests.driver.lone_node import APEX, ZONE, LoneNode, entered, nodes_in
+from tests.driver.signatures import find_faults
 from tests.features.backups.places import altered, backup_of, is_sound, place, reading
 from tests.simulator.namespace import run_isolated
 from tests.simulator.running import simulating, world

@@ -10,7 +10,7 @@ from dns_node.store.setting_entries import access_name
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, DS, ZONEMD
 from dns_node.wire.soa import is_later
-from tests.convergence.lone_node import (
+from tests.driver.lone_node import (
     ACCESS,
     APEX,
     CHILD,
@@ -22,7 +22,7 @@ from tests.convergence.lone_node import (
     nodes_in,
     on_lone_node,
 )
-from tests.convergence.signatures import find_faults, is_trusted_by
+from tests.driver.signatures import find_faults, is_trusted_by
 from tests.features.backups.places import is_sound, reading
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]

@@ -19,7 +19,7 @@ from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrtypes import DNSKEY, DS, SOA, A
 from dns_node.wire.soa import with_serial
 from tests.cluster.operations.commands import add
-from tests.convergence.signatures import find_faults
+from tests.driver.signatures import find_faults
 from tests.features.views.test_overlays import WWW, check_published, office
 from tests.service.background import run_tasks
 from tests.service.overlay_node import APEX, ZONE, OverlayNode, put_pool

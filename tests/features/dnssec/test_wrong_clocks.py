@@ -8,7 +8,7 @@ from dns_node.cluster.replication.cluster_time import Clocks
 from dns_node.features.dnssec.validity_watch import ValidityCheck
 from dns_node.features.members.clocks import SET_BACK, MemberClocks
 from dns_node.wire.names import parse_name
-from tests.convergence.signatures import find_faults
+from tests.driver.signatures import find_faults
 from tests.service.background import run_tasks
 from tests.service.signed_node import DAY_S, HOUR_S, SignedNode
 

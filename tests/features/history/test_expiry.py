@@ -6,8 +6,8 @@ import pytest
 
 from dns_node.features.history.expiry import OUTCOMES_MIN
 from dns_node.transfers.differences import find_difference
-from tests.convergence.lone_node import APEX, DAY_S, ZONE, check_signed_like, entered, on_lone_node
-from tests.convergence.verdicts import ViolationError
+from tests.driver.lone_node import APEX, DAY_S, ZONE, check_signed_like, entered, on_lone_node
+from tests.driver.verdicts import ViolationError
 from tests.simulator.namespace import FOLDER
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]

@@ -5,7 +5,7 @@ import pytest
 from dns_node.features.history.expiry import FOLLOWED_REVISIONS
 from dns_node.transfers.differences import find_difference
 from dns_node.wire.names import parse_name
-from tests.convergence.lone_node import APEX, ZONE, check_signed_like, entered, on_lone_node
+from tests.driver.lone_node import APEX, ZONE, check_signed_like, entered, on_lone_node
 from tests.features.history.test_expiry import get, has_ixfr_from, is_refused, wait
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]

@@ -1,12 +1,15 @@
 """A cluster that resolves for a household, and the record of the rules that were entered."""
 
 import json
+from collections import Counter
 from collections.abc import Iterable
 from typing import NamedTuple
 
 from dns_node.native_module import CHOICE_VARIABLE, PYTHON
-from tests.convergence.blocking import oracle, world
-from tests.convergence.blocking.network import (
+from dns_node.store.audit import audit
+from tests.driver.cluster_site import ClusterSite
+from tests.driver.household import oracle, world
+from tests.driver.household.network import (
     RESOLVER_NAME,
     UPSTREAM,
     Answers,
@@ -14,11 +17,10 @@ from tests.convergence.blocking.network import (
     ask_all,
     connect_neighbours,
 )
-from tests.convergence.blocking.oracle import EVERYBODY, Fact, Facts, Rules
-from tests.convergence.blocking.shown_rules import check_answers, check_overview, check_report
-from tests.convergence.model import Model
-from tests.convergence.names import ADMIN, NAME_SERVER
-from tests.convergence.verdicts import NotDoneError, ViolationError, check, require
+from tests.driver.household.oracle import EVERYBODY, Fact, Facts, Rules
+from tests.driver.household.shown_rules import check_answers, check_overview, check_report
+from tests.driver.names import NAME_SERVER
+from tests.driver.verdicts import NotDoneError, ViolationError, check, require
 from tests.end_to_end.ports import free_ports
 from tests.simulator.namespace import FOLDER
 from tests.simulator.running import simulation
@@ -49,11 +51,17 @@ class Change(NamedTuple):
     after: Facts
 
 
-class Household(Model):
+class Household:
     """The state of one run. `facts` follow from the commands alone, never from stored settings."""
 
-    def __init__(self, transcript: list[str]):
-        super().__init__(transcript)
+    OPENING = (
+        f"view kids; view guests; device tablet {world.MAC}; device phone {world.ID}; "
+        "device laptop 10.9.0.2"
+    )
+    picture = None
+
+    def __init__(self, plan, transcript: list[str]):
+        self.site, self.transcript, self.outcomes = ClusterSite(plan.nodes), transcript, Counter()
         self.facts = frozenset(
             Fact(world.UNNAMED, kind, world.UNNAMED) for kind in ("name", "identifier")
         )
@@ -69,7 +77,7 @@ class Household(Model):
         Upstream(UPSTREAM)
         connect_neighbours()
 
-    def set_up(self) -> None:
+    def begin(self) -> None:
         """Write the lists, the services and the own zone, and start the cluster as a resolver."""
         services = [
             {"id": name, "name": name, "rules": [f"||{each}^" for each in domains]}
@@ -82,14 +90,31 @@ class Household(Model):
             (FOLDER / name).write_text(text)
             (FOLDER / name).chmod(0o644)
         simulation().skip((FIRST_SATURDAY_S - self.site.now_s()) % WEEK_S)  # Bedtime has begun.
-        self.begin()
+        self.site.begin()
         self.say(f"LOAD {FOLDER / 'zone'}")
         self.say("SETTINGS access.recursion add 10.0.0.0/8")
         self.say(f"SERVICE subscribe {self.url('services')}")
         self.say(f"SETTINGS recursion.upstreams add {UPSTREAM}")
         self.say("SETTINGS recursion.cache.prefetch false")
         self.say("SETTINGS recursion.mode forwarding")
-        self.rest()
+        self.check_step()
+
+    def say(self, request: Request) -> str:
+        """Send *request*, and return the reply. End the step if it is refused."""
+        if isinstance(request, str):
+            answer = self.site.say(request)
+            is_sane, is_done, reply = answer.status < 2, not answer.status, answer.out + answer.err
+        else:
+            status, reply = self.site.request(self.site.token, *request)
+            is_sane, is_done = status not in (0, 401, 500), status < 300
+        self.transcript += f"    > {request}", f"    < {reply[:400]}"
+        self.outcomes[int(not is_done)] += 1
+        check(is_sane, "there is no internal error", reply)
+        require(is_done)
+        return reply
+
+    def end_faults(self) -> None:
+        """Do nothing, because this tier has none."""
 
     def url(self, name: str) -> str:
         """Return the URL of the list *name*."""
@@ -131,7 +156,7 @@ class Household(Model):
 
     def read(self, path: str) -> dict:
         """Return the document at *path* of the HTTP interface."""
-        status, text = self.ask(ADMIN, f"GET {path}")
+        status, text = self.site.request(self.site.token, f"GET {path}")
         check(status == 200, "documents can be read", f"{path}: {text}")
         return json.loads(text)
 
@@ -154,7 +179,7 @@ class Household(Model):
         after -= {each for each in after if each.kind == "view" and each.value not in owners}
         revision = self.site.revision()
         try:
-            reply = self.say(request) if isinstance(request, str) else self.send(ADMIN, *request)
+            reply = self.say(request)
         except NotDoneError:
             check(may_fail or after == self.facts, "a valid change is accepted", str(request))
             raise
@@ -163,7 +188,13 @@ class Household(Model):
         self.facts = after
         return reply
 
-    def rest(self) -> None:
+    def check_at_rest(self) -> None:
+        """Check the store and the log."""
+        with self.site.snapshot() as snapshot:
+            check(not (faults := audit(snapshot)), "the audit passes", faults)
+        check("Traceback " not in self.site.log(), "there is no internal error", self.site.log())
+
+    def check_step(self) -> None:
         """Check what every client gets from each node, and what is shown for every device."""
         self._wait_for_workers()
         answers, overview = self._check_answers(), self.read("/v1/blocking")

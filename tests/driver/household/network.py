@@ -14,8 +14,8 @@ import dns.message
 import dns.rcode
 import dns.rdatatype
 
-from tests.convergence.blocking import world
-from tests.convergence.blocking.oracle import BLOCKED
+from tests.driver.household import world
+from tests.driver.household.oracle import BLOCKED
 from tests.driver.servers import Server, rrset
 from tests.simulator import running
 

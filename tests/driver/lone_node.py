@@ -11,10 +11,9 @@ from dns_node.dns.zone.zone_digest import compute_digest
 from dns_node.store.setting_entries import access_name
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrtypes import DNSKEY, DS, NSEC3PARAM, SOA, ZONEMD
-from tests.convergence.oracle import Outside
-from tests.convergence.signatures import find_faults
-from tests.convergence.site import Site
+from tests.driver.cluster_site import ClusterSite
 from tests.driver.servers import Server, rrset, soa
+from tests.driver.signatures import find_faults
 from tests.simulator.namespace import FOLDER, run_isolated
 from tests.simulator.running import simulating
 
@@ -36,12 +35,12 @@ class Primary(Server):
             reply.answer += [servers, reply.answer[0]]
 
 
-class LoneNode(Site):
+class LoneNode(ClusterSite):
     """A node with the zone example.com, and the steps that these tests share. After a restore, it
     starts only at the next request, so that its tasks can't repair what the tests look at."""
 
     def __init__(self, ahead_s=0):
-        super().__init__(Outside(), nodes=1)
+        super().__init__(nodes=1)
         self.cluster.machines[0].ahead_s = ahead_s
         self.begin()
         self.load(1, "www A 192.0.2.1")

@@ -19,4 +19,4 @@ def require(condition):
 def check(condition, invariant, details):
     """Raise ViolationError unless *condition* is true."""
     if not condition:
-        raise ViolationError(invariant, details)
+        raise ViolationError(invariant, str(details))

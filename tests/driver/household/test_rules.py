@@ -1,13 +1,29 @@
 """Whatever people do, each client gets what its rules say, and its report shows those rules."""
 
 import pytest
-from hypothesis import Phase, given, settings
-from hypothesis import strategies as st
 
-from tests.convergence.blocking.run import BLOCKING, DEVICE_EDITS, OPENING, draw
-from tests.convergence.test_model import assert_invariants
+from tests.driver.household.household import Household
+from tests.driver.play import draw, written
+from tests.driver.step import HOUSEHOLD, KINDS
+from tests.driver.test_driver import assert_rules_hold
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("namespaces")]
+
+TOUR = """
+    view kids; device tablet 10.7.0.3; move tablet kids; toggle_list everybody adverts;
+    switch_list tablet adverts; service add everybody video; service remove kids video;
+    name block everybody news.example - -; name_again 0 allow 10 -;
+    name_for_listed 0 block chat.example; edit_name 2 ads.example 120; remove_name 1 one;
+    period tablet 21:00-07:00 sat,sun all; more_time tablet 10; pause kids 10 lift-own-rules;
+    resume 0;
+    edit_period 0 09:00-23:00 mon-fri; wait 10; remove_period 0; switch safe-search kids on;
+    toggle_aaaa_name tablet video.example; local add kids ads.example A=10.0.0.1;
+    local set kids ads.example A=10.0.0.2; edit_local 0 *.video.example NXDOMAIN; remove_local 0;
+    rename tablet; undo 2; reorder device_rules; overwrite device_rules tablet ads.example;
+    restart 30; restore 2; rewrite_devices tablet address 10.8.0.1;
+    replace tablet spare 10.7.0.3; reuse_name tablet; name_client tablet; remove tablet
+"""
+"""A sequence in which every kind of step is accepted."""
 RARE_SEQUENCES = {
     "a period with several days needs no list": """
         period tablet 21:00-07:00 mon-fri service=video;
@@ -55,24 +71,18 @@ RARE_SEQUENCES = {
 }
 
 
+def test_every_kind_of_step_can_be_taken() -> None:
+    assert set(assert_rules_hold(written(HOUSEHOLD, TOUR)).done) == set(KINDS[HOUSEHOLD])
+
+
 @pytest.mark.parametrize("name", RARE_SEQUENCES)
 def test_rules_hold_after_sequences_that_seeds_rarely_draw(name: str) -> None:
-    lines = [*OPENING, *RARE_SEQUENCES[name].split(";")]
-    assert len(assert_invariants(lines, BLOCKING)) == len(lines)
+    plan = written(HOUSEHOLD, f"{Household.OPENING}; {RARE_SEQUENCES[name]}")
+    assert len(assert_rules_hold(plan).done) == len(plan.steps)
 
 
-@pytest.mark.parametrize("seed", range(1, 5))
+@pytest.mark.parametrize(
+    "seed", [*range(1, 7), *(pytest.param(n, marks=pytest.mark.soak) for n in range(100, 160))]
+)
 def test_rules_hold_after_random_steps(seed: int) -> None:
-    assert len(assert_invariants(draw(seed, 120), BLOCKING)) > 60
-
-
-@pytest.mark.soak
-@pytest.mark.parametrize("seed", range(100, 140))
-def test_rules_hold_after_many_random_steps(seed: int) -> None:
-    assert len(assert_invariants(draw(seed, 200), BLOCKING)) > 100
-
-
-@settings(max_examples=max(2, settings().max_examples // 20), phases=[Phase.reuse, Phase.generate])
-@given(st.integers(0, 2**32))
-def test_devices_keep_their_rules_through_edits_and_undo(seed: int) -> None:
-    assert_invariants(DEVICE_EDITS.draw(seed, 40), DEVICE_EDITS)
+    assert len(assert_rules_hold(draw(HOUSEHOLD, seed)).done) > 50

@@ -3,11 +3,11 @@
 import time
 from math import ceil, inf
 
-from tests.convergence.blocking import oracle, world
-from tests.convergence.blocking.household import Household
-from tests.convergence.blocking.oracle import DAYS, EVERYBODY, Fact, Period, Rules, select
-from tests.convergence.blocking.steps import PICKS, VIEWS, pick, step
-from tests.convergence.verdicts import check, require
+from tests.driver.household import oracle, world
+from tests.driver.household.household import Household
+from tests.driver.household.oracle import DAYS, EVERYBODY, Fact, Period, Rules, select
+from tests.driver.household.steps import PICKS, VIEWS, pick, step
+from tests.driver.verdicts import check, require
 
 GROUPS = *VIEWS, "kids", *world.DEVICES, "tablet", world.UNNAMED
 OWNERS = *GROUPS, EVERYBODY, EVERYBODY, EVERYBODY, EVERYBODY

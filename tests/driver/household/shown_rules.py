@@ -3,9 +3,9 @@
 from datetime import datetime
 from math import inf
 
-from tests.convergence.blocking import oracle, world
-from tests.convergence.blocking.oracle import Period, Rules, covers, matches
-from tests.convergence.verdicts import check
+from tests.driver.household import oracle, world
+from tests.driver.household.oracle import Period, Rules, covers, matches
+from tests.driver.verdicts import check
 
 KINDS = {
     "pause": "pause", "more_time": "more_time", "allowed_name": "allow", "blocked_name": "block",

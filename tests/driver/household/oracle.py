@@ -9,8 +9,8 @@ from ipaddress import ip_address, ip_network
 from math import inf
 from typing import Any, NamedTuple
 
-from tests.convergence.blocking import world
-from tests.convergence.oracle import is_within
+from tests.driver.household import world
+from tests.driver.names import is_within
 
 EVERYBODY = "everybody"
 BLOCKED, NXDOMAIN = frozenset(["blocked"]), frozenset(["NXDOMAIN"])

@@ -7,15 +7,14 @@ argument from PICKS chooses among those that there are.
 from collections.abc import Iterable
 from functools import partial
 
-from tests.convergence import steps
-from tests.convergence.blocking import world
-from tests.convergence.blocking.household import Household
-from tests.convergence.blocking.oracle import EVERYBODY, IDENTITY, Fact, select
-from tests.convergence.blocking.world import DEVICES, ID, MAC, NETWORKS
-from tests.convergence.verdicts import require
+from tests.driver import step as table
+from tests.driver.household import world
+from tests.driver.household.household import Household
+from tests.driver.household.oracle import EVERYBODY, IDENTITY, Fact, select
+from tests.driver.household.world import DEVICES, ID, MAC, NETWORKS
+from tests.driver.verdicts import require
 
-STEPS = {}
-step = partial(steps.step, among=STEPS)
+step = partial(table.step, tiers=(table.HOUSEHOLD,))
 
 VIEWS = tuple(NETWORKS)
 PICKS = tuple("0123456")

@@ -1,1 +1,0 @@
-"""The model test: random operations on a simulated cluster, compared with a plain oracle."""

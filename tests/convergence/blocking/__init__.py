@@ -1,1 +1,0 @@
-"""The part of the model test about blocking, devices and local names."""

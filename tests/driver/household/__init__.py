@@ -1,0 +1,1 @@
+"""The tier of the driver about blocking, devices and local names."""
