@@ -1,6 +1,7 @@
 """Steps in which people and programs change the data."""
 
 from base64 import b64decode
+from functools import partial
 
 import dns.message
 import dns.tsig
@@ -74,30 +75,53 @@ def edit(run, n, interface, do, name, rrtype, ttl_s, value, view=""):
 
 def _update(run, n, interface, do, zone, name, rrtype, ttl_s, value) -> str:
     """Send a DNS UPDATE, and return the view that it has changed. Half of them repeat an id."""
-    picture, sender = run.picture, UPDATERS[ttl_s % 7 % 2]
+    sender, account = UPDATERS[ttl_s % 7 % 2], "staff" if interface == "key" else ""
     message = dns.update.UpdateMessage(zone, id=len(run.transcript) // 8 % 65_536)
     data = (rrtype, value) if do == "remove" else (ttl_s, rrtype, value)
     getattr(message, do.replace("remove", "delete"))(f"{name}.", *data)
-    view = "".join(oracle.chain_of(picture, sender)[:1])
-    if interface == "key":
+    if account:
         message.use_tsig(dns.tsig.Key(names.KEY, b64decode(names.KEY_SECRET)))
-        listing = (
-            v for v in picture.views() if names.KEY in str(picture.setting("views", "keys", v))
-        )
-        view = next(listing, "")
-    chain = oracle.chain_of_view(picture, view)
-    if oracle.private_as(picture, zone) and not any(
-        k.name == name and k.view in chain for k in picture.zones[zone]
-    ):
-        view = ""
-
-    def send():
-        reply = next(iter(run.site.exchange(sender, message.to_wire(), n)), b"\0\0\0\2")
-        return {0: DONE, 2: UNKNOWN}.get(reply[3] & 15, REFUSED), f"rcode {reply[3] & 15}"
-
-    account = "staff" if interface == "key" else ""
+    view = _view_of_update(run.picture, names.KEY if account else sender, zone, name)
+    send = partial(_send_update, run, n, sender, message)
     run.perform(f"UPDATE {do} {name} {rrtype} {value} view={view}", records, send, account)
     return view
+
+
+def _view_of_update(picture, sender, zone, name) -> str:
+    """Return the view in which *sender*, an address or a key, updates *name*."""
+    if sender == names.KEY:
+        views = (v for v in picture.views() if sender in str(picture.setting("views", "keys", v)))
+        chain = oracle.chain_of_view(picture, next(views, ""))
+    else:
+        chain = oracle.chain_of(picture, sender)
+    has_own = any(key.name == name and key.view in chain for key in picture.zones[zone])
+    return chain[0] if chain and (has_own or not oracle.private_as(picture, zone)) else ""
+
+
+def _send_update(run, n, sender, message):
+    reply = next(iter(run.site.exchange(sender, message.to_wire(), n)), b"\0\0\0\2")
+    return {0: DONE, 2: UNKNOWN}.get(reply[3] & 15, REFUSED), f"rcode {reply[3] & 15}"
+
+
+@step(6, lambda rng: [rng.fill("<stored.name>"), rng.fill("<place>")], (0, 1), (0, 1))
+def clear(run, name, view, is_update, level):
+    """Delete the records of a name, through DNS UPDATE or the PowerDNS API. The request is for the
+    name's zone. An update may also be for the one a *level* above."""
+    zone = run.picture.zone_of(name)
+    zone = require((is_update and level and run.picture.zone_of(zone.partition(".")[2])) or zone)
+
+    def scope(named, key, *values):
+        return (key.zone or key.name) == zone and records(named, key, *values)
+
+    if is_update:
+        (message := dns.update.UpdateMessage(zone, id=len(run.transcript))).delete(f"{name}.")
+        view = _view_of_update(run.picture, UPDATERS[0], zone, name)
+        send = partial(_send_update, run, 0, UPDATERS[0], message)
+        run.perform(f"UPDATE {zone} {name} ANY view={view}", scope, send)
+    else:
+        rrsets = [{"name": f"{name}.", "type": t, "changetype": "DELETE"} for t in ("A", "TXT")]
+        route = f"PATCH {PDNS}/{zone}.{view and f'.{view}'}"
+        run.request(0, names.ADMIN, route, {"rrsets": rrsets}, scope=scope)
 
 
 @step(1, lambda rng: [rng.fill("<any_zone>")], (names.TABLET, "192.0.2.53"))
@@ -127,25 +151,21 @@ def load(run, zone, option="", address="10.0.0.1"):
     check(is_pooled or found[f"www.{zone}", "A"].values == {address}, SERVED, found)
 
 
-def write_zone_file(ttl_s, address):
-    """Write the zone file that node 0 follows. Only its TTL and the name `edited` ever change."""
-    FILE.write_text(
-        f"$TTL {ttl_s}\n{names.HEAD}www A 10.0.0.7\ndb A 10.0.0.8\nedited A {address}\n"
-    )
-
-
-@step(3, (60, 3600), names.ADDRESSES[:4])
-def edit_file(run, ttl_s, address):
-    """Edit the followed file, and reload it. Its old records may get another TTL."""
+@step(3, (60, 3600), names.ADDRESSES[:4], (0, 1))
+def edit_file(run, ttl_s, address, has_alias=0):
+    """Edit the followed file, and reload it. Only its TTL and the names `edited` and `alias` ever
+    change. Its old records may get another TTL."""
     run.end_faults()
     old_address = FILE.read_text().split()[-1]
-    write_zone_file(ttl_s, address)
+    lines = f"alias 60 ALIAS {names.OUTSIDE_TARGET}.\n" * has_alias + f"edited A {address}\n"
+    FILE.write_text(f"$TTL {ttl_s}\n{names.HEAD}www A 10.0.0.7\ndb A 10.0.0.8\n{lines}")
 
     def scope(named, key, old, new):
         is_same = (
             key.kind == "records" and not key.view and old and new and old.values == new.values
         )
-        is_edit = key[2:] == (f"edited.{key.zone}", "A", "") or is_same or key.kind == "state"
+        edited = (f"edited.{key.zone}", "A", ""), (f"alias.{key.zone}", "ALIAS", "")
+        is_edit = key[2:] in edited or is_same or key.kind == "state"
         return key.zone in run.file_zones and (is_edit or named.is_new(key.zone))
 
     before = run.picture.facts
@@ -194,6 +214,7 @@ def _bring_back(run, sender, request, wanted, unsure=()):
 
     def is_unsure(key):
         is_state = key.kind in ("signing", "account", "state") and key.zone in ("", *zones)
+        is_state |= key.name.startswith("conflict:")  # UNDO does not change the file.
         return key in unsure or is_state or any(_is_address_of(key, f) for f in (wanted, before))
 
     def scope(named, key, *_):
@@ -238,10 +259,12 @@ def undo(run, age, sender):
         _bring_back(run, sender, request, {key: old for key, (_, old) in changes.items()}, unsure)
 
 
-@step(4, lambda rng: [rng.fill("<any_zone>")], AGES)
+@step(6, lambda rng: [rng.fill("<any_zone>")], AGES[3:])
 def roll_back(run, zone, age):
-    """Bring a zone back to an earlier revision, for all views."""
+    """Bring *zone*, or else one that has changed, back to an earlier revision, for all views."""
     revision, _, then, _ = _earlier(run, age)
+    changed = [key.zone for key in find_changes(then, run.picture.facts) if key.kind in CONTENTS]
+    zone = zone if zone in changed else max(changed, default=zone)
     require(Key("zone", zone) in then and run.picture.has_zone(zone))
     keys = [key for key in {*then, *run.picture.zones[zone]} if key.zone == zone]
     wanted = {key: then.get(key) for key in keys if key.kind in CONTENTS}

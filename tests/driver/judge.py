@@ -8,6 +8,7 @@ from typing import NamedTuple
 from tests.driver import oracle
 from tests.driver.clients import Clients
 from tests.driver.names import (
+    CORP,
     FORWARD,
     KEY_SECRET,
     LABELS,
@@ -15,6 +16,7 @@ from tests.driver.names import (
     REACH,
     REVERSE,
     ROAMING_ID,
+    SHOP,
     URL_KEY,
     is_within,
     memo_of,
@@ -180,6 +182,7 @@ class Judge:
     def check_reply(self, account: str, request: str, reply: str) -> None:
         """Check that a reply has no secret, and nothing of a zone that *account* may not read."""
         hidden = list(self.secrets)
+        reply = re.sub(r'"note":"[\w.]+"', "", reply)  # Any name may be drawn as a reason.
         for zone in (each for each in FORWARD if account in REACH and each not in REACH[account]):
             hosts = [f"{label}.{zone}" for label in LABELS]
             hidden += [*map(memo_of, hosts), *(() if REACH[account] & {*REVERSE} else hosts)]
@@ -187,6 +190,14 @@ class Judge:
         for secret in (each for each in hidden if each in reply and each not in request):
             excerpt = re.search(f".{{0,200}}{re.escape(secret)}.{{0,80}}", reply)[0]
             check(False, "replies show only what may be read", f"{account}, {request}: {excerpt}")
+
+    def check_former_data(self, before: Picture, request: str) -> None:
+        """Check that a limited account reads nothing of a zone's former owner, once the *request*
+        of an administrator has created the zone again."""
+        for zone in {SHOP, CORP} & self.picture.zones.keys() - before.zones.keys():
+            reply = self._site.request(self.tokens["contractor"], f"GET /v1/history?zone={zone}")[1]
+            for host in (each for label in LABELS if (each := f"{label}.{zone}") not in request):
+                check(host not in reply, "replies show only what may be read", f"{host}: {reply}")
 
     def check_access(
         self, before: Picture, named: Named | None, *, is_return: bool = False

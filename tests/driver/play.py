@@ -34,6 +34,15 @@ RICH = f"""
     REVERSE firm.example on 192.0.2.0/24 10.0.0.0/8; BLOCK add ads.provider.example view=guests
 """
 """The data with which a drawn plan about zones begins."""
+VARIANTS = (
+    "ZONE suspend firm.example",
+    "ZONE lower-ttls firm.example 30",
+    "DELEGATE lab.firm.example",
+    f"SETTINGS transfers.catalog {names.CATALOG}",
+    f"POOL set pool.shop.example {names.POOL_MEMBERS[2]} place=office",
+    "ZONE remove shop.example force",
+)
+"""Each of these follows `RICH` in a third of the plans of the fast tier."""
 OPENINGS = {
     LARGE: ("load_zones 0 400; rest", "follow_primary 0 0 400 10; follow_primary 0 1 20 86400"),
     HOUSEHOLD: (Household.OPENING,),
@@ -83,7 +92,8 @@ def draw(tier: str, seed: int, count: int = 0) -> Plan:
     rng = Random(seed)
     opening = rng.choice(OPENINGS.get(tier, (RICH,)))
     file_zones = [names.FILED, *["parked.example"] * (rng.random() < 0.1)]
-    steps = parse_steps(opening, tier)
+    variants = [each for each in VARIANTS if tier == FAST and rng.random() < 1 / 3]
+    steps = parse_steps(";".join([opening, *variants]), tier)
     return Plan(tier, steps, count or STEPS[tier], seed, rng.choice(NODES[tier]), file_zones)
 
 

@@ -19,21 +19,19 @@ REMEDIES = (
 delegation."""
 
 
-def _public_zones(picture) -> list[str]:
-    return [zone for zone in picture.zones if oracle.is_visible(picture, zone, ())]
-
-
 def find_incomplete_catalog(site, judge) -> str:
-    """The catalog lists exactly the zones that the public is served."""
+    """The catalog lists for each client exactly the zones that it is served."""
     picture = judge.read()
     if picture.setting("transfers.catalog") != names.CATALOG:
         return ""
-    facts = picture.zones.get(names.CATALOG, {})
-    listed = {min(value.values)[:-1] for key, value in facts.items() if key[3:] == ("PTR", "")}
-    served = {
-        each for each in _public_zones(picture) if not each.endswith((".invalid", names.CATALOG))
-    }
-    return f"the catalog differs in {sorted(listed ^ served)[:5]}" if listed != served else ""
+    facts = picture.zones.get(names.CATALOG)
+    zones = [each for each in picture.zones if not each.endswith((".invalid", names.CATALOG))]
+    for chain in (), *(oracle.chain_of_view(picture, view) for view in picture.views()):
+        contents = oracle.contents_of(facts, chain) if facts else {}
+        listed = {min(value.values)[:-1] for key, value in contents.items() if key[1] == "PTR"}
+        if wrong := listed ^ {each for each in zones if oracle.is_visible(picture, each, chain)}:
+            return f"for {chain}, the catalog differs in {sorted(wrong)[:5]}"
+    return ""
 
 
 def find_stale_secondary(site, judge) -> str:
@@ -41,9 +39,8 @@ def find_stale_secondary(site, judge) -> str:
     picture, known = judge.read(), site.secondary.serials
     if names.SECONDARY not in str(picture.setting("transfers.notify")) or site.secondary.is_cut_off:
         return ""
-    zones = [
-        zone for zone in _public_zones(picture) if known.get(f"{zone}.") != picture.serials[zone]
-    ]
+    public = (zone for zone in picture.zones if oracle.is_visible(picture, zone, ()))
+    zones = [zone for zone in public if known.get(f"{zone}.") != picture.serials[zone]]
     behind = [zone for zone in zones if site.serial(0, zone)]
     return f"the secondary is behind in {len(behind)} zones, such as {behind[0]}" if behind else ""
 

@@ -171,6 +171,8 @@ class Run:
             judge.check_clients()
             if any(key.kind in ("zone", "account") for key in changes):
                 judge.check_access(before, named, is_return=is_return)
+            if not is_return and account not in names.REACH:
+                judge.check_former_data(before, text)
             if resolved and any(key.kind in ("setting", "domain") for key in changes):
                 judge.check_resolved(named, scope, resolved)
         if renamed and outcome == DONE:
@@ -264,6 +266,8 @@ class Run:
             site.start()
             for rule, find_problem in rules.SPREADING.items():
                 site.wait_until(partial(find_problem, site, judge), rule, SPREAD_S)
+        problem = rules.find_incomplete_catalog(site, judge)
+        check(not problem, "the catalog is complete", problem)
         self.check_published()
         wrong = list(
             oracle.find_wrong_derived(judge.picture, site.addresses, site.pool_members.down)

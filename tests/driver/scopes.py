@@ -100,6 +100,8 @@ def records(named, key, old, new):
 def pool(named, key, old, new):
     """The pool, which takes the place of the addresses and leaves its last ones behind."""
     is_address = key.kind == "records" and key.rrtype in ADDRESS_TYPES
+    left = named.after.facts.get(Key("pool", key.zone, key.name))
+    is_address &= new is None or left is None or left.paused
     return key.name in named.words and (key.kind == "pool" or is_address)
 
 
@@ -141,7 +143,11 @@ def delegation(named, key, old, new):
     if key.kind not in CONTENTS or (key.name == child and key.rrtype in ("SOA", "NS", "DS")):
         is_first = named.is_new(child) or key.kind == "reverse"
         return key.zone == parent or (is_first and old is None) or key.rrtype in ("SOA", "NS")
-    if key.zone == child:
+    if key.zone == child:  # No client may get more than before.
+        chains = [(), *(oracle.chain_of_view(named.after, v) for v in named.after.views())]
+        for chain in (each for each in chains if oracle.is_visible(named.after, child, each)):
+            if not oracle.is_visible(named.before, parent, chain):
+                return False
         return old is None and named.before.facts.get(key._replace(zone=parent)) == new
     moved = key._replace(zone=child)  # What the child has takes precedence.
     is_there = moved in named.before.facts or named.after.facts.get(moved) == old

@@ -42,6 +42,7 @@ TEMPLATES = {
         (0.5, "ZONE remove <any_zone> force"),
         (0.3, "DELETE /v1/zones/<any_zone>?force=true"),
         (2, "DELEGATE <child>"),
+        (4, "DELEGATE <below_suspended>"),
         (0.3, f"SETTINGS transfers.catalog {names.CATALOG}"),
     ),
     "states": (
@@ -58,7 +59,7 @@ TEMPLATES = {
         (3, f"POOL add pool.<zone> {' '.join(names.POOL_MEMBERS[:2])} <check>"),
         (2, f"POOL set <pool.name> {names.POOL_MEMBERS[2]} <member_option>"),
         (1, "POOL <switch> <pool.name> <member>"),
-        (1, "POOL remove <pool.name> <member>"),
+        (2, "POOL remove <pool.name> <member>"),
         (0.7, "DELETE /v1/pools/<pool.name>"),
     ),
     "signing": (
@@ -119,6 +120,7 @@ _EXISTING = {
     "any_zone": lambda b: b.zones("zone"),
     "missing": lambda b: {*names.FORWARD[:4], *names.REVERSE} - b.zones("zone"),
     "suspended": lambda b: b.zones("suspended"),
+    "below_suspended": lambda b: [z for z, above in names.PARENTS.items() if above == b.suspended],
     "signed": lambda b: b.zones("signing"),
     "unsigned": lambda b: b.zones("zone") - b.zones("signing"),
     "lowered": lambda b: {key.zone for key in b.keys("state") if "ttls" in key.name},
