@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import lru_cache
 from ipaddress import ip_address, ip_network
 
-from tests.driver.names import is_within
+from tests.driver.names import POOL_MEMBERS, is_within
 from tests.driver.picture import ADDRESS_TYPES, Facts, Key, Picture, Records
 
 NXDOMAIN = 3
@@ -151,7 +151,7 @@ def _pool_records(picture: Picture, key: Key, pool, down: set[str]) -> Facts:
     for view, rrtype in {(each.view, _address_type(each.address)) for each in pool.members}:
         members = [m for m in pool.members if not m.paused and _address_type(m.address) == rrtype]
         members = [each for each in members if each.view in (view, "")]
-        up = [each for each in members if not (pool.check and each.address in down)]
+        up = [each for each in members if not pool.check or each.address in {*POOL_MEMBERS} - down]
         first = min((each.priority for each in up), default=0)
         chosen = [each for each in up if each.priority == first] or members
         best = frozenset(each.address for each in chosen if each.view == view)
