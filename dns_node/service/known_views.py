@@ -70,7 +70,7 @@ def find_visibility(snapshot: StoreSnapshot, settings: Settings) -> ZoneVisibili
     return effective_visibility(snapshot, settings)
 
 
-def visibility_in(snapshot: StoreSnapshot, sections: Iterable[ViewSection]) -> ZoneVisibility:
+def visibility_in(snapshot: StoreSnapshot, sections: Sequence[ViewSection]) -> ZoneVisibility:
     """Like `find_visibility`, for the views in *sections*."""
     return ZoneVisibility(sections).hiding(stored_privacy(snapshot))
 
