@@ -50,7 +50,7 @@ def test_a_node_that_joins_never_serves_an_expired_zone(site):
     assert rcode(cluster, 2) == dns.rcode.SERVFAIL
 
     primary.is_down = False
-    cluster.done(0, f"RETRANSFER {COPY}")
+    cluster.done(int(cluster.status(0)["leader"]), f"RETRANSFER {COPY}")
     cluster.wait_answer(2, COPY, "SOA", None, 60)
 
 
