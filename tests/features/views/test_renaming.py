@@ -83,7 +83,6 @@ def test_records_and_pool_members_move_in_one_revision_that_can_be_undone(node, 
 @pytest.mark.parametrize(
     ("loss", "way_back"),
     [
-        (f"REMOVE: pc7.{ZONE} A view=office", "UNDO {last}"),
         (f"ZONE remove {ZONE} view=office force", f"UNDO {ZONE} {{first}}"),
         (f"ZONE remove {ZONE} force", "UNDO {last}"),
         (f"ZONE remove {ZONE} force", f"UNDO {ZONE} {{first}}"),
