@@ -84,7 +84,7 @@ def test_code_without_a_selected_test_is_reported(name):
 @pytest.mark.parametrize(
     ("changed", "tests"),
     [
-        ("features/key_values/actions.py", {"test_rights", "test_refusals", "test_model"}),
+        ("features/key_values/actions.py", {"test_rights", "test_refusals"}),
         ("features/serving/verbs.py", {"test_json_session", "test_grammar", "test_lines"}),
         ("config/acme_section.py", {"test_keys", "test_topics", "test_environment"}),
     ],
