@@ -26,6 +26,22 @@ class StillClock:
         return 0.0
 
 
+class SetClock:
+    """Unix time and monotonic time, both of which are what a test has put into `now_s`."""
+
+    now_s = 0.0
+
+    def time(self):
+        """Return the time."""
+        return self.now_s
+
+    monotonic = time
+
+    def monotonic_ns(self):
+        """Return the time in nanoseconds."""
+        return int(self.now_s * 1e9)
+
+
 class InlineReactor(Clock):
     """A reactor whose time stands still until a test advances it. It is its own thread pool, and
     runs each job at once."""

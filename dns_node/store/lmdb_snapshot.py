@@ -21,6 +21,7 @@ from dns_node.config.private_zones import PRIVACY, PRIVATE_PREFIX, Privacy
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.dns.zone import node_row
+from dns_node.dns.zone.node_row import owner_key
 from dns_node.dns.zone.owner import is_root_copy
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader
 from dns_node.store import checksums, layout, rows
@@ -69,6 +70,9 @@ _FIRST_ROWS = 8
 
 _parse_header = lru_cache(maxsize=1024)(layout.parse_zone)
 """Cached, because each change looks up its zone several times."""
+_parse_apex = lru_cache(maxsize=16)(node_row.parse_node)
+_parse_neighbour = lru_cache(maxsize=256)(node_row.parse_owner_key)
+"""Cached, because each negative answer reads the apex, and the names beside its wildcard."""
 _parse_account = lru_cache(maxsize=64)(rows.parse_account)
 _parse_member = lru_cache(maxsize=64)(rows.parse_member)
 """Cached, because each change looks up the account and the member that submit it."""
@@ -283,7 +287,7 @@ class LmdbSnapshot:
     def enclosing_zone(self, owner: WireName) -> tuple[WireName, ZoneHeader] | None:
         """Return the zone with the longest apex that is *owner* or an ancestor of it."""
         get, zones = self._transaction.get, self._tables.zones
-        key = layout.compose_zone_key(owner)
+        key = b"\0" + owner_key(owner)
         at = 0
         while True:
             value = get(key, None, zones)
@@ -301,10 +305,10 @@ class LmdbSnapshot:
 
     def node(self, zone_id: int, owner: WireName) -> Node | None:
         """Return the RRsets at *owner*, or None when no record is there."""
-        value = self._transaction.get(
-            layout.compose_name_key(zone_id, owner), None, self._tables.names
-        )
-        return None if value is None else node_row.parse_node(value)
+        key = zone_id.to_bytes(4) + owner_key(owner)
+        if (value := self._transaction.get(key, None, self._tables.names)) is None:
+            return None
+        return _parse_apex(value) if value[0] & node_row.FLAG_APEX else node_row.parse_node(value)
 
     def node_row_octets(self, zone_id: int, owner: WireName) -> int:
         """Return the size of the row at *owner*, 0 when there is none."""
@@ -313,25 +317,21 @@ class LmdbSnapshot:
 
     def successor(self, zone_id: int, owner: WireName) -> WireName | None:
         """Return the first owner name with records after *owner* in canonical order."""
-        cursor = self._cursor(self._tables.names)
-        if not cursor.set_range(layout.compose_name_key(zone_id, owner) + b"\0"):
-            return None
-        return self._owner_in(zone_id, cursor.key())
+        cursor, prefix = self._cursor(self._tables.names), zone_id.to_bytes(4)
+        if (
+            cursor.set_range(prefix + owner_key(owner) + b"\0")
+            and (key := cursor.key())[:4] == prefix
+        ):
+            return _parse_neighbour(key[4:])
+        return None
 
     def predecessor(self, zone_id: int, owner: WireName) -> WireName | None:
         """Return the last owner name with records before *owner* in canonical order."""
-        cursor = self._cursor(self._tables.names)
-        found = (
-            cursor.prev()
-            if cursor.set_range(layout.compose_name_key(zone_id, owner))
-            else cursor.last()
-        )
-        return self._owner_in(zone_id, cursor.key()) if found else None
-
-    def _owner_in(self, zone_id: int, key: bytes) -> WireName | None:
-        if key[:4] != layout.zone_id_prefix(zone_id):
-            return None
-        return node_row.parse_owner_key(key[4:])
+        cursor, prefix = self._cursor(self._tables.names), zone_id.to_bytes(4)
+        is_found = cursor.prev() if cursor.set_range(prefix + owner_key(owner)) else cursor.last()
+        if is_found and (key := cursor.key())[:4] == prefix:
+            return _parse_neighbour(key[4:])
+        return None
 
     def walk(self, zone_id: int, after: WireName | None = None) -> Iterator[tuple[WireName, Node]]:
         """Yield every owner name of the zone with its RRsets, in canonical order; only those

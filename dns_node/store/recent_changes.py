@@ -37,8 +37,7 @@ class RecentChanges:
     def note(self, row: HistoryRow) -> None:
         """Record the change that *row* describes."""
         revision = row.revision
-        is_plain = row.zones and not (row.keys or row.others or row.settings)
-        if revision > self._noted + 1 or not is_plain or not all(map(_is_plain, row.zones)):
+        if revision > self._noted + 1 or not is_plain(row):
             self._structural = max(self._structural, revision)
         else:
             for zone in row.zones:
@@ -60,6 +59,12 @@ class RecentChanges:
             last = max(last, self._forgotten)
             last = next((at for apex, at in zones if at > last and is_watched(apex)), last)
         return min(last, revision)
+
+
+def is_plain(row: HistoryRow) -> bool:
+    """Return whether *row* describes a plain change."""
+    has_only_zones = bool(row.zones) and not (row.keys or row.others or row.settings)
+    return has_only_zones and all(map(_is_plain, row.zones))
 
 
 def _is_plain(zone: ZoneDiff) -> bool:

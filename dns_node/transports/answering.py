@@ -4,9 +4,10 @@ limiting and counters."""
 import contextlib
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from operator import is_not
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
-import msgspec
+from msgspec.structs import replace
 
 from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.devices_section import Sender
@@ -19,7 +20,7 @@ from dns_node.dns.answer.cookies import NO_SECRETS
 from dns_node.dns.answer.neighbours import Neighbours
 from dns_node.dns.answer.padding import pad
 from dns_node.dns.answer.query import parse
-from dns_node.dns.answer.rate_limit import RateLimiter, Verdict
+from dns_node.dns.answer.rate_limit import Accounts, RateLimiter, Verdict
 from dns_node.dns.answer.respond import (
     AnswerSettings,
     Client,
@@ -28,6 +29,7 @@ from dns_node.dns.answer.respond import (
     Relay,
     Reply,
     Signed,
+    begin_lookups,
     find_view_name,
     identify,
     needs_mac,
@@ -41,10 +43,13 @@ from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.query_log.events import Event, EventRing, Lines, Sink, Source, count_queries
 from dns_node.query_log.ignored_queries import ClientSet, Ignored
 from dns_node.query_log.top_sample import Sampler, compute_top
+from dns_node.store.changed_names import Version, changed_names, version_of
 from dns_node.store.entry_lists import MARK
 from dns_node.store.item_edits import complete_edits, read_id, renames
+from dns_node.store.reader import LmdbReader
 from dns_node.system.world import Clock
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
+from dns_node.transports.envelopes import Envelope, Tallies
 from dns_node.transports.native import (
     NativeFaultError,
     configure_core,
@@ -54,8 +59,19 @@ from dns_node.transports.native import (
 )
 from dns_node.transports.refused_clients import RefusedClients
 from dns_node.transports.relaying import MAY_TRANSFER, MAY_UPDATE, SIZE_OCTETS, Relaying, RelayLink
-from dns_node.transports.reply_counts import count_block, count_reply
-from dns_node.wire.codes import FORMERR, NOTAUTH, NOTIFY, REFUSED, SERVFAIL, UPDATE
+from dns_node.transports.reply_counts import block_counters, count_reply
+from dns_node.transports.reply_table import Entry, ReplyTable
+from dns_node.wire.codes import (
+    FORMERR,
+    HEADER_SIZE_OCTETS,
+    NOTAUTH,
+    NOTIFY,
+    REFUSED,
+    SERVFAIL,
+    UPDATE,
+)
+from dns_node.wire.edns_codes import BLOCKING_CODES
+from dns_node.wire.names import end_of_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.transport import TCP, UDP, Transport
 from dns_node.wire.tsig import find_tsig
@@ -85,12 +101,18 @@ _QUERIES_IPV6: Final = INDEX["queries_ipv6"]
 _FAULTS: Final = INDEX["answer_faults"]
 _LOG_DROPPED: Final = INDEX["log_dropped"]
 _RECEIVED: Final = INDEX["received_octets"]
-_RATE_DROPPED: Final = INDEX["rate_dropped"]
-_RATE_SLIPPED: Final = INDEX["rate_slipped"]
-_RATE_NOTED: Final = INDEX["rate_noted"]
+_RATE_COUNTERS: Final = {
+    Verdict.SLIP: INDEX["rate_slipped"],
+    Verdict.DROP: INDEX["rate_dropped"],
+    Verdict.NOTE: INDEX["rate_noted"],
+}
 _RATE_OCTETS: Final = INDEX["rate_octets"]
 _UNCOUNTED_UDP: Final = INDEX["uncounted_queries_udp"]
 _UNCOUNTED_TCP: Final = INDEX["uncounted_queries_tcp"]
+
+ENVELOPES_MAX: Final = 2048
+ENVELOPE_OCTETS_MAX: Final = 512
+"""Limits on the number of envelopes, and on the part of their queries that follows the name."""
 
 _QUERY_WITHOUT_OPTIONS: Final = bytes.fromhex("0000 0000 0001 0000 0000 0000 00 0001 0001")
 
@@ -174,6 +196,14 @@ class Recursion(Protocol):
         """Resolve the query *octets*, received at *local*, and call *send* with the reply."""
         ...
 
+    def scope_of(self, client: Client) -> int | None:
+        """Return the scope of the cached replies that *client* may get, or None."""
+        ...
+
+    def renew_entry(self, key: bytes, entry: Entry, now_s: float) -> bool:
+        """Bring a resolved *entry* of the reply table up to date; return False if it has ended."""
+        ...
+
 
 class QueryReader(Protocol):
     """Receives queries that the native core began to resolve and then passed to Python
@@ -250,6 +280,14 @@ class Answering:
         self._views_by_id: dict[str, str] = {}
         self._views_versions: tuple[str | None, ...] = ()
         self._private = Privacy()
+        self.replies = ReplyTable()
+        """The finished replies. The native core, if there is one, answers without them."""
+        self._replies_basis: tuple[object, ...] = ()
+        self._version: Version | None = None
+        self._envelopes: dict[tuple[object, ...], Envelope | None] = {}
+        self._envelopes_s = 0
+        self._tallies: Tallies = {}
+        self._received_octets = 0
 
     def begin(self) -> None:
         """Move to the newest revision of the store."""
@@ -266,9 +304,38 @@ class Answering:
             try:
                 self.reader.renew()
                 self._follow_private_zones(self.reader)
+                self._follow_zones(self.reader)
             except Exception as error:
                 self._has_store_fault = True
                 self.report("the store can't be read", error)
+        basis = self.settings, self.reader, self.recursion, self.native, self._has_store_fault
+        if not self._replies_basis or any(map(is_not, basis, self._replies_basis)):
+            self._replies_basis = basis
+            self.doubt_replies()
+        elif self._envelopes_s != int(self._now_s):  # Cookies have the time in seconds.
+            self._forget_clients()
+
+    def _follow_zones(self, reader: StoreReader) -> None:
+        """Put the finished replies in doubt that the changes since the last batch may affect."""
+        if isinstance(reader, LmdbReader) and (version := version_of(reader)) != self._version:
+            self.replies.note_change(changed_names(reader, self._version))
+            self._version = version
+            if self.settings.views:  # Their readers remember the zones that they have met.
+                self._forget_clients()
+
+    def doubt_replies(self) -> None:
+        """Decide anew which finished replies each client gets."""
+        self.replies.note_change()
+        self._forget_clients()
+
+    def _forget_clients(self) -> None:
+        self._flush_tallies()
+        self._envelopes, self._tallies, self._envelopes_s = {}, {}, int(self._now_s)
+
+    def _flush_tallies(self) -> None:
+        for tally in self._tallies.values():
+            if tally.replies:
+                tally.flush(self.replies)
 
     def _find_renamed_views(self, reader: StoreReader, stored: str | None) -> dict[str, str]:
         ids = {name: read_id(reader.setting, VIEWS, name) for name in view_names(stored)}
@@ -299,7 +366,7 @@ class Answering:
         if self._views_seen is None or versions != self._views_versions:
             self._private = stored_privacy(reader)
             views = self.settings.views.hiding(self._private)
-            self.settings = msgspec.structs.replace(self.settings, views=views)
+            self.settings = replace(self.settings, views=views)
             if self.native is not None:
                 shown = [sorted(views.private_zones_of(each.name)) for each in views.sections]
                 self.native.configure_private(versions, list(views.private), shown)
@@ -310,6 +377,9 @@ class Answering:
         """Release the snapshot, so that an idle worker pins no pages, and start the deferred
         requests."""
         self._snapshot = None
+        self._flush_tallies()
+        self.counters.add(_RECEIVED, self._received_octets)
+        self._received_octets = 0
         if self.reader is not None and not self._has_store_fault:
             try:
                 self.reader.reset()
@@ -376,7 +446,7 @@ class Answering:
             if message and len(message) <= SIZE_OCTETS + 1:
                 size = int.from_bytes(message[:SIZE_OCTETS], "big")
                 rights = int.from_bytes(message[SIZE_OCTETS:], "big")
-                checked = msgspec.structs.replace(
+                checked = replace(
                     client,
                     signature_octets=size,
                     key_name=find_tsig(octets).account_key if size else None,
@@ -434,13 +504,13 @@ class Answering:
         self._secrets_change_s = min(later, default=1 << 62)
         has_cookies = self.settings.config.cookies.enabled
         found = secrets_at(secrets, now_s) if has_cookies else NO_SECRETS
-        self.settings = msgspec.structs.replace(self.settings, cookie_secrets=found)
+        self.settings = replace(self.settings, cookie_secrets=found)
 
     def configure(self, settings: AnswerSettings) -> None:
         """Apply *settings* from the next batch on. The cookie secrets in *settings* are ignored:
         they are read from the node's shared memory."""
         views = settings.views.hiding(self._private)
-        self.settings = msgspec.structs.replace(settings, views=views)
+        self.settings = replace(settings, views=views)
         self._views_seen = None
         self.limiter.use(settings.config.rate_limit)
         for sampler in (self._asked, self._blocked):
@@ -459,13 +529,14 @@ class Answering:
     def use_neighbours(self, neighbours: Neighbours, source: NeighbourSource | None) -> None:
         """Identify clients by the table *neighbours*, which *source* keeps current."""
         self._lan = source
-        self.settings = msgspec.structs.replace(self.settings, neighbours=neighbours)
+        self.settings = replace(self.settings, neighbours=neighbours)
         if self.native is not None:
             configure_neighbours(self.native, self.settings)
 
     def update_neighbours(self, changes: dict[str, str | None]) -> None:
         """Apply *changes* to the neighbour table, as in `Neighbours.update`."""
         self.settings.neighbours.update(changes)
+        self._forget_clients()
         if self.native is not None:
             self.native.update_neighbours(list(changes.items()))
 
@@ -485,6 +556,7 @@ class Answering:
     def use_geo(self, path: str | None) -> None:
         """Point the native core to the node's copy of the geo database at *path*; None disables geo
         lookups."""
+        self._forget_clients()
         if self.native is not None:
             try:
                 self.native.configure_geo(path)
@@ -494,7 +566,7 @@ class Answering:
     def follow(self, *, has_relay: bool, expired: frozenset[WireName]) -> None:
         """Set whether a process is available to handle transfers and updates (*has_relay*), and
         which secondary zones have *expired* and must not be served."""
-        new = msgspec.structs.replace(self.settings, has_relay=has_relay, expired=expired)
+        new = replace(self.settings, has_relay=has_relay, expired=expired)
         if (has_relay, expired) != (self.settings.has_relay, self.settings.expired):
             self.settings = new
             if self.native is not None:
@@ -503,10 +575,152 @@ class Answering:
     def answer(self, octets: bytes, client: Client, local: Local) -> bytes | Later | None:
         """Answer the request *octets*. Return the reply in wire format, or None to send nothing. If
         the request needs recursion or another process, return a value to pass to `reply_later`."""
-        self.counters.add(_RECEIVED, len(octets))
+        self._received_octets += len(octets)
         if ":" in client.address:
             self.counters.add(_QUERIES_IPV6)
-        return self._answer(octets, client, local)
+        # If a label has a zero octet, the name is not in the table, and `_search` notices that.
+        end = octets.find(0, HEADER_SIZE_OCTETS) + 1
+        sender = client.address, client.transport, client.claimed_id, octets[2:12], octets[end:]
+        envelope = self._envelopes.get(sender) or self._open(sender, octets, end, client)
+        if envelope is None or not client.port:
+            return self._answer(octets, client, local)
+        name = octets[HEADER_SIZE_OCTETS:end]
+        qname, table = name.lower(), self.replies
+        entry = table.entries.get(envelope.prefix + qname)
+        if (
+            entry is not None
+            and entry.audience == envelope.audience
+            and entry.until_s > self._now_s
+            and (entry.stamp == table.stamp or table.is_current(entry, qname))
+        ):
+            entry.uses += 1
+        elif isinstance(found := self._search(envelope, entry, octets, qname, client), Entry):
+            entry = found
+        elif found is None:
+            return self._answer(octets, client, local)
+        else:
+            self._sample(envelope, octets)
+            return found
+        frame = envelope.frames.get(entry.shape) or envelope.add_frame(
+            entry.shape, octets, self._tallies, is_counted=envelope.counters is self.counters
+        )
+        reply = b"".join((octets[:2], frame.header, name, entry.records, frame.opt))
+        if len(reply) > envelope.size_octets_max:
+            return self._answer(octets, client, local)
+        if entry.addresses is not None:
+            reply = entry.addresses.rotate(reply, client.port, self._now_s)
+        self._sample(envelope, octets)
+        if envelope.accounts is not None:
+            whole = envelope.exchange.finish(reply, entry.shape.kind, entry.subject or qname)
+            may_repeat = entry.shape.is_resolved or whole.may_repeat
+            limited = self._limit(envelope.accounts, octets, client, whole, may_repeat)
+            if limited is None:
+                return None
+            if limited is not whole:
+                return self._finish(octets, client, local, limited, self._now_s)
+        if client.transport.is_padded:
+            reply = pad(octets, reply)
+        if frame.is_noted:
+            self._note_denial(envelope, entry, octets, reply)
+        tally = frame.tally
+        tally.replies += 1
+        tally.sent_octets += len(reply)
+        if self.sinks or self._logs:
+            self._log_event(Event(self._now_s, client, local, octets, reply, source=frame.source))
+        return reply
+
+    def _open(
+        self, sender: tuple[object, ...], octets: bytes, end: int, client: Client
+    ) -> Envelope | None:
+        """Return a new envelope for the query *octets*, whose name seems to end at *end*. Return
+        None if such queries of *client* can't be answered from the table."""
+        settings, snapshot = self.settings, self._snapshot
+        if self.native is not None or self._has_store_fault or snapshot is None:
+            return None
+        if sender in self._envelopes or len(octets) - end > ENVELOPE_OCTETS_MAX:
+            return None
+        if end != end_of_name(octets, HEADER_SIZE_OCTETS) or not client.port:
+            return None
+        if self._lan is not None and settings.neighbours.is_unresolved(client.address):
+            return None
+        if len(self._envelopes) == ENVELOPES_MAX:
+            self._forget_clients()
+        self._envelopes[sender] = None
+        try:
+            exchange = begin_lookups(octets, snapshot, client, self._now_s, settings)
+            if exchange is None:
+                return None
+            named, scope = exchange.client, None
+            if exchange.leads_onward and self.recursion is not None:
+                scope = self.recursion.scope_of(named)
+            counters = self.counters_for(client, octets)
+            top_key = self._top_list_key(*named.sender) if counters is self.counters else None
+            is_proven = client.transport.is_address_proven or exchange.has_good_cookie
+            accounts = None if is_proven else self.limiter.accounts_of(client.address)
+            zones = exchange.zones_of(snapshot)
+        except Exception:  # `_decide` meets the same fault, and reports it.
+            return None
+        envelope = Envelope(exchange, zones, scope, counters, top_key, accounts)
+        self._envelopes[sender] = envelope
+        return envelope
+
+    def _search(
+        self,
+        envelope: Envelope,
+        entry: Entry | None,
+        octets: bytes,
+        qname: WireName,
+        client: Client,
+    ) -> Entry | Recurse | None:
+        """Answer the query *octets* about *qname*, whose *entry* is missing or in doubt. Return
+        None if that takes the whole of `respond`."""
+        table, exchange, recursion = self.replies, envelope.exchange, self.recursion
+        key, now_s = envelope.prefix + qname, self._now_s
+        is_resolved = entry is not None and entry.shape.is_resolved
+        try:
+            if is_resolved:
+                assert entry is not None and recursion is not None
+                is_resolved = recursion.renew_entry(key, entry, now_s)
+                is_decided = entry.audience == envelope.audience and table.is_current(entry, qname)
+                if is_resolved and is_decided:
+                    entry.uses += 1
+                    return entry
+            elif end_of_name(qname) != len(qname):
+                return None
+            message_id = octets[0] << 8 | octets[1]
+            sections = exchange.search(envelope.zones, qname, message_id, client.port)
+            if sections.onward is None and not sections.is_withheld:
+                return envelope.build_entry(table, key, qname, sections)
+        except Exception:  # `_decide` meets the same fault, and reports it.
+            return None
+        if sections.is_withheld or recursion is None:
+            return None
+        # An alias chain that starts in our own zones may change at any time.
+        if is_resolved and sections.onward == qname:
+            assert entry is not None
+            entry.audience, entry.stamp = envelope.audience, table.stamp
+            entry.uses += 1
+            return entry
+        question = octets[HEADER_SIZE_OCTETS : HEADER_SIZE_OCTETS + len(qname) + 4]
+        query = replace(exchange.query, message_id=message_id, question=question, qname=qname)
+        return exchange.recurse(query, replace(exchange.client, port=client.port), sections)
+
+    def _sample(self, envelope: Envelope, octets: bytes) -> None:
+        """Offer the query *octets* to the top lists, or count it as left out of the statistics."""
+        if envelope.top_key is not None:
+            self._asked.note(octets, envelope.top_key)
+        elif envelope.counters is not self.counters:
+            self._count_uncounted(envelope.exchange.client)
+
+    def _count_uncounted(self, client: Client) -> None:
+        self.counters.add(_UNCOUNTED_UDP if client.transport is UDP else _UNCOUNTED_TCP)
+
+    def _note_denial(self, envelope: Envelope, entry: Entry, octets: bytes, reply: bytes) -> None:
+        """List the query *octets*, which *entry* refuses or blocks."""
+        self._refused.note(reply, envelope.exchange.client.address)
+        is_blocked = entry.shape.is_resolved and entry.shape.error in BLOCKING_CODES
+        if is_blocked and envelope.top_key is not None:
+            self._blocked.note(octets, envelope.top_key)
 
     def answer_held(self, queries: Sequence[HeldQuery]) -> None:
         """Answer *queries* in a batch of their own."""
@@ -527,7 +741,7 @@ class Answering:
         if self._lan is not None and needs_mac(octets, client, self.settings):
             return Hold(client)
         if self.is_uncounted(client, octets):
-            self.counters.add(_UNCOUNTED_UDP if client.transport is UDP else _UNCOUNTED_TCP)
+            self._count_uncounted(client)
         elif self.settings.may_be_named(client):
             self._note(self._asked, octets, identify(octets, client, self.settings))
         else:
@@ -542,6 +756,11 @@ class Answering:
             else respond(octets, self._snapshot, client, self._now_s, self.settings)
         )
         return reply.octets if isinstance(reply, Reply) else None
+
+    @property
+    def has_uncounted(self) -> bool:
+        """Whether any client is left out of the statistics."""
+        return self._uncounted is not None
 
     def is_uncounted(self, client: Client, octets: bytes) -> bool:
         """Return whether the query *octets* of *client* is left out of the statistics."""
@@ -558,10 +777,10 @@ class Answering:
 
     def count_blocked(self, octets: bytes, client: Client, rcode: int | None) -> None:
         """Count a query whose answer a policy has replaced by one with *rcode*, or dropped."""
-        if self.is_uncounted(client, octets):
-            count_block(self._uncounted_share, rcode)
-        else:
-            count_block(self.counters, rcode)
+        counters = self.counters_for(client, octets)
+        for index in block_counters(rcode):
+            counters.add(index)
+        if counters is self.counters:
             self._note(self._blocked, octets, client)
 
     def _note(self, sampler: Sampler, octets: bytes, client: Client) -> None:
@@ -603,7 +822,7 @@ class Answering:
             else:
                 decision = respond(octets, self._snapshot, client, self._now_s, self.settings)
                 if isinstance(decision, Recurse) and self.recursion is None:
-                    alone = msgspec.structs.replace(self.settings, has_resolver=False)
+                    alone = replace(self.settings, has_resolver=False)
                     decision = respond(octets, self._snapshot, client, self._now_s, alone)
                 if not isinstance(decision, Reply) and not isinstance(decision, Drop):
                     return decision
@@ -620,26 +839,15 @@ class Answering:
             counters.add(_FAULTS)
             self.report(f"a query from {client.address} could not be answered", error)
             reply = respond_servfail(octets, client, self._now_s, self.settings)
-        if isinstance(reply, Reply) and not _is_client_proven(client, reply):
-            verdict = Verdict.SEND
-            if not reply.may_repeat:
-                verdict = self.limiter.evaluate(
-                    client.address,
-                    client.port,
-                    reply.kind,
-                    reply.subject,
-                    self._now_us,
-                    reply.view_number,
-                )
-            if verdict is Verdict.SEND:
-                verdict = self._check_amplification(octets, client, reply, self._now_us)
-            limited = self._apply_rate_limit(verdict, octets, client, reply, self._now_s)
-            if limited is None:
-                return None
-            reply = limited
         if isinstance(reply, Drop):
             counters.add(_DROPPED)
             return None
+        if not _is_client_proven(client, reply):
+            accounts = self.limiter.accounts_of(client.address)
+            limited = self._limit(accounts, octets, client, reply, reply.may_repeat)
+            if limited is None:
+                return None
+            reply = limited
         return self._finish(octets, client, local, reply, self._now_s)
 
     def reply_later(self, decision: Later, octets: bytes, local: Local, send: Send) -> None:
@@ -664,12 +872,10 @@ class Answering:
         if reply is not None and not _is_client_proven(client, reply):
             # Recursion clients are trusted to repeat a name without limit. But their addresses can
             # be spoofed, so the limit on amplification still applies.
-            now_us = self.clock.monotonic_ns() // 1000
-            verdict = self._check_amplification(octets, client, reply, now_us)
-            limited = self._apply_rate_limit(verdict, octets, client, reply, now_s)
-            if limited is None:
+            self._now_s, self._now_us = now_s, self.clock.monotonic_ns() // 1000
+            accounts = self.limiter.accounts_of(client.address)
+            if (reply := self._limit(accounts, octets, client, reply, True)) is None:
                 return None
-            reply = limited if isinstance(limited, Reply) else None
         if reply is None:
             self.counters.add(_DROPPED)
             return None
@@ -691,7 +897,7 @@ class Answering:
             return reply.octets
         if client.transport.is_padded:
             padded = pad(octets, reply.octets, client.signature_octets)
-            reply = msgspec.structs.replace(reply, octets=padded)
+            reply = replace(reply, octets=padded)
         self._refused.note(reply.octets, client.address)
         count_reply(self.counters_for(client, octets), octets, reply)
         if self.sinks or self._logs:
@@ -837,7 +1043,7 @@ class Answering:
         try:
             decision = self.answer(octets, client, local)
             if isinstance(decision, Recurse):
-                decision = msgspec.structs.replace(decision, waited_s=waited_s, handover=handover)
+                decision = replace(decision, waited_s=waited_s, handover=handover)
             if isinstance(decision, Later):
                 self.reply_later(decision, octets, local, send)
         finally:
@@ -893,15 +1099,15 @@ class Answering:
     def _log_event(self, event: Event) -> None:
         if self.settings.may_be_named(event.client):
             client = identify(event.query, event.client, self.settings)
-            event = msgspec.structs.replace(event, client=client)
+            event = replace(event, client=client)
         if self.settings.views:
             is_from_zones = not event.is_resolved and event.reply[3] & 15 != REFUSED
             view_name = find_view_name(
                 event.query, _with_key(event), self.settings, is_from_zones=is_from_zones
             )
-            event = msgspec.structs.replace(event, view_name=view_name)
+            event = replace(event, view_name=view_name)
         if self.ignored.names:
-            event = msgspec.structs.replace(event, is_ignored=self.ignored.has_name)
+            event = replace(event, is_ignored=self.ignored.has_name)
         for sink in self.sinks:
             if not sink.put(event):
                 self.counters.add(_LOG_DROPPED)
@@ -918,32 +1124,26 @@ class Answering:
             if not log.put(item):
                 self.counters.add(_LOG_DROPPED, count_queries(item))
 
-    def _check_amplification(
-        self, octets: bytes, client: Client, reply: Reply, now_us: int
-    ) -> Verdict:
-        excess_octets = len(reply.octets) + client.signature_octets - len(octets)
-        verdict = self.limiter.evaluate_octets(
-            client.address, excess_octets, reply.has_cookie, now_us
-        )
-        if verdict is not Verdict.SEND:
+    def _limit(
+        self, accounts: Accounts, octets: bytes, client: Client, reply: Reply, may_repeat: bool
+    ) -> Reply | None:
+        """Charge *reply* to the limit on identical answers, unless it *may_repeat*, and to the
+        limit on amplification. Return it, a limited reply in its place, or None to drop it."""
+        now_us = self._now_us
+        if may_repeat or not (
+            verdict := accounts.evaluate(
+                client.port, reply.kind, reply.subject, now_us, reply.view_number
+            )
+        ):
+            excess_octets = len(reply.octets) + client.signature_octets - len(octets)
+            if not (verdict := accounts.evaluate_octets(excess_octets, reply.has_cookie, now_us)):
+                return reply
             self.counters.add(_RATE_OCTETS)
-        return verdict
-
-    def _apply_rate_limit(
-        self, verdict: Verdict, octets: bytes, client: Client, reply: Reply, now_s: float
-    ) -> Reply | Drop | None:
-        """Apply the rate limiter's *verdict*: return *reply*, the limited reply that replaces it,
-        or None to drop it."""
-        match verdict:
-            case Verdict.SLIP:
-                self.counters.add(_RATE_SLIPPED)
-                return respond_limited(octets, client, now_s, self.settings)
-            case Verdict.DROP:
-                self.counters.add(_RATE_DROPPED)
-                return None
-            case Verdict.NOTE:
-                self.counters.add(_RATE_NOTED)
-        return reply
+        self.counters.add(_RATE_COUNTERS[verdict])
+        if verdict is Verdict.SLIP:
+            limited = respond_limited(octets, client, self._now_s, self.settings)
+            return limited if isinstance(limited, Reply) else None
+        return reply if verdict is Verdict.NOTE else None
 
 
 def _with_key(event: Event) -> Client:
@@ -953,7 +1153,7 @@ def _with_key(event: Event) -> Client:
     if client.key_name is None and event.reply[3] & 15 not in (FORMERR, SERVFAIL, NOTAUTH):
         with contextlib.suppress(WireError):
             if parse(event.query).has_tsig:
-                return msgspec.structs.replace(client, key_name=find_tsig(event.query).account_key)
+                return replace(client, key_name=find_tsig(event.query).account_key)
     return client
 
 

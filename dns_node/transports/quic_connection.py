@@ -14,11 +14,11 @@ from dns_node.diagnostics.metrics import INDEX
 from dns_node.dns.answer.respond import Client
 from dns_node.transports.answering import Send
 from dns_node.transports.connection_limits import Place
+from dns_node.transports.datagram_batch import Ancillary, Peer
 from dns_node.transports.quic_port import QuicPort
 from dns_node.transports.quic_state import QuicState
 from dns_node.transports.server_name import find_device_id
 from dns_node.transports.tcp import PENDING_MAX
-from dns_node.transports.udp import Ancillary, Peer
 from dns_node.transports.whole_queries import answer_all
 
 RECEIVED_OCTETS_MAX: Final = 131_072

@@ -16,7 +16,7 @@ import msgspec
 from twisted.internet.interfaces import IReadDescriptor
 from zope.interface import implementer
 
-from dns_node.transports.udp import Ancillary, Peer
+from dns_node.transports.datagram_batch import Ancillary, Peer
 
 BATCH_SIZE_MAX: Final = 16
 _MESSAGE_OCTETS_MAX: Final = 1 << 17

@@ -25,15 +25,15 @@ from dns_node.diagnostics.metrics import INDEX
 from dns_node.transports.answering import Answering
 from dns_node.transports.certificate import Certificate
 from dns_node.transports.connection_limits import ConnectionLimits
-from dns_node.transports.quic_handover import Handover
-from dns_node.transports.quic_state import ID_OCTETS, ConnectionIds, QuicState
-from dns_node.transports.udp import (
+from dns_node.transports.datagram_batch import (
     ANCILLARY_SIZE_OCTETS,
     Ancillary,
     Datagram,
     Peer,
     reply_ancillary,
 )
+from dns_node.transports.quic_handover import Handover
+from dns_node.transports.quic_state import ID_OCTETS, ConnectionIds, QuicState
 from dns_node.wire.transport import Transport
 
 BATCH_SIZE_MAX: Final = 16

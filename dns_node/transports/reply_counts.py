@@ -26,27 +26,36 @@ _BLOCKED_BY_RCODE: Final[dict[int | None, int]] = {
 }
 
 
+def reply_counters(octets: bytes, answer: Reply) -> tuple[int, ...]:
+    """Return the indexes of the counters for *answer*, the reply to the query *octets*. Only the
+    header of the reply is read."""
+    reply = answer.octets
+    rcode = reply[3] & 15
+    indexes = [_BY_RCODE[rcode]]
+    if answer.has_cookie:
+        indexes.append(_COOKIE_QUERIES)
+        if answer.has_good_cookie:
+            indexes.append(_COOKIE_GOOD)
+    if reply[10:12] != b"\0\0" and octets[10:12] != b"\0\0":
+        indexes.append(_EDNS)
+    if reply[2] & 2:
+        indexes.append(_TRUNCATED)
+    elif not rcode and reply[6:8] == b"\0\0":
+        indexes.append(_NODATA)
+    return tuple(indexes)
+
+
 def count_reply(counters: Counters, octets: bytes, answer: Reply) -> None:
     """Count *answer*, the reply to the query *octets*."""
-    reply = answer.octets
-    if answer.has_cookie:
-        counters.add(_COOKIE_QUERIES)
-        if answer.has_good_cookie:
-            counters.add(_COOKIE_GOOD)
-    rcode = reply[3] & 15
-    if reply[10:12] != b"\0\0" and octets[10:12] != b"\0\0":
-        counters.add(_EDNS)
-    counters.add(_BY_RCODE[rcode])
-    if reply[2] & 2:
-        counters.add(_TRUNCATED)
-    elif not rcode and reply[6:8] == b"\0\0":
-        counters.add(_NODATA)
-    counters.add(_SENT, len(reply))
+    for index in reply_counters(octets, answer):
+        counters.add(index)
+    counters.add(_SENT, len(answer.octets))
 
 
-def count_block(counters: Counters, rcode: int | None) -> None:
-    """Count a blocked query that got *rcode*, or no reply. NXDOMAIN has no counter of its own: it
-    is the remainder, which also suits the statistics that older releases have recorded."""
-    counters.add(_BLOCKED)
-    if rcode != NXDOMAIN:
-        counters.add(_BLOCKED_BY_RCODE.get(rcode, _BLOCKED_OTHER))
+def block_counters(rcode: int | None) -> tuple[int, ...]:
+    """Return the indexes of the counters for a blocked query that got *rcode*, or no reply.
+    NXDOMAIN has no counter of its own: it is the remainder, which also suits the statistics that
+    older releases have recorded."""
+    if rcode == NXDOMAIN:
+        return (_BLOCKED,)
+    return _BLOCKED, _BLOCKED_BY_RCODE.get(rcode, _BLOCKED_OTHER)

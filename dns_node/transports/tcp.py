@@ -26,9 +26,11 @@ from dns_node.wire.transport import TCP, Transport
 QUERIES_PER_BATCH_MAX: Final = 64
 """Maximum number of queries that Python answers on one connection per reactor iteration."""
 
+GATHERED_OCTETS_MAX: Final = 16_384
+"""The replies of a batch leave in one write, or in several once they have reached this size."""
+
 NATIVE_QUERIES_PER_BATCH_MAX: Final = 256
-"""Maximum number of queries per connection and iteration with the native core, which is ten times
-as fast."""
+"""Maximum number of queries per connection and iteration with the native core."""
 
 BATCHES_BEFORE_FAST_PATH: Final = 3
 """Number of batches after which a connection moves to `TcpFastPath`. Most connections end sooner,
@@ -254,8 +256,9 @@ class TcpConnection(Protocol):
 
     def _answer_in_python(self, queries_max: int, began_s: float) -> int:
         """Answer at most *queries_max* queries in Python; return how many."""
-        answering = self.factory.answering
-        done = replies = 0
+        answering, client = self.factory.answering, self._client
+        done = asked = replies = 0
+        unsent = bytearray()
         try:
             while done < queries_max and self._may_answer:
                 query = take_message(self._buffer)
@@ -264,15 +267,43 @@ class TcpConnection(Protocol):
                 if not done:
                     answering.begin()
                 done += 1
-                replies += self._answer(query)
+                if is_probe(query, client.address) and client.transport is TCP:
+                    probe_reply = answering.answer_probe(query, client)
+                    unsent += frame(probe_reply) if probe_reply else b""
+                    continue
+                asked += 1
+                reply = answering.answer(query, client, self._local)
+                if isinstance(reply, bytes):
+                    replies += 1
+                    unsent += frame(reply)
+                    if len(unsent) >= GATHERED_OCTETS_MAX:
+                        self._write(unsent)
+                elif reply is None:
+                    # No DNS client sends this; over TCP silence would only hold the connection.
+                    self._write(unsent)
+                    self.finish()
+                elif isinstance(reply, Relay):
+                    self._write(unsent)
+                    self._relay(query)
+                else:
+                    self._pending += 1
+                    send = partial(self._send_later, began_s)
+                    answering.reply_later(reply, query, self._local, send)
+            self._write(unsent)
         finally:
             if done:
+                answering.counters.add(_QUERIES_TCP, asked)
+                answering.counters.add(_REPLIES_TCP, replies)
                 answering.end()
         if replies:
-            answering.counters_for(self._client).add_latency(
-                self.factory.monotonic() - began_s, replies
-            )
+            answering.counters_for(client).add_latency(self.factory.monotonic() - began_s, replies)
         return done
+
+    def _write(self, unsent: bytearray) -> None:
+        """Send the replies in *unsent*, and empty it."""
+        if unsent:
+            write_now(self.transport, bytes(unsent))
+            unsent.clear()
 
     def _answer_natively(self, began_s: float) -> tuple[int, bool]:
         """Answer one batch with the native core, falling back to Python where needed. Return the
@@ -304,32 +335,6 @@ class TcpConnection(Protocol):
         send = partial(self._send_later, self.factory.monotonic())
         for _, ticket in tickets:
             self.factory.answering.await_ticket(ticket, self._client, self._local, send)
-
-    def _answer(self, query: bytes) -> int:
-        """Answer one query. Return 1 if the reply was written at once, and 0 if it is deferred,
-        if there is none, or if the query is a health probe."""
-        if is_probe(query, self._client.address) and self._client.transport is TCP:
-            if probe_reply := self.factory.answering.answer_probe(query, self._client):
-                write_now(self.transport, frame(probe_reply))
-            return 0
-        self.factory.answering.counters.add(_QUERIES_TCP)
-        reply = self.factory.answering.answer(query, self._client, self._local)
-        if reply is None:
-            # No DNS client sends this; over TCP silence would only hold the connection.
-            self.finish()
-            return 0
-        made = 0
-        if isinstance(reply, bytes):
-            self.factory.answering.counters.add(_REPLIES_TCP)
-            write_now(self.transport, frame(reply))
-            made = 1
-        elif isinstance(reply, Relay):
-            self._relay(query)
-        else:
-            self._pending += 1
-            send = partial(self._send_later, self.factory.monotonic())
-            self.factory.answering.reply_later(reply, query, self._local, send)
-        return made
 
     def _send_later(self, began_s: float, reply: bytes | None) -> None:
         """Send a deferred reply, if there is one."""

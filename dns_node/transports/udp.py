@@ -1,27 +1,29 @@
 """DNS over UDP: reads and answers the queries on a socket that the supervisor has already bound."""
 
 import socket
-import struct
-from collections.abc import Sequence
 from functools import partial
 from typing import Any, Final
 
-import msgspec
+from msgspec.structs import replace
 from twisted.internet.interfaces import IReadDescriptor
 from zope.interface import implementer
 
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.dns.answer.respond import Client, Recurse
 from dns_node.transports.answering import Answering
-from dns_node.transports.clients import NO_PROXIES, Place, Problem
+from dns_node.transports.clients import NO_PROXIES, Problem
+from dns_node.transports.datagram_batch import (
+    Batch,
+    Datagram,
+    DatagramBatch,
+    ListedDatagrams,
+    ReturnAddress,
+    send_one,
+)
 from dns_node.transports.proxy import SIGNATURES, ProxyHeaderError, read_header
 from dns_node.transports.proxy_log import log_problem
 from dns_node.transports.stage_times import Stage
 from dns_node.wire.health_probe import is_probe
-
-BATCH_SIZE_MAX: Final = 64
-"""Maximum number of datagrams that Python reads per wake-up, so that other sockets are not
-starved."""
 
 BUSY_DATAGRAMS: Final = 64
 """Batch size at which the reader switches from epoll to polling on every reactor iteration; see
@@ -29,13 +31,6 @@ BUSY_DATAGRAMS: Final = 64
 
 LAST_BATCHES_MAX: Final = 64
 """Maximum number of batches answered at shutdown; under a flood the socket would never drain."""
-
-DATAGRAM_SIZE_OCTETS_MAX: Final = 4096
-"""Size of the receive buffer; a longer query is truncated, and then malformed."""
-
-_IP_PKTINFO: Final = 8
-_IPV6_PKTINFO: Final = 50
-ANCILLARY_SIZE_OCTETS: Final = socket.CMSG_SPACE(20) + socket.CMSG_SPACE(16)
 
 _SO_MEMINFO: Final = 55
 _DATAGRAM_COST_OCTETS: Final = 832
@@ -46,11 +41,6 @@ _REPLIES_UDP: Final = INDEX["replies_udp"]
 _BATCHES: Final = INDEX["batches"]
 _SEND_FAILURES: Final = INDEX["send_failures"]
 _PROXY_REFUSED: Final = INDEX["proxy_refused"]
-
-Peer = tuple[str, int] | tuple[str, int, int, int]
-Ancillary = list[tuple[int, int, bytes]]
-Datagram = tuple[bytes, Peer, Ancillary]
-"""A received message, its sender, and the ancillary data needed to send the reply."""
 
 
 @implementer(IReadDescriptor)
@@ -72,6 +62,7 @@ class UdpReader:
         self._zone_manager = Stage(answering.counters, "zone_manager")
         name = udp.getsockname()
         self.local = (str(name[0]), int(name[1]))
+        self._batch: DatagramBatch | None = None
         self._reactor: Any = None
         self._next_batch: Any = None
         answering.readers[udp.fileno()] = self
@@ -106,7 +97,9 @@ class UdpReader:
     def take_pending(self, query: Datagram, waited_s: float, handover: object) -> None:
         """Answer a query that the native core began to resolve and then passed to Python. The other
         arguments are those of `Recurse`."""
-        self._answer_all([query], self._monotonic(), waited_s, handover)
+        self._answer_all(
+            ListedDatagrams(self._socket, [query]), self._monotonic(), waited_s, handover
+        )
 
     def logPrefix(self) -> str:  # noqa: N802 (Twisted's name)
         """Return the prefix for Twisted's log messages."""
@@ -148,143 +141,90 @@ class UdpReader:
         answering = self._answering
         began_s = self._monotonic()
         if answering.native is not None:
-            received, batch = answering.serve(self.fileno(), self._is_wildcard, self.local)
-        else:
-            batch = self._receive_with_address() if self._is_wildcard else self._receive()
-            received = len(batch)
-            probes = sum(is_probe(octets, peer[0]) for octets, peer, _ in batch)
-            answering.counters.add(_QUERIES_UDP, received - probes)
-            answering.counters.add(_BATCHES, 1 if received else 0)
-            if received:
-                self._listener.done(self._monotonic() - began_s, received)
-        if batch:
-            self._answer_all(batch, began_s)
+            received, fallbacks = answering.serve(self.fileno(), self._is_wildcard, self.local)
+            if fallbacks:
+                self._answer_all(ListedDatagrams(self._socket, fallbacks), began_s)
+            return received
+        batch = self._batch = self._batch or DatagramBatch(self._socket, self._is_wildcard)
+        if received := batch.receive():
+            self._listener.done(self._monotonic() - began_s, received)
+            answering.counters.add(_BATCHES)
+            answering.counters.add(_QUERIES_UDP, received - self._answer_all(batch, began_s))
         return received
 
     def _answer_all(
-        self,
-        batch: Sequence[Datagram],
-        began_s: float,
-        waited_s: float = 0.0,
-        handover: object = None,
-    ) -> None:
-        """Answer *batch*, which was received at *began_s*, in Python."""
-        answering = self._answering
-        replies, deciding_s = 0, self._monotonic()
+        self, batch: Batch, began_s: float, waited_s: float = 0.0, handover: object = None
+    ) -> int:
+        """Answer *batch*, which was received at *began_s*, in Python. Return the number of health
+        probes in it."""
+        answering, local, deciding_s = self._answering, self.local, self._monotonic()
+        answer, has_uncounted = answering.answer, answering.has_uncounted
+        replies: list[bytes | None] = []
+        probes = 0
         # Open the snapshot after receiving, so that answers include all earlier commits.
         answering.begin()
         try:
-            for datagram in batch:
-                replies += self._answer(datagram, began_s, waited_s, handover)
+            for octets, client in zip(batch.queries, batch.clients, strict=True):
+                if is_probe(octets, client.address):
+                    if probe_reply := answering.answer_probe(octets, client):
+                        self._send(probe_reply, batch.return_address(len(replies)))
+                    replies.append(None)
+                    probes += 1
+                    continue
+                if octets.startswith(SIGNATURES):
+                    octets, client = self._skip_header(octets, client)
+                reply = answer(octets, client, local)
+                if reply is None or (reply.__class__ is bytes and not has_uncounted):
+                    replies.append(reply)
+                    continue
+                if waited_s and isinstance(reply, Recurse):
+                    reply = replace(reply, waited_s=waited_s, handover=handover)
+                counters = answering.counters_for(client, octets)
+                address = batch.return_address(len(replies))
+                send = partial(self._send_and_count, counters, address, began_s - waited_s)
+                if not isinstance(reply, bytes):
+                    answering.reply_later(reply, octets, local, send)
+                elif counters is answering.counters:
+                    replies.append(reply)
+                    continue
+                else:
+                    send(reply)
+                replies.append(None)
+            sent = batch.send(replies)
         finally:
             answering.end()
-        self._zone_manager.done(self._monotonic() - deciding_s, len(batch))
-        if replies:
-            answering.counters.add(_REPLIES_UDP, replies)
-            answering.counters.add_latency(self._monotonic() - began_s, replies)
+        ended_s = self._monotonic()
+        self._zone_manager.done(ended_s - deciding_s, len(replies))
+        if failures := len(replies) - replies.count(None) - sent:
+            answering.counters.add(_SEND_FAILURES, failures)
+        if sent:
+            answering.counters.add(_REPLIES_UDP, sent)
+            answering.counters.add_latency(ended_s - began_s, sent)
+        return probes
 
-    def _receive(self) -> list[Datagram]:
-        batch: list[Datagram] = []
-        receive = self._socket.recvfrom
-        try:
-            while len(batch) < BATCH_SIZE_MAX:
-                octets, peer = receive(DATAGRAM_SIZE_OCTETS_MAX)
-                batch.append((octets, peer, []))
-        except OSError:  # nothing more waits, or an error of an earlier send (ICMP)
-            return batch
-        return batch
-
-    def _receive_with_address(self) -> list[Datagram]:
-        batch: list[Datagram] = []
-        receive = self._socket.recvmsg
-        try:
-            while len(batch) < BATCH_SIZE_MAX:
-                octets, ancillary, _, peer = receive(
-                    DATAGRAM_SIZE_OCTETS_MAX, ANCILLARY_SIZE_OCTETS
-                )
-                batch.append((octets, peer, reply_ancillary(ancillary)))
-        except OSError:
-            return batch
-        return batch
-
-    def _answer(self, datagram: Datagram, began_s: float, waited_s: float, handover: object) -> int:
-        """Answer *datagram*. Return 1 if a reply was sent that is to be counted with its batch."""
-        octets, peer, ancillary = datagram
-        source = (peer[0], peer[1])
-        if is_probe(octets, peer[0]):
-            if probe_reply := self._answering.answer_probe(octets, Client(*source)):
-                self._send(probe_reply, peer, ancillary)
-            return 0
-        # A refused header stays, and makes the datagram a message with an unknown opcode.
-        if octets.startswith(SIGNATURES) and (found := self._read_header(octets, source)):
-            size_octets, source = found
-            octets = octets[size_octets:]
-        client = Client(source[0], source[1])
-        reply = self._answering.answer(octets, client, self.local)
-        if reply is None or not peer[1]:
-            return 0
-        counters = self._answering.counters_for(client, octets)
-        if isinstance(reply, bytes):
-            if counters is self._answering.counters:
-                return self._send(reply, peer, ancillary)
-            self._send_and_count(counters, peer, ancillary, began_s, reply)
-            return 0
-        if waited_s and isinstance(reply, Recurse):
-            reply = msgspec.structs.replace(reply, waited_s=waited_s, handover=handover)
-        send = partial(
-            self._send_and_count, counters, peer, ancillary, self._monotonic() - waited_s
-        )
-        self._answering.reply_later(reply, octets, self.local, send)
-        return 0
-
-    def _read_header(self, octets: bytes, peer: Place) -> tuple[int, Place] | None:
-        """Return the size of a datagram's PROXY header, and the client; None if it is refused."""
+    def _skip_header(self, octets: bytes, peer: Client) -> tuple[bytes, Client]:
+        """Return the datagram *octets* without its PROXY header, and the client that this names. A
+        refused header stays, and makes the datagram a message with an unknown opcode."""
         problem = Problem.MALFORMED_PROXY_HEADER  # if the datagram ends within it
         try:
-            local, proxies = self.local[0], self.proxies.protocol
-            if found := read_header(octets, peer, local, proxies, is_datagram=True):
-                return found
+            place, proxies = (peer.address, peer.port), self.proxies.protocol
+            if found := read_header(octets, place, self.local[0], proxies, is_datagram=True):
+                return octets[found[0] :], Client(*found[1])
         except ProxyHeaderError as error:
             problem = error.problem
         self._answering.counters.add(_PROXY_REFUSED)
-        log_problem(problem, peer[0], self._monotonic())
-        return None
+        log_problem(problem, peer.address, self._monotonic())
+        return octets, peer
 
     def _send_and_count(
-        self,
-        counters: Counters,
-        peer: Peer,
-        ancillary: Ancillary,
-        began_s: float,
-        reply: bytes | None,
+        self, counters: Counters, address: ReturnAddress, began_s: float, reply: bytes | None
     ) -> None:
         """Send *reply*, if there is one, and count it apart from any batch."""
-        if reply is not None and self._send(reply, peer, ancillary):
+        if reply is not None and self._send(reply, address):
             counters.add(_REPLIES_UDP)
             counters.add_latency(self._monotonic() - began_s, 1)
 
-    def _send(self, reply: bytes, peer: Peer, ancillary: Ancillary) -> int:
-        try:
-            if ancillary:
-                self._socket.sendmsg((reply,), ancillary, 0, peer)
-            else:
-                self._socket.sendto(reply, peer)
-        except OSError:
+    def _send(self, reply: bytes, address: ReturnAddress) -> bool:
+        if not (is_sent := send_one(self._socket, reply, address)):
             self._answering.counters.add(_SEND_FAILURES)
-            return 0
-        return 1
-
-
-def reply_ancillary(ancillary: list[tuple[int, int, bytes]]) -> Ancillary:
-    """Return the ancillary data that sends a reply from the query's destination address, as given
-    in *ancillary*."""
-    for level, kind, data in ancillary:
-        if level == socket.IPPROTO_IP and kind == _IP_PKTINFO:
-            # Interface 0: set only the source address, and leave the route to the kernel.
-            local = data[4:8]
-            return [(level, kind, struct.pack("=I4s4s", 0, local, local))]
-        if level == socket.IPPROTO_IPV6 and kind == _IPV6_PKTINFO:
-            # A link-local address means something on its own interface alone.
-            is_link_local = data[0] == 0xFE and data[1] & 0xC0 == 0x80
-            return [(level, kind, data if is_link_local else data[:16] + bytes(4))]
-    return []
+        return is_sent

@@ -17,6 +17,7 @@ must point before the start of its name, or before the previous pointer's target
 - After `POINTERS_WRITTEN_MAX` pointers, names are written in full and are not pointer targets.
 """
 
+import struct
 from typing import Final
 
 from dns_node.diagnostics.errors import WireError
@@ -41,6 +42,9 @@ RDATA_NAMES: Final = {
 6.2, except NSEC: RFC 6840 section 5.1).  These names may arrive compressed (RFC 3597 section 4)."""
 
 _ONE_NAME: Final = (0, 1, 0, 0)
+_pack_length: Final = struct.Struct("!H").pack_into
+_TO_QUESTION: Final = (0xC000 | HEADER_SIZE_OCTETS).to_bytes(2)
+_EMPTY_HEADER: Final = bytes(HEADER_SIZE_OCTETS)
 
 COMPRESSED_NAMES: Final = {
     # type: (octets before the first name, number of names); what follows is copied
@@ -150,51 +154,60 @@ class NameWriter:
     *pointers_max* pointers.
     """
 
-    __slots__ = ("_offsets", "_pointers_left", "_written", "octets")
+    __slots__ = ("_offsets", "_pointers_left", "_qname", "octets")
 
     def __init__(self, question: bytes, qname: WireName, pointers_max: int = POINTERS_WRITTEN_MAX):
-        self.octets = bytearray(HEADER_SIZE_OCTETS)
-        self.octets += question
+        self.octets = bytearray(_EMPTY_HEADER + question)
         self._pointers_left = pointers_max
-        self._written: list[bytes] = []
+        self._qname = qname
         self._offsets: dict[bytes, int] = {}
-        offset = 0
-        while qname[offset]:
-            self._offsets[qname[offset:]] = HEADER_SIZE_OCTETS + offset
-            offset += qname[offset] + 1
+        """The offsets of the names so far. Many replies have no other name than the question's, so
+        this is filled only when one is written."""
 
-    def write_name(self, name: bytes) -> None:
-        """Write *name*, compressed where that is possible."""
+    def write_name(self, name: bytes) -> bytes:
+        """Write *name*, compressed where that is possible. Return a pointer that can stand for the
+        name, or nothing if it is the root or out of reach."""
         octets, offsets = self.octets, self._offsets
-        if self._pointers_left:
-            start, offset = len(octets), 0
-            while name[offset]:
-                suffix = name[offset:]
-                target = offsets.get(suffix)
-                if target is not None:
-                    octets += name[:offset]
-                    octets += (0xC000 | target).to_bytes(2, "big")
-                    self._pointers_left -= 1
-                    return
-                if start + offset <= POINTER_OFFSET_MAX:
-                    offsets[suffix] = start + offset
-                    self._written.append(suffix)
-                offset += name[offset] + 1
-        octets += name
+        if name == self._qname and self._pointers_left and name[0]:
+            self._pointers_left -= 1
+            octets += _TO_QUESTION
+            return _TO_QUESTION
+        if not offsets:
+            suffix, offset = self._qname, HEADER_SIZE_OCTETS
+            while size := suffix[0]:
+                offsets[suffix] = offset
+                suffix = suffix[size + 1 :]
+                offset += size + 1
+        start = offset = len(octets)
+        suffix = name
+        while self._pointers_left and (size := suffix[0]):
+            if (target := offsets.get(suffix)) is not None:
+                self._pointers_left -= 1
+                pointer = (0xC000 | target).to_bytes(2)
+                if offset == start:
+                    octets += pointer
+                    return pointer
+                octets += name[: offset - start] + pointer
+                break
+            if offset <= POINTER_OFFSET_MAX:
+                offsets[suffix] = offset
+            suffix = suffix[size + 1 :]
+            offset += size + 1
+        else:
+            octets += name
+        return (0xC000 | start).to_bytes(2) if name[0] and start <= POINTER_OFFSET_MAX else b""
 
     def write_rdata(self, rdata: bytes, before_size_octets: int, names: int) -> None:
         """Write RDLENGTH and *rdata*, compressing the *names* consecutive names that start at
         offset *before_size_octets*. `COMPRESSED_NAMES` has these two numbers for each type."""
-        octets = self.octets
+        octets, offset = self.octets, before_size_octets
         start = len(octets)
-        octets += b"\0\0"
-        offset = before_size_octets
-        octets += rdata[:offset]
+        octets += b"\0\0" + rdata[:offset]
         for _ in range(names):
             begin = offset
-            while rdata[offset]:
-                offset += rdata[offset] + 1
+            while size := rdata[offset]:
+                offset += size + 1
             offset += 1
             self.write_name(rdata[begin:offset])
         octets += rdata[offset:]
-        octets[start : start + 2] = (len(octets) - start - 2).to_bytes(2, "big")
+        _pack_length(octets, start, len(octets) - start - 2)

@@ -148,16 +148,14 @@ def define(block, octets, client, now_s, now_us, limits):
     if isinstance(reply, Drop):
         return None
     if not client.transport.is_address_proven and not reply.has_good_cookie:
-        evaluated = RateLimiter(block, limits)
+        accounts = RateLimiter(block, limits).accounts_of(client.address)
         about = reply.kind, reply.subject, now_us, reply.view_number
         verdict = Verdict.SEND
         if not reply.may_repeat:
-            verdict = evaluated.evaluate(client.address, client.port, *about)
+            verdict = accounts.evaluate(client.port, *about)
         if verdict is Verdict.SEND:
             excess_octets = len(reply.octets) - len(octets)
-            verdict = evaluated.evaluate_octets(
-                client.address, excess_octets, reply.has_cookie, now_us
-            )
+            verdict = accounts.evaluate_octets(excess_octets, reply.has_cookie, now_us)
         if verdict is Verdict.DROP:
             return None
         if verdict is Verdict.SLIP:

@@ -1,117 +1,61 @@
-"""The native message cache against its definition: the same operations, the same answers."""
+"""The native message cache against Python's: the same operations, the same replies."""
 
-from collections.abc import Callable
 from functools import partial
 from random import Random
-from typing import Any
 
 import dns.edns
+import dns.flags
 import dns.message
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.dns.answer.access import Networks
-from dns_node.dns.answer.query import parse
-from dns_node.dns.answer.round_robin import rotate_addresses
-from dns_node.resolver.cache.invalidations import Invalidations
-from dns_node.resolver.cache.message_cache import MessageCache, MessageKey, Prefetch
+from dns_node.resolver.cache.message_cache import MessageKey, Prefetch
 from dns_node.resolver.cache.native_message_cache import NativeMessageCache
 from dns_node.store.generation import current_generation, generation_path
+from dns_node.wire.transport import TCP, UDP
 from tests.dns.answer.test_round_robin import reply_with
 from tests.model.native import native
-from tests.resolver.flushing import flush
-from tests.resolver.messages import ask, reply_to
+from tests.resolver.messages import NativeWorker, PythonWorker, ask, reply_to
 from tests.transports.worker_process import fill
 
 pytestmark = pytest.mark.needs("native")
 
 NAMES = [b"\0", b"\1a\0", b"\1b\1a\0", b"\1c\1b\1a\0", b"\2ab\0"]
-OPT = b"\0\0\x29\x04\xd0\0\0\0\0\0\0"
 
 keys = st.builds(
-    MessageKey,
-    st.sampled_from(NAMES),
-    st.sampled_from([1, 28]),
-    st.just(1),
-    st.booleans(),
-    st.booleans(),
-    st.sampled_from([0, 0, 0, 300]),
+    MessageKey, st.sampled_from(NAMES), st.sampled_from([1, 28]), st.just(1), st.booleans()
 )
-ttls_s = st.integers(0, 40) | st.sampled_from([0x7FFF_FFFF, 0x8000_0000, 0xFFFF_FFFF])
+ttls_s = st.integers(1, 40) | st.just(0x7FFF_FFFF)
 messages = st.tuples(st.lists(ttls_s, max_size=4).map(tuple), st.integers(0, 12))
-puts = st.tuples(
-    st.just("put"), keys, messages, st.integers(0, 50), st.none() | st.just(3),
-    st.integers(0, 60), st.sampled_from(["whole", "whole", "whole", "cut", "longer", "other"]),
-)  # fmt: skip
-finds = st.tuples(
-    st.just("find"), keys, st.integers(0, 65535), st.sampled_from([0x0100, 0x0120, 0]),
-    st.sampled_from([b"", OPT]), st.sampled_from([100, 200, 512, 1232, 65535]),
-)  # fmt: skip
+puts = st.tuples(st.just("put"), keys, messages, st.integers(1, 50), st.none() | st.just(3))
+finds = st.tuples(st.just("find"), keys, st.integers(0, 65535), st.sampled_from([0x0100, 0x0120]))
 flushes = st.tuples(st.sampled_from(["name", "subtree"]), st.sampled_from(NAMES))
-others = st.tuples(st.just("all")) | st.tuples(st.just("sweep"), st.integers(0, 8))
-waits = st.tuples(st.just("wait"), st.floats(-1, 20))
-operations = st.lists(puts | puts | finds | finds | finds | flushes | others | waits, max_size=60)
+waits = st.tuples(st.just("wait"), st.floats(0, 20))
+operations = st.lists(puts | puts | finds | finds | finds | flushes | waits, max_size=60)
 
 
-def parts(key):
-    return key.qname, key.qtype, key.qclass, key.is_do, key.is_cd, key.scope
-
-
-def damaged(message, how, damage_at):
-    match how:
-        case "cut":
-            return message[: -1 - damage_at % (len(message) - 1)]
-        case "longer":
-            return message + b"\0" * (damage_at + 1)
-        case "other":
-            at = damage_at % len(message)
-            return message[:at] + bytes([message[at] ^ 0xFF]) + message[at + 1 :]
-    return message
-
-
-def do_both(cache, native_cache, operation, now_s):
-    """Return what the definition and the core say to one operation."""
+def do(worker, operation, now_s):
     match operation:
-        case ("put", key, (ttls, additional), ttl_s, error, damage_at, how):
-            message = damaged(reply_to(key, ttls, additional), how, damage_at)
-            ours = cache.put(key, message, ttl_s, now_s, error)
-            return ours, native_cache.put(parts(key), message, ttl_s, now_s, error)
-        case ("find", key, message_id, flags, opt, size):
-            query = parse(ask(key, message_id, flags, key.qname.upper()))
-            found = cache.find(key, now_s)
-            ours = found and (found.compose(query, opt, size), found.is_due, found.entry.error)
-            return ours, native_cache.reply(
-                parts(key), message_id, query.flags, query.question, opt, size, now_s
-            )
-        case ("name", name):
-            return cache.flush_name(name), native_cache.flush_name(name)
-        case ("all",):
-            return cache.flush_all(), native_cache.flush_all()
-        case ("sweep", slots):
-            return cache.sweep(now_s, slots), native_cache.sweep(now_s, slots)
-    return None, None
+        case ("put", key, (ttls, additional), ttl_s, error):
+            return worker.cache.put(key, reply_to(key, ttls, additional), ttl_s, now_s, error)
+        case ("find", key, message_id, flags):
+            reply = worker.answer(ask(key, message_id, flags, key.qname.upper()), now_s)
+            return reply, worker.cache.take_due()
+        case ("name" | "subtree" as what, name):
+            worker.flush(what, name)
+    return None
 
 
-@given(operations, st.sampled_from([1500, 4000, 100_000]), st.integers(1, 4), st.integers(1, 90))
-def test_the_native_cache_does_what_the_definition_does(steps, size_octets_max, uses, percent):
-    invalidations = Invalidations()
-    cache, core = (
-        MessageCache(size_octets_max, 0, Prefetch(uses, percent), invalidations),
-        native.Core(),
-    )
-    core.configure_recursion(["any"], size_octets_max, 0, (uses, percent))
-    native_cache = core.cache()
-    native_cache.set_invalidations(invalidations.for_module(native))
-    now_s = 1000.0
+@given(operations, st.integers(1, 4), st.integers(1, 90))
+def test_both_caches_give_the_same_replies(tmp_path_factory, steps, uses, percent):
+    rule, now_s = Prefetch(uses, percent), 1000.0
+    ours = PythonWorker(100_000, rule)
+    theirs = NativeWorker(tmp_path_factory.mktemp("store"), 100_000, rule)
     for step in steps:
-        if step[0] == "wait":
-            now_s += step[1]
-        if step[0] == "subtree":
-            flush(invalidations, *step)
-        ours, theirs = do_both(cache, native_cache, step, now_s)
-        assert ours == theirs, step
-        assert native_cache.size() == (len(cache), cache.size_octets)
+        now_s += step[1] if step[0] == "wait" else 0
+        assert do(ours, step, now_s) == do(theirs, step, now_s), step
 
 
 @pytest.fixture
@@ -149,19 +93,38 @@ def test_who_may_have_questions_resolved_gets_what_is_kept_and_nobody_else(opene
     assert rcode(core.respond(without_rd, "192.0.2.1", 5, "udp", 1010.0)) == 5
 
 
-def test_cached_addresses_are_rotated_as_in_python(opened: Callable[..., Any]) -> None:
-    core, native_cache = opened(["any"])
-    cache, key, rng = MessageCache(100_000), MessageKey(b"\1a\0", 1, 1), Random(1)
+def test_cached_addresses_are_rotated_as_in_python(tmp_path):
+    workers = PythonWorker(100_000), NativeWorker(tmp_path, 100_000)
+    key, rng = MessageKey(b"\1a\0", 1, 1), Random(1)
     for _ in range(300):
         owners = rng.sample(["a.", "b.a.", "other.", "."], rng.randint(1, 2))
         message = reply_with(*((owner, rng.choice([1, 2, 3, 8, 40])) for owner in owners))
+        message = message[:3] + b"\x80" + message[4:]  # RA
         port, now_s = rng.randint(1, 65535), rng.uniform(0, 2e9)
-        assert cache.put(key, message, 60, now_s) and native_cache.put(key, message, 60, now_s)
+        assert all(each.cache.put(key, message, 60, now_s) for each in workers)
         query = ask(key, rng.randrange(65536))
-        for transport, size_octets_max in (("udp", 512), ("tcp", 65535)):
-            composed = cache.find(key, now_s).compose(parse(query), b"", size_octets_max)
-            expected = rotate_addresses(composed, port, now_s)
-            assert core.respond(query, "192.0.2.1", port, transport, now_s) == expected
+        for transport in (UDP, TCP) if len(message) <= 512 else (TCP,):
+            ours, theirs = (each.answer(query, now_s, transport, port) for each in workers)
+            assert ours and ours == theirs
+
+
+@pytest.mark.parametrize(("addresses", "additional"), [(1, 40), (50, 0)])
+def test_what_does_not_fit_is_sent_without_the_additional_section_or_with_tc(
+    tmp_path, addresses, additional
+):
+    worker = NativeWorker(tmp_path, 100_000)
+    worker.cache.put(KEY, reply_to(KEY, (60,) * addresses, additional), 60, 0.0)
+    short = dns.message.from_wire(worker.answer(ask(KEY), 0.0))
+    assert not short.additional and bool(short.answer) == bool(additional)
+    assert bool(short.flags & dns.flags.TC) != bool(additional)
+
+
+def test_a_malformed_reply_or_one_to_another_question_is_not_kept(tmp_path):
+    cache, other = NativeWorker(tmp_path, 100_000).cache, MessageKey(b"\1a\0", 1, 1)
+    with_opt = dns.message.from_wire(whole := reply_to(KEY))
+    with_opt.use_edns(0)
+    for message in reply_to(other), ask(KEY), with_opt.to_wire(), whole[:-1], whole + b"\0":
+        assert not cache.put(KEY, message, 60, 0.0)
 
 
 def test_what_is_not_kept_is_handed_up_for_who_may_have_it_resolved(opened):

@@ -1,10 +1,79 @@
-"""Replies for the message cache."""
+"""Replies for the message cache, and workers that answer from it."""
 
 import dns.flags
 import dns.message
 import dns.rrset
 
-from dns_node.resolver.cache.message_cache import MessageKey
+from dns_node.cli.resolver_process import NoZones
+from dns_node.diagnostics.metrics import Counters
+from dns_node.dns.answer.access import ANYONE
+from dns_node.dns.answer.respond import AnswerSettings, Client
+from dns_node.resolver.cache.invalidations import Invalidations
+from dns_node.resolver.cache.message_cache import PREFETCH, MessageKey, TableMessages
+from dns_node.resolver.cache.native_message_cache import NativeMessageCache
+from dns_node.store.generation import current_generation, generation_path
+from dns_node.transports.answering import Answering
+from dns_node.wire.transport import UDP
+from tests.resolver.flushing import flush
+from tests.transports.worker_process import fill
+from tests.worlds import SetClock
+
+ADDRESS = "192.0.2.1"
+
+
+class PythonWorker:
+    """A worker without zones, whose message *cache* is its reply table."""
+
+    def __init__(self, size_octets_max, prefetch=PREFETCH, settings=None):
+        self._clock, self._invalidations = SetClock(), Invalidations()
+        self._answering = answering = Answering(Counters(), _fail, clock=self._clock)
+        answering.configure(settings or AnswerSettings(recursion=ANYONE))
+        answering.reader, answering.recursion = NoZones(), self
+        answering.replies.size_octets_max = size_octets_max
+        self.cache = TableMessages(answering.replies, self._invalidations)
+        self.cache.prefetch, self.renew_entry = prefetch, self.cache.renew
+
+    def scope_of(self, _client):
+        return 0
+
+    def flush(self, what, name):
+        flush(self._invalidations, what, name)
+        self._answering.doubt_replies()
+
+    def answer(self, query, now_s, transport=UDP, port=5):
+        """Return the cached reply to *query*, or None."""
+        self._clock.now_s = now_s
+        self._answering.begin()
+        reply = self._answering.answer(query, Client(ADDRESS, port, transport), (ADDRESS, 53))
+        self._answering.end()
+        return reply if isinstance(reply, bytes) else None
+
+
+class NativeWorker:
+    """The same with the native core, whose empty store is in *folder*."""
+
+    def __init__(self, folder, size_octets_max, prefetch=PREFETCH):
+        from tests.model.native import native
+
+        fill(folder)
+        self._core, self._invalidations = native.Core(), Invalidations()
+        self._core.open(generation_path(folder, current_generation(folder)))
+        self._core.renew()
+        self._core.configure(b'{"identity": {"server_id": null}}', [])
+        self.cache = NativeMessageCache(
+            self._core, ANYONE, size_octets_max, 0, prefetch, self._invalidations
+        )
+
+    def flush(self, what, name):
+        flush(self._invalidations, what, name)
+
+    def answer(self, query, now_s, transport=UDP, port=5):
+        """Return the cached reply to *query*, or None."""
+        return self._core.respond(query, ADDRESS, port, transport.name, now_s) or None
+
+
+def _fail(what, error):
+    raise AssertionError(what) from error
 
 
 def reply_to(key: MessageKey, ttls_s: tuple[int, ...] = (60,), additional: int = 0) -> bytes:

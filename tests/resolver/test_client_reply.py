@@ -1,5 +1,7 @@
 """The reply to a client whose question was resolved."""
 
+import struct
+
 import dns.edns
 import dns.flags
 import dns.message
@@ -9,17 +11,21 @@ import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from dns_node.config.worker_settings import Identity, WorkerSettings
-from dns_node.dns.answer.edns import compose_opt, reply_size_octets_max
+from dns_node.dns.answer.access import ANYONE
+from dns_node.dns.answer.edns import reply_size_octets_max
 from dns_node.dns.answer.query import parse
 from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse
+from dns_node.dns.answer.round_robin import rotate_addresses
 from dns_node.dns.answer.sections import ANSWER, Sections
-from dns_node.resolver.cache.message_cache import MessageCache
 from dns_node.resolver.pipeline.client_reply import ClientReply, compose_reply
 from dns_node.resolver.question import ExtendedError, Outcome, OwnedRRset, Security
 from dns_node.wire import transport
+from dns_node.wire.edns import compose_opt
 from dns_node.wire.rrset import RRset
+from tests.resolver.messages import PythonWorker
 from tests.resolver.wire import name, names, owned, rdata_of, rrset
 
 SECURE = Security.SECURE
@@ -229,13 +235,17 @@ OUTCOMES = st.builds(
 def test_the_first_reply_is_the_one_that_the_cache_gives(outcome, flags, how, client):
     recurse = ask("wWw.example.com A", flags=flags, client=client, **how)
     resolved: ClientReply = compose_reply(recurse, outcome, SETTINGS)
-    query, cache = recurse.query, MessageCache(1 << 20)
-    assert cache.put(resolved.key, resolved.message, resolved.ttl_s, 0.0, resolved.error)
-    opt = b""
-    if query.edns is not None:
-        rcode = resolved.message[3] & 15
-        opt = compose_opt(query.edns, rcode, nsid=b"ns1", error=resolved.error)
-    found = cache.find(resolved.key, 0.5)
+    query, worker = (
+        recurse.query,
+        PythonWorker(1 << 20, settings=replace(SETTINGS, recursion=ANYONE)),
+    )
+    assert worker.cache.put(resolved.key, resolved.message, resolved.ttl_s, 0.0, resolved.error)
+    opt = b"" if query.edns is None else compose_opt(query.edns, 0)
+    octets = struct.pack("!6H", query.message_id, query.flags, 1, 0, 0, bool(opt))
+    cached = worker.answer(octets + query.question + opt, 0.5, client.transport, client.port)
     size_octets_max = reply_size_octets_max(query.edns, client.transport)
-    assert found.compose(query, opt, size_octets_max) == resolved.reply.octets
     assert len(resolved.reply.octets) <= size_octets_max
+    if cached is None:  # The pipeline shortens it again.
+        assert len(resolved.message) + 20 > size_octets_max
+    else:
+        assert cached == rotate_addresses(resolved.reply.octets, client.port, 0.5)

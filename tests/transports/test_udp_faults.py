@@ -7,7 +7,8 @@ from twisted.internet.task import Clock
 from dns_node.diagnostics.metrics import Counters
 from dns_node.dns.answer.respond import AnswerSettings
 from dns_node.transports.answering import Answering
-from dns_node.transports.udp import BATCH_SIZE_MAX, UdpReader
+from dns_node.transports.datagram_batch import BATCH_SIZE_MAX
+from dns_node.transports.udp import UdpReader
 from tests.worlds import WORLD
 
 

@@ -35,10 +35,10 @@ class Networks:
     def _look_up(self, text: str) -> bool:
         octets = address_octets(text)
         number, family = int.from_bytes(octets, "big"), 4 if len(octets) == 4 else 6
-        return any(
-            version == family and number >> shift in found
-            for version, shift, found in self._prefixes
-        )
+        for version, shift, found in self._prefixes:
+            if version == family and number >> shift in found:
+                return True
+        return False
 
 
 ANYONE = Networks(("any",))

@@ -9,7 +9,7 @@ from typing import Final
 
 from dns_node.dns.zone.find import find_cut
 from dns_node.dns.zone.owner import is_root_copy, is_secondary
-from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
+from dns_node.dns.zone.snapshot import SUSPENDED, ZoneHeader, ZoneSnapshot
 from dns_node.wire.names import ROOT, ancestors, parent
 from dns_node.wire.private_domains import UNDELEGATED_DOMAINS
 from dns_node.wire.rrset import WireName
@@ -33,9 +33,9 @@ def closest_zone(
     encloses *name*, or if a forwarded suffix in *routes* is a closer match. Suspended zones are
     skipped, and so is a copy of the root zone, which only the resolver reads (RFC 8806)."""
     zone = snapshot.enclosing_zone(name)
-    while zone is not None and zone[1].is_suspended:
+    while zone is not None and zone[1].flags & SUSPENDED:
         zone = None if zone[0] == ROOT else snapshot.enclosing_zone(parent(zone[0]))
-    if zone is None or is_root_copy(*zone):
+    if zone is None or (zone[0] == ROOT and is_root_copy(*zone)):
         return None
     if routes and closer_route(snapshot, zone, name, routes) is not None:
         return None
@@ -51,7 +51,7 @@ def closest_zone_for(
     question can be resolved recursively); then the result is None.  It is then None for a public
     copy too, which the resolver has to validate.
     """
-    holder = holding_name(name, qtype)
+    holder = holding_name(name, qtype) if qtype == DS else name
     zone = closest_zone(snapshot, holder, routes)
     if leads_onward:
         return None if zone is None or is_public_copy(snapshot, zone) else zone

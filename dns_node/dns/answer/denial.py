@@ -160,11 +160,10 @@ class _Nsec3Prover(Prover):
         return encode_hash(hash_name(name, self._parameters.salt, self._parameters.iterations))
 
 
-def prover_of(snapshot: ZoneSnapshot, apex: WireName, zone_id: int, sections: Sections) -> Prover:
-    """Return the NSEC, NSEC3 or no-op prover for a zone, depending on the records at its *apex*."""
-    node = snapshot.node(zone_id, apex)
-    if node is None:
-        return Prover(snapshot, apex, zone_id, sections)
+def prover_of(
+    snapshot: ZoneSnapshot, apex: WireName, zone_id: int, node: Node, sections: Sections
+) -> Prover:
+    """Return the NSEC, NSEC3 or no-op prover for a zone, depending on the *node* at its *apex*."""
     parameters = find_parameters(node)
     if parameters is not None:
         return _Nsec3Prover(snapshot, apex, zone_id, sections, parameters)

@@ -71,6 +71,7 @@ def choose_at(
     pool = (
         snapshot.node(pools.zone_id, owner) if asker.view_name and len(found.rdatas) > 1 else None
     )
+    sections.is_personal |= bool(pool or row)
     if pool and (member := _draw_view_member(pool, row, found, asker)):
         sections.depends_on_view = True
         return member

@@ -33,6 +33,7 @@ accounts here too, with the kinds `FRUITLESS` and `FRUITLESS_KNOWN`.
 import enum
 from typing import Final
 
+import msgspec
 from siphash24 import siphash24
 
 from dns_node.config.protection import RateLimit
@@ -95,6 +96,10 @@ class Verdict(enum.IntEnum):
     NOTE = 3
 
 
+_SEND: Final = Verdict.SEND
+_ERROR: Final = Kind.ERROR
+
+
 class RateLimiter:
     """Applies response rate limiting to the answers of one worker."""
 
@@ -106,37 +111,45 @@ class RateLimiter:
         """Apply *limits* from now on."""
         self.limits, self._exempt = limits, Networks(limits.exempt)
 
-    def evaluate(
-        self,
-        address: str,
-        port: int,
-        kind: Kind,
-        subject: WireName,
-        now_us: int,
-        view_number: int = 0,
-    ) -> Verdict:
-        """Return the verdict for a UDP answer to *address* whose query had no valid cookie.
-
-        *now_us* comes from a monotonic clock that all workers share.  Each *view_number* has
-        separate accounts.  Errors are never slipped: they are either sent or dropped.
-        """
+    def accounts_of(self, address: str) -> "Accounts":
+        """Return the accounts that the UDP answers to *address* are charged to."""
         limits = self.limits
         if limits.mode == "off" or self._exempt.lists(address):
-            return Verdict.SEND
+            return Accounts(self._block, limits)
+        block = netblock(address, limits.ipv4_prefix, limits.ipv6_prefix)
+        amplification = hash_account(self._block.hash_key, block, Kind.OCTETS, b"\0")
+        return Accounts(self._block, limits, block, amplification)
+
+
+class Accounts(msgspec.Struct, frozen=True):
+    """The accounts of the clients in *netblock*, which is empty if they are exempt. They are for
+    queries without a valid cookie. Times come from a monotonic clock that all workers share."""
+
+    block: SharedBlock
+    limits: RateLimit
+    netblock: bytes = b""
+    amplification: int = 0
+
+    def evaluate(
+        self, port: int, kind: Kind, subject: WireName, now_us: int, view_number: int = 0
+    ) -> Verdict:
+        """Return the verdict for an answer to *port*. Each *view_number* has separate accounts.
+        Errors are never slipped: they are either sent or dropped."""
+        limits = self.limits
         rate_per_s, slip = limits.answers_per_s, limits.slip
-        if kind is Kind.ERROR:
+        if kind is _ERROR:
             rate_per_s, slip = limits.errors_per_s, 0
             if port in ECHO_PORTS:
                 kind, rate_per_s = Kind.ECHO, 1
-        if not rate_per_s:
-            return Verdict.SEND
-        return self._charge(
-            address, kind, subject, now_us, WINDOW_US // rate_per_s, slip, view_number
-        )
+        if not rate_per_s or not self.netblock:
+            return _SEND
+        account = hash_account(self.block.hash_key, self.netblock, kind, subject)
+        if view_number:
+            account ^= view_number * _GOLDEN_RATIO % (1 << 64)
+        verdict, is_first = charge(self.block.cells, account, now_us, WINDOW_US // rate_per_s, slip)
+        return verdict and self._note(verdict, is_first, kind, subject)
 
-    def evaluate_octets(
-        self, address: str, excess_octets: int, has_cookie: bool, now_us: int
-    ) -> Verdict:
+    def evaluate_octets(self, excess_octets: int, has_cookie: bool, now_us: int) -> Verdict:
         """Apply the amplification limit to a reply that is *excess_octets* longer than its query.
 
         Call this only for replies that `evaluate` has passed or that are exempt from it.  Every
@@ -145,34 +158,19 @@ class RateLimiter:
         slipped and the others are dropped.
         """
         limits = self.limits
-        if excess_octets <= 0 or not limits.octets_per_s:
-            return Verdict.SEND
-        if limits.mode == "off" or self._exempt.lists(address):
-            return Verdict.SEND
+        if excess_octets <= 0 or not limits.octets_per_s or not self.netblock:
+            return _SEND
         # A reply that exceeds the bucket's capacity costs one full bucket.
         cost_us = min(excess_octets * WINDOW_US // limits.octets_per_s, WINDOW_US)
         slip = limits.slip if has_cookie else min(limits.slip, 1)
-        return self._charge(address, Kind.OCTETS, b"\0", now_us, cost_us, slip)
+        verdict, is_first = charge(self.block.cells, self.amplification, now_us, cost_us, slip)
+        return verdict and self._note(verdict, is_first, Kind.OCTETS, b"\0")
 
-    def _charge(
-        self,
-        address: str,
-        kind: Kind,
-        subject: WireName,
-        now_us: int,
-        cost_us: int,
-        slip: int,
-        view_number: int = 0,
-    ) -> Verdict:
-        block = netblock(address, self.limits.ipv4_prefix, self.limits.ipv6_prefix)
-        account = hash_account(self._block.hash_key, block, kind, subject)
-        account ^= view_number * _GOLDEN_RATIO % (1 << 64)
-        verdict, is_first = charge(self._block.cells, account, now_us, cost_us, slip)
-        if verdict is Verdict.SEND:
-            return verdict
+    def _note(self, verdict: Verdict, is_first: bool, kind: Kind, subject: WireName) -> Verdict:
+        """Report the first answer over a limit, and return the verdict that the mode allows."""
         is_only_logged = self.limits.mode == "log"
         if is_first:
-            self._block.put_notice(Notice(kind, is_only_logged, block, subject))
+            self.block.put_notice(Notice(kind, is_only_logged, self.netblock, subject))
         return Verdict.NOTE if is_only_logged else verdict
 
 
@@ -191,7 +189,7 @@ def charge(
     while True:
         place, found, cell, missing_us = _find(cells, account, now_us)
         if missing_us + cost_us <= WINDOW_US:
-            verdict, is_first = Verdict.SEND, False
+            verdict, is_first = _SEND, False
             cell = cell & ~_TIME_BITS | (now_us + missing_us + cost_us) & _TIME_BITS
         else:
             is_first, number = not cell & _IS_LIMITED, cell >> 40 & 7
@@ -232,14 +230,16 @@ def _find(cells: "memoryview[int]", account: int, now_us: int) -> tuple[int, int
     tag = account >> 44
     row = account % _ROWS * CELLS_PER_ROW
     now_us &= _TIME_BITS
-    oldest, found, least_us = row, 0, LACK_US_MAX + 1
-    for place in range(row, row + CELLS_PER_ROW):
-        cell = cells[place]
+    found = list(cells[row : row + CELLS_PER_ROW])
+    for cell in found:
+        if cell >> 44 == tag and 0 < (missing_us := (cell - now_us) & _TIME_BITS) <= LACK_US_MAX:
+            return row + found.index(cell), cell, cell, missing_us
+    oldest, least_us = 0, LACK_US_MAX + 1
+    for cell in found:
         missing_us = (cell - now_us) & _TIME_BITS
-        if missing_us > LACK_US_MAX:
-            missing_us = 0  # the refill time has passed: the bucket is full
-        if missing_us and cell >> 44 == tag:
-            return place, cell, cell, missing_us
+        if not 0 < missing_us <= LACK_US_MAX:  # The refill time has passed: the bucket is full.
+            oldest = cell
+            break
         if missing_us < least_us:
-            oldest, found, least_us = place, cell, missing_us
-    return oldest, found, tag << 44, 0
+            oldest, least_us = cell, missing_us
+    return row + found.index(oldest), oldest, tag << 44, 0

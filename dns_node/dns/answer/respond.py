@@ -11,7 +11,8 @@ zones are resolved for them (`Recurse`), as are names below a zone cut or below 
 closer than our zone.  Other clients get a referral, our zone's data, or REFUSED.
 """
 
-from functools import partial
+import struct
+from functools import lru_cache
 from typing import Final
 
 import msgspec
@@ -26,26 +27,27 @@ from dns_node.config.devices_section import (
 from dns_node.config.worker_settings import Identity, WorkerSettings
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.answer.access import ANYONE, NOBODY, Networks
-from dns_node.dns.answer.closest_zone import NO_ROUTES, Routes, closest_zone_for, served_zone
+from dns_node.dns.answer.closest_zone import NO_ROUTES, closest_zone_for, served_zone
 from dns_node.dns.answer.cookies import NO_SECRETS, CookieSecrets, answer_cookie
 from dns_node.dns.answer.denial import HashCollisionError
 from dns_node.dns.answer.designation import OWNER, Designation, build_designation, designate
 from dns_node.dns.answer.dns64 import Prefix, Prefixes, rewrite
 from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets, RoutedDomains
 from dns_node.dns.answer.edns import compose_opt, reply_size_octets_max
-from dns_node.dns.answer.lookup import look_up
+from dns_node.dns.answer.lookup import Scope
 from dns_node.dns.answer.neighbours import NO_NEIGHBOURS, Neighbours
 from dns_node.dns.answer.pool_answer import PoolClient
 from dns_node.dns.answer.query import Query, parse
 from dns_node.dns.answer.rate_limit import Kind
 from dns_node.dns.answer.round_robin import rotate_addresses
-from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections, compose
+from dns_node.dns.answer.sections import ANSWER, AUTHORITY, Sections, compose, failure
 from dns_node.dns.answer.signatures import BadSignature, check_signature
 from dns_node.dns.answer.views import NO_VIEWS, FindPlace, Views, unknown_place
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.wire.client_subnet import Subnet, parse_subnet
 from dns_node.wire.codes import (
     AA,
+    AD,
     BADCOOKIE,
     CD,
     CHAOS,
@@ -71,12 +73,11 @@ from dns_node.wire.edns_codes import (
     COOKIE,
     INVALID_DATA,
     INVALID_QUERY_TYPE,
-    NOT_AUTHORITATIVE,
     NOT_READY,
     OTHER_ERROR,
     PROHIBITED,
 )
-from dns_node.wire.names import parse_name
+from dns_node.wire.names import ROOT, parse_name
 from dns_node.wire.netblock import address_octets
 from dns_node.wire.router_options import parse_client_address, parse_client_mac
 from dns_node.wire.rrset import RRset, WireName
@@ -99,6 +100,9 @@ from dns_node.wire.transport import UDP, Transport
 
 _COPIED: Final = OPCODE_MASK | RD | CD
 """Header bits copied from the query to the reply: opcode, RD and CD.  AD and Z stay 0."""
+
+_HEADER: Final = struct.Struct("!5H")
+"""The flags and the four counts of a message."""
 
 IDENTITY_SIZE_OCTETS_MAX: Final = 128
 """Maximum size of the NSID, so that an error reply with the longest question fits in 512 octets."""
@@ -296,6 +300,39 @@ class Reply(msgspec.Struct, frozen=True, gc=False):
         return self.kind is not Kind.ERROR and bool(self.octets[3] & RA)
 
 
+class Shape(msgspec.Struct, frozen=True, gc=False, cache_hash=True):
+    """What the header and the OPT record of a reply say about its records.
+
+    *flags* has the rcode, AA, TC and AD, and *error* is the code of an extended error. The next
+    three fields are as in `Reply` and `Sections`. A reply that *is_resolved* comes from the
+    resolver, which counts its uses under *tag*.
+    """
+
+    flags: int
+    answers: int
+    authorities: int
+    additionals: int
+    error: int | None
+    kind: Kind = Kind.ERROR
+    depends_on_view: bool = False
+    depends_on_location: bool = False
+    is_resolved: bool = False
+    tag: int = 0
+
+
+shape_of: Final = lru_cache(256)(Shape)
+"""Returns a `Shape` that many replies share."""
+
+
+class Body(msgspec.Struct, frozen=True, gc=False):
+    """A reply from the end of the question's name up to the OPT record. Unless it *is_whole*, some
+    of its *records* did not fit."""
+
+    shape: Shape
+    records: bytes
+    is_whole: bool
+
+
 class Recurse(msgspec.Struct, frozen=True, gc=False):
     """A decision to resolve the question recursively for *client*.
 
@@ -362,94 +399,60 @@ def respond(
     the Unix time, used for cookies and round robin.
     """
     exchange = _begin(octets, client, now_s, settings)
-    if not isinstance(exchange, _Exchange):
+    if not isinstance(exchange, Exchange):
         return exchange
+    if (decision := _decide_without_lookup(exchange, octets, snapshot)) is not None:
+        return decision
+    assert snapshot is not None
     query, client = exchange.query, exchange.client
+    sections = exchange.search(
+        exchange.zones_of(snapshot), query.qname, query.message_id, client.port
+    )
+    if sections.is_withheld and settings.has_relay and client.may_transfer is None:
+        return Signed(client)
+    if sections.onward is not None:
+        return exchange.recurse(query, client, sections)
+    return exchange.reply(sections)
+
+
+def begin_lookups(
+    octets: bytes, snapshot: ZoneSnapshot, client: Client, now_s: float, settings: AnswerSettings
+) -> "Exchange | None":
+    """Return the exchange for all queries of *client* that equal *octets* except for their ID and
+    their name. Return None unless `respond` answers these by `Exchange.search`."""
+    exchange = _begin(octets, client, now_s, settings)
+    if not isinstance(exchange, Exchange):
+        return None
+    # Other records may have compression pointers, whose validity depends on the name.
+    if octets[6:12] != b"\0\0\0\0\0%c" % (exchange.query.edns is not None):
+        return None
+    return exchange if _decide_without_lookup(exchange, octets, snapshot) is None else None
+
+
+def _decide_without_lookup(
+    exchange: "Exchange", octets: bytes, snapshot: ZoneSnapshot | None
+) -> Decision | None:
+    """Return the decision for a request that is not answered by a search of the zones."""
+    query, client, settings = exchange.query, exchange.client, exchange.settings
     refusal = _find_refusal(exchange)
     if query.has_tsig and not client.signature_octets:
         if not settings.has_relay:
-            return _refuse_signature(octets, now_s)
+            return _refuse_signature(octets, exchange.now_s)
         if refusal is not None or not _is_relayed(query):
             return Signed(client)
     if refusal is not None:
         return refusal
     if settings.has_relay and _is_relayed(query) and not client.signature_octets:
         return Relay(client)
-    if snapshot is not None and settings.views:
-        snapshot = exchange.zones_of(snapshot)
     if query.opcode != QUERY:
-        return exchange.error(_rcode_of_opcode(query, snapshot))
+        zones = None if snapshot is None else exchange.zones_of(snapshot)
+        return exchange.error(_rcode_of_opcode(query, zones))
     if query.qclass != IN:
         return _respond_other_class(exchange)
     rcode = _TYPES_WITHOUT_DATA.get(query.qtype)
     if rcode is not None:
         return exchange.error(rcode, INVALID_QUERY_TYPE if rcode == FORMERR else None)
-    if snapshot is None:
-        return exchange.error(REFUSED, NOT_READY)
-    leads_onward = exchange.may_recurse and bool(query.flags & RD)
-    routes = settings.routes_of(client.view_name) if leads_onward else NO_ROUTES
-    qname, qtype, edns, internal = query.qname, query.qtype, query.edns, settings.internal
-    if settings.expired:
-        zone = closest_zone_for(snapshot, qname, qtype, routes, leads_onward=leads_onward)
-        if zone is not None and zone[0] in settings.expired:
-            return exchange.error(SERVFAIL, INVALID_DATA)  # RFC 1035 section 3.3.13, EXPIRE.
-    is_do = edns is not None and edns.is_do
-    asker = PoolClient(exchange.records_of, query.message_id, client.port, exchange.location)
-    try:
-        sections = look_up(
-            snapshot,
-            qname,
-            qtype,
-            is_do,
-            leads_onward,
-            routes,
-            asker,
-            internal,
-            bool(client.may_transfer),
-        )
-        if sections.is_withheld:
-            must_check = settings.has_relay and client.may_transfer is None
-            return Signed(client) if must_check else exchange.error(REFUSED, PROHIBITED)
-        if settings.dns64 and leads_onward and qtype in (AAAA, PTR):
-            sections = _with_dns64(sections, snapshot, query, settings, routes, asker)
-    except HashCollisionError:
-        return exchange.error(SERVFAIL, OTHER_ERROR)
-    if sections.onward == qname == OWNER and qtype == SVCB and settings.designated:
-        own = partial(
-            look_up,
-            snapshot,
-            is_do=False,
-            leads_onward=True,
-            routes=routes,
-            asker=asker,
-            internal=internal,
-        )
-        return exchange.reply(designate(settings.designated, client.address, own), None)
-    if sections.onward is not None:
-        cookie, has_good_cookie = exchange.cookie, exchange.has_good_cookie
-        subnet = exchange.echo_subnet(sections) if sections.entries[ANSWER] else b""
-        return Recurse(
-            query, sections.onward, sections, client, cookie, has_good_cookie, subnet=subnet
-        )
-    return exchange.reply(sections, NOT_AUTHORITATIVE if sections.rcode == REFUSED else None)
-
-
-def _with_dns64(
-    found: Sections,
-    snapshot: ZoneSnapshot,
-    query: Query,
-    settings: AnswerSettings,
-    routes: Routes,
-    asker: PoolClient,
-) -> Sections:
-    is_do = query.edns is not None and query.edns.is_do
-    if is_do and query.flags & CD:
-        return found  # The client validates, and needs the original data (RFC 6147 section 5.5).
-
-    def ask(name: WireName, rrtype: int) -> Sections:
-        return look_up(snapshot, name, rrtype, is_do, True, routes, asker, settings.internal)
-
-    return rewrite(found, query.qname, query.qtype, settings.dns64, ask, is_do)
+    return exchange.error(REFUSED, NOT_READY) if snapshot is None else None
 
 
 def respond_servfail(
@@ -458,7 +461,7 @@ def respond_servfail(
     """Return the SERVFAIL reply for a query that could not be answered because of an internal
     error."""
     exchange = _begin(octets, client, now_s, settings)
-    return exchange.error(SERVFAIL, OTHER_ERROR) if isinstance(exchange, _Exchange) else exchange
+    return exchange.error(SERVFAIL, OTHER_ERROR) if isinstance(exchange, Exchange) else exchange
 
 
 def respond_limited(
@@ -471,7 +474,7 @@ def respond_limited(
     TCP.  Apart from that cookie, the reply is no longer than the query.
     """
     exchange = _begin(octets, client, now_s, settings)
-    if not isinstance(exchange, _Exchange):
+    if not isinstance(exchange, Exchange):
         return exchange
     exchange.nsid = b""
     if exchange.cookie:
@@ -488,7 +491,7 @@ def find_view_name(
     result is the client's own view, whose block lists and permissions apply.
     """
     exchange = _begin(octets, client, 0.0, settings)
-    if not isinstance(exchange, _Exchange):
+    if not isinstance(exchange, Exchange):
         return settings.views.name_of(client.address)
     return exchange.records_of if is_from_zones else exchange.client.view_name
 
@@ -497,7 +500,7 @@ def identify(octets: bytes, client: Client, settings: AnswerSettings) -> Client:
     """Return *client* with its view and its device, as `respond` determines them for the request
     *octets*."""
     exchange = _begin(octets, client, 0.0, settings)
-    if isinstance(exchange, _Exchange):
+    if isinstance(exchange, Exchange):
         return exchange.client
     return msgspec.structs.replace(client, mac=settings.neighbours.mac_of(client.address))
 
@@ -508,7 +511,7 @@ def needs_mac(octets: bytes, client: Client, settings: AnswerSettings) -> bool:
     if not settings.neighbours.is_unresolved(client.address):
         return False
     exchange = _begin(octets, client, 0.0, settings)
-    if not isinstance(exchange, _Exchange):
+    if not isinstance(exchange, Exchange):
         return False
     return not _is_relayed(exchange.query) and _find_refusal(exchange) is None
 
@@ -560,7 +563,7 @@ def _does_id_count(client: Client, settings: AnswerSettings) -> bool:
 
 def _begin(
     octets: bytes, client: Client, now_s: float, settings: AnswerSettings
-) -> "_Exchange | Reply | Drop":
+) -> "Exchange | Reply | Drop":
     if len(octets) < HEADER_SIZE_OCTETS or octets[2] & 0x80 or client.port == 0:
         return DROP
     try:
@@ -569,10 +572,10 @@ def _begin(
         return Reply(_header(octets, error.rcode))
     if not query.question and not settings.cookie_secrets:
         return Reply(_header(octets, FORMERR))
-    return _Exchange(query, client, now_s, settings)
+    return Exchange(query, client, now_s, settings)
 
 
-def _find_refusal(exchange: "_Exchange") -> Reply | None:
+def _find_refusal(exchange: "Exchange") -> Reply | None:
     """Return an early reply for a malformed, prohibited or cookie-only request; otherwise None."""
     query = exchange.query
     if query.rcode != NOERROR:
@@ -609,7 +612,7 @@ def _rcode_of_opcode(query: Query, snapshot: ZoneSnapshot | None) -> int:
     return REFUSED
 
 
-def _respond_other_class(exchange: "_Exchange") -> Reply:
+def _respond_other_class(exchange: "Exchange") -> Reply:
     text, query = b"", exchange.query
     if query.qclass == CHAOS and query.qtype in (TXT, ANY):
         text = _CHAOS_TEXTS.get(query.qname, lambda _: b"")(exchange.settings)
@@ -618,7 +621,7 @@ def _respond_other_class(exchange: "_Exchange") -> Reply:
     sections = Sections()
     sections.subject = query.qname
     sections.put(ANSWER, query.qname, RRset(TXT, 0, (bytes([len(text[:255])]) + text[:255],)))
-    return exchange.reply(sections, None)
+    return exchange.reply(sections)
 
 
 def _identity(settings: AnswerSettings) -> bytes:
@@ -637,8 +640,9 @@ _CHAOS_TEXTS: Final = {
 }
 
 
-class _Exchange:
-    """One parsed query, with the parts of its reply that don't depend on the answer.
+class Exchange:
+    """One parsed query, with the parts of its reply that don't depend on the answer. It can also
+    answer other queries of its client that differ only in the ID and the name (`begin_lookups`).
 
     *subnet* is the query's Client Subnet option, if the client is a resolver that is trusted to
     send one. From other clients the option is ignored, even if malformed (RFC 7871 section 7.2.1).
@@ -649,8 +653,9 @@ class _Exchange:
     """
 
     __slots__ = (
-        "client", "cookie", "has_bad_cookie", "has_bad_subnet", "has_good_cookie", "may_recurse",
-        "now_s", "nsid", "query", "records_of", "settings", "subnet", "view_prefix",
+        "_rooms", "client", "cookie", "has_bad_cookie", "has_bad_subnet", "has_good_cookie",
+        "is_do", "leads_onward", "may_recurse", "now_s", "nsid", "query", "records_of", "routes",
+        "settings", "size_octets_max", "subnet", "view_prefix",
     )  # fmt: skip
 
     def __init__(self, query: Query, client: Client, now_s: float, settings: AnswerSettings):
@@ -674,6 +679,11 @@ class _Exchange:
         if query.edns is not None and CLIENT_SUBNET in query.edns.options:
             self._take_subnet(query.edns.options[CLIENT_SUBNET])
         self.may_recurse = settings.may_recurse(client)
+        self.leads_onward = self.may_recurse and bool(query.flags & RD)
+        self.routes = settings.routes_of(client.view_name) if self.leads_onward else NO_ROUTES
+        self.is_do = query.edns is not None and query.edns.is_do
+        self.size_octets_max = client.reply_size_limit(query.edns)
+        self._rooms: dict[int | None, int] = {}
         self.nsid = settings.identity[:IDENTITY_SIZE_OCTETS_MAX]
         self.cookie = b""
         self.has_good_cookie = self.has_bad_cookie = False
@@ -702,7 +712,7 @@ class _Exchange:
         elif self.subnet and self.subnet.address and not is_chosen_by_key:
             self.records_of, self.view_prefix = views.find(self.subnet.address)
 
-    def echo_subnet(self, sections: Sections | None) -> bytes:
+    def echo_subnet(self, sections: Sections | Shape | None) -> bytes:
         """Return the Client Subnet option data for a reply with *sections*, or empty to omit the
         option.  The scope covers all address bits that the answer may depend on."""
         if self.subnet is None:
@@ -714,7 +724,10 @@ class _Exchange:
 
     def zones_of(self, snapshot: ZoneSnapshot) -> ZoneSnapshot:
         """Return the zones of *snapshot* that the client is answered from."""
-        return self.settings.views.zones_for(snapshot, self.client.view_name, self.records_of)
+        views = self.settings.views
+        return (
+            views.zones_for(snapshot, self.client.view_name, self.records_of) if views else snapshot
+        )
 
     def location(self) -> tuple[float, float] | None:
         """Return latitude and longitude of the client; None if they are unknown."""
@@ -723,44 +736,110 @@ class _Exchange:
             address or address_octets(self.client.address)
         ).location
 
-    def reply(self, sections: Sections, info: int | None) -> Reply:
-        """Return the reply with *sections*; *info* is the code of an extended error."""
-        query, client, edns = self.query, self.client, self.query.edns
-        opt = self._opt(sections.rcode, info, sections)
-        size_octets_max = client.reply_size_limit(edns) - len(opt)
-        is_do = edns is not None and edns.is_do
-        message, is_truncated = compose(
-            query.question, query.qname, sections, size_octets_max, is_do, query.qclass
+    def search(self, zones: ZoneSnapshot, qname: WireName, message_id: int, port: int) -> Sections:
+        """Return the answer about *qname* from *zones*, which `zones_of` has returned. Pools draw
+        their members by *message_id* and *port*."""
+        settings, qtype, leads_onward = self.settings, self.query.qtype, self.leads_onward
+        if settings.expired:
+            zone = closest_zone_for(zones, qname, qtype, self.routes, leads_onward=leads_onward)
+            if zone is not None and zone[0] in settings.expired:
+                return failure(SERVFAIL, INVALID_DATA)  # RFC 1035 section 3.3.13, EXPIRE.
+        asker = PoolClient(self.records_of, message_id, port, self.location)
+        scope = Scope(zones, self.is_do, leads_onward, self.routes, asker, settings.internal)
+        try:
+            sections = scope.look_up(qname, qtype, bool(self.client.may_transfer))
+            if not leads_onward or sections.is_withheld:
+                return sections
+            # A client that validates needs the original data (RFC 6147 section 5.5).
+            if (
+                settings.dns64
+                and qtype in (AAAA, PTR)
+                and not (self.is_do and self.query.flags & CD)
+            ):
+                sections = rewrite(
+                    sections, qname, qtype, settings.dns64, scope.look_up, self.is_do
+                )
+                sections.sources.append(ROOT)
+        except HashCollisionError:
+            return failure(SERVFAIL, OTHER_ERROR)
+        if sections.onward == qname == OWNER and qtype == SVCB and settings.designated:
+            unsigned = msgspec.structs.replace(scope, is_do=False)
+            sections = designate(settings.designated, self.client.address, unsigned.look_up)
+            sections.is_personal = True
+        return sections
+
+    def recurse(self, query: Query, client: Client, sections: Sections) -> Recurse:
+        """Return the decision to resolve the name to which *sections* lead, for *query*."""
+        assert sections.onward is not None
+        subnet = self.echo_subnet(sections) if sections.entries[ANSWER] else b""
+        cookie, has_good_cookie = self.cookie, self.has_good_cookie
+        return Recurse(
+            query, sections.onward, sections, client, cookie, has_good_cookie, 0.0, subnet
         )
-        flags = self._flags(sections.rcode)
-        if sections.is_authoritative:
-            flags |= AA
-        if is_truncated:
-            flags |= TC
-        octets = message.finish(query.message_id, flags, opt)
+
+    def compose(self, question: bytes, qname: WireName, sections: Sections) -> "Body":
+        """Return the part of the reply with *sections* that is the same for all clients that can
+        receive a message of its size."""
+        room_octets = self._rooms.get(sections.error) or self._find_room(sections.error)
+        message, is_truncated = compose(
+            question, qname, sections, room_octets, self.is_do, self.query.qclass
+        )
+        flags = (
+            sections.rcode | (AA if sections.is_authoritative else 0) | (TC if is_truncated else 0)
+        )
+        shape = shape_of(
+            flags, *message.counts, sections.error, _kind(sections), sections.depends_on_view,
+            sections.depends_on_location,
+        )  # fmt: skip
+        records = bytes(message.octets[HEADER_SIZE_OCTETS + len(qname) :])
+        return Body(shape, records, not (is_truncated or message.has_omitted))
+
+    def frame(self, shape: Shape) -> tuple[bytes, bytes]:
+        """Return the header, without the ID, and the OPT record of a reply of *shape*."""
+        flags = self._flags(shape.flags) | shape.flags
+        if not self.is_do and not self.query.flags & AD:
+            flags &= ~AD  # RFC 6840 section 5.8
+        opt = self._opt(0, shape.error, b"" if shape.is_resolved else self.echo_subnet(shape))
+        additionals = shape.additionals + bool(opt)
+        return _HEADER.pack(flags, 1, shape.answers, shape.authorities, additionals), opt
+
+    def reply(self, sections: Sections) -> Reply:
+        """Return the reply to the query with *sections*."""
+        query, client = self.query, self.client
+        body = self.compose(query.question, query.qname, sections)
+        shape, records = body.shape, body.records
+        header, opt = self.frame(shape)
+        octets = b"".join((query.message_id.to_bytes(2), header, query.question[:-4], records, opt))
         if self.settings.config.round_robin and not client.is_own:
             octets = rotate_addresses(octets, client.port, self.now_s)
-        kind, subject, view_number = _kind(sections), b"\0", 0
-        if kind is not Kind.ERROR:
-            assert sections.subject is not None, "an answer is about a name"
-            subject, view_number = sections.subject, self.settings.views.number_of(client.view_name)
-        return Reply(octets, kind, subject, bool(self.cookie), self.has_good_cookie, view_number)
+        return self.finish(octets, shape.kind, sections.subject)
+
+    def finish(self, octets: bytes, kind: Kind, subject: WireName | None) -> Reply:
+        """Return the message *octets* as a reply of *kind* about the name *subject*."""
+        has_cookie, has_good_cookie = bool(self.cookie), self.has_good_cookie
+        if kind is Kind.ERROR:
+            return Reply(octets, kind, ROOT, has_cookie, has_good_cookie)
+        assert subject is not None, "an answer is about a name"
+        view_number = self.settings.views.number_of(self.client.view_name)
+        return Reply(octets, kind, subject, has_cookie, has_good_cookie, view_number)
 
     def error(self, rcode: int, info: int | None = None, flags: int = 0) -> Reply:
         """Return an error reply with *rcode* and the extended error *info*. It contains only the
         question, and an OPT record if the query had one."""
-        query, opt = self.query, self._opt(rcode, info)
-        flags |= self._flags(rcode)
-        counts = (1 if query.question else 0) << 48 | (1 if opt else 0)
-        header = query.message_id << 80 | flags << 64 | counts
-        octets = header.to_bytes(12, "big") + query.question + opt
-        has_cookie, has_good_cookie = bool(self.cookie), self.has_good_cookie
-        return Reply(octets, has_cookie=has_cookie, has_good_cookie=has_good_cookie)
+        query, opt = self.query, self._opt(rcode, info, self.echo_subnet(None))
+        header = _HEADER.pack(flags | self._flags(rcode), bool(query.question), 0, 0, bool(opt))
+        octets = b"".join((query.message_id.to_bytes(2), header, query.question, opt))
+        return self.finish(octets, Kind.ERROR, None)
 
     def _flags(self, rcode: int) -> int:
         return QR | self.query.flags & _COPIED | (RA if self.may_recurse else 0) | rcode & 15
 
-    def _opt(self, rcode: int, info: int | None, sections: Sections | None = None) -> bytes:
+    def _find_room(self, info: int | None) -> int:
+        """Return the octets that an OPT record with the extended error *info* leaves."""
+        self._rooms[info] = self.size_octets_max - len(self._opt(0, info, self.echo_subnet(None)))
+        return self._rooms[info]
+
+    def _opt(self, rcode: int, info: int | None, subnet: bytes) -> bytes:
         edns = self.query.edns
         if edns is None:
             return b""
@@ -769,7 +848,7 @@ class _Exchange:
             edns,
             rcode,
             nsid=self.nsid,
-            subnet=self.echo_subnet(sections),
+            subnet=subnet,
             cookie=self.cookie,
             idle_timeout_s=idle_s if self.client.transport.has_keepalive else 0,
             error=info,

@@ -6,7 +6,10 @@ alternates between two questions the same address every time.
 """
 
 import struct
-from typing import Final, NamedTuple
+from functools import lru_cache
+from typing import Final
+
+import msgspec
 
 from dns_node.wire.codes import HEADER_SIZE_OCTETS
 from dns_node.wire.compression import POINTER_OFFSET_MAX, skip_name
@@ -19,7 +22,7 @@ _MULTIPLIERS: Final = (0xFF51_AFD7_ED55_8CCD, 0xC4CE_B9FE_1A85_EC53)
 """The constants of MurmurHash3's 64-bit finalizer."""
 
 
-class _Record(NamedTuple):
+class _Record(msgspec.Struct, frozen=True, gc=False):
     """The type of a record, and the offsets of its parts in the message."""
 
     rrtype: int
@@ -29,41 +32,63 @@ class _Record(NamedTuple):
     end: int
 
 
+class Addresses(msgspec.Struct, frozen=True, gc=False):
+    """The place of the *count* addresses of one RRset in a message. The first is at *start*, and
+    each further one *stride* octets later; the same *gap* octets stand between all of them."""
+
+    start: int
+    count: int
+    stride: int
+    gap: int
+
+    def rotate(self, reply: bytes, port: int, now_s: float) -> bytes:
+        """Return *reply*, a message for a client at *port*, with these addresses rotated.
+
+        Only the addresses move, so compression pointers stay valid. Signatures don't depend on the
+        order (RFC 4034 section 6.3).
+        """
+        steps = _draw(self.count, reply[0] << 8 | reply[1], port, now_s)
+        if not steps:
+            return reply
+        start, split = self.start, self.start + steps * self.stride
+        gap_start, end = split - self.gap, start + self.count * self.stride - self.gap
+        moved = reply[split:end], reply[gap_start:split], reply[start:gap_start]
+        return b"".join((reply[:start], *moved, reply[end:]))
+
+
 def rotate_addresses(reply: bytes, port: int, now_s: float) -> bytes:
     """Return *reply*, a well-formed message for a client at *port*, with the first A or AAAA RRset
-    of its answer section rotated.
-
-    Only the addresses move, so compression pointers stay valid. Signatures don't depend on the
-    order (RFC 4034 section 6.3).
-    """
-    records_left = reply[6] << 8 | reply[7]
-    if records_left < 2:
+    of its answer section rotated."""
+    answers = reply[6] << 8 | reply[7]
+    if answers < 2:
         return reply
-    first = _parse_record(reply, skip_name(reply, HEADER_SIZE_OCTETS) + 4)
+    addresses = find_addresses(reply, skip_name(reply, HEADER_SIZE_OCTETS) + 4, answers)
+    return reply if addresses is None else addresses.rotate(reply, port, now_s)
+
+
+def find_addresses(message: bytes, start: int, records_left: int) -> Addresses | None:
+    """Return the first A or AAAA RRset among the *records_left* records at *start* in *message*, or
+    None unless it has several addresses."""
+    first = _parse_record(message, start)
     while first.rrtype not in (A, AAAA):
         records_left -= 1
         if records_left < 2:
-            return reply
-        first = _parse_record(reply, first.end)
-    second = _parse_record(reply, first.end)
-    if not _is_same_rrset(reply, first, second):
-        return reply
+            return None
+        first = _parse_record(message, first.end)
+    second = _parse_record(message, first.end)
+    if not _is_same_rrset(message, first, second):
+        return None
     # The same owner name and fixed fields stand between all addresses of an RRset.
-    separator, stride = reply[second.start : second.rdata_start], second.end - second.start
+    separator, stride = message[second.start : second.rdata_start], second.end - second.start
     count, end = 2, second.end
-    while count < records_left and reply.startswith(separator, end):
+    while count < records_left and message.startswith(separator, end):
         count += 1
         end += stride
-    steps = _draw(count, reply[0] << 8 | reply[1], port, now_s)
-    if not steps:
-        return reply
-    split = first.rdata_start + steps * stride
-    moved = reply[first.rdata_start : split - len(separator)]
-    return b"".join((reply[: first.rdata_start], reply[split:end], separator, moved, reply[end:]))
+    return Addresses(first.rdata_start, count, stride, len(separator))
 
 
 def _parse_record(reply: bytes, start: int) -> _Record:
-    owner_end = skip_name(reply, start)
+    owner_end = start + 2 if reply[start] >= 0xC0 else skip_name(reply, start)
     rrtype, size_octets = _TYPE_AND_LENGTH.unpack_from(reply, owner_end)
     rdata_start = owner_end + _TYPE_AND_LENGTH.size
     return _Record(rrtype, start, owner_end, rdata_start, rdata_start + size_octets)
@@ -82,7 +107,12 @@ def _is_same_rrset(reply: bytes, first: _Record, second: _Record) -> bool:
 
 def _draw(count: int, message_id: int, port: int, now_s: float) -> int:
     """Return a pseudo-random number below *count*."""
-    bits = int.from_bytes(struct.pack("!d", now_s), "big") ^ port << 48 ^ message_id << 32
+    bits = _bits_of(now_s) ^ port << 48 ^ message_id << 32
     for multiplier in _MULTIPLIERS:
         bits = (bits ^ bits >> 33) * multiplier & 0xFFFF_FFFF_FFFF_FFFF
     return (bits >> 32) * count >> 32
+
+
+@lru_cache(1)
+def _bits_of(now_s: float) -> int:
+    return int.from_bytes(struct.pack("!d", now_s))

@@ -16,18 +16,22 @@ The wire form is specified exactly, so that another implementation can produce t
 - An omitted RRset leaves no compression targets and does not affect any count.
 """
 
+import struct
 from typing import Final
 
 import msgspec
 
 from dns_node.wire.codes import NOERROR
-from dns_node.wire.compression import COMPRESSED_NAMES, POINTER_OFFSET_MAX, NameWriter
+from dns_node.wire.compression import COMPRESSED_NAMES, NameWriter
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import RRSIG
 
 ANSWER: Final = 0
 AUTHORITY: Final = 1
 ADDITIONAL: Final = 2
+
+_pack_fields: Final = struct.Struct("!HHI").pack
+_pack_fields_and_length: Final = struct.Struct("!HHIH").pack
 
 
 class Entry(msgspec.Struct, frozen=True, gc=False):
@@ -40,32 +44,39 @@ class Entry(msgspec.Struct, frozen=True, gc=False):
     is_required: bool
 
 
-class Sections:
-    """The sections of an answer, filled by `lookup`; `compose` fits them into a message.
+def _no_entries() -> tuple[list[Entry], list[Entry], list[Entry]]:
+    return [], [], []
 
-    *entries* holds the RRsets of the answer, authority and additional sections.  *subject* is the
-    name under which `rate_limit` counts the reply: the question name, or the zone apex for names
-    that an attacker can make up at will; None outside our zones.  *onward* is the name that still
-    has to be resolved recursively, if the client is allowed that.  *depends_on_view* and
-    *depends_on_location* mean that clients in another view or location may get a different answer.
-    *is_withheld* means that the question is for an internal zone that the client may not read.
-    """
 
-    __slots__ = (
-        "_held", "aliases", "depends_on_location", "depends_on_view", "entries", "is_authoritative",
-        "is_withheld", "onward", "rcode", "subject",
-    )  # fmt: skip
+class Sections(msgspec.Struct, eq=False, gc=False):
+    """The sections of an answer, filled by `lookup`; `compose` fits them into a message."""
 
-    def __init__(self) -> None:
-        self.rcode = NOERROR
-        self.is_authoritative = True
-        self.is_withheld = False
-        self.aliases = 0
-        self.depends_on_view = self.depends_on_location = False
-        self.subject: WireName | None = None
-        self.onward: WireName | None = None
-        self.entries: tuple[list[Entry], list[Entry], list[Entry]] = ([], [], [])
-        self._held: set[tuple[WireName, int]] = set()
+    rcode: int = NOERROR
+    error: int | None = None
+    """The code of an extended error (RFC 8914)."""
+    is_authoritative: bool = True
+    entries: tuple[list[Entry], list[Entry], list[Entry]] = msgspec.field(
+        default_factory=_no_entries
+    )
+    """The RRsets of the answer, authority and additional sections."""
+    subject: WireName | None = None
+    """The name under which `rate_limit` counts the reply: the question name, or the zone apex for
+    names that an attacker can make up at will; None outside our zones."""
+    onward: WireName | None = None
+    """The name that still has to be resolved recursively, if the client is allowed that."""
+    aliases: int = 0
+    is_withheld: bool = False
+    """The question is for an internal zone that the client may not read."""
+    depends_on_view: bool = False
+    """Clients in another view may get a different answer."""
+    depends_on_location: bool = False
+    """Clients in another location may get a different answer."""
+    is_personal: bool = False
+    """Another query in the same view may get a different answer."""
+    sources: list[WireName] = []
+    """The names whose records decide the answer, unless a change is structural (`changed_names`).
+    The apex of a zone stands for all of its names, and the root for all zones."""
+    _held: set[tuple[WireName, int]] = set()
 
     def put(
         self,
@@ -84,54 +95,63 @@ class Sections:
             self.entries[section].append(Entry(owner, rrset, ttl_s, is_required))
 
 
+def failure(rcode: int, error: int) -> Sections:
+    """Return an answer without records, with *rcode* and the extended *error*."""
+    return Sections(rcode, error, is_authoritative=False)
+
+
 class ReplyWriter(NameWriter):
     """Writes RRsets into a DNS reply of at most *size_octets_max*, not counting its OPT record."""
 
-    __slots__ = ("_counts", "_qname", "_size_octets_max")
+    __slots__ = ("_size_octets_max", "counts", "has_omitted")
 
     def __init__(self, question: bytes, qname: WireName, size_octets_max: int):
-        super().__init__(question, qname)
-        self._qname, self._size_octets_max = qname, size_octets_max
-        self._counts = [0, 0, 0]
+        NameWriter.__init__(self, question, qname)
+        self._size_octets_max = size_octets_max
+        self.counts = [0, 0, 0]
+        self.has_omitted = False
 
     def add(self, section: int, entry: Entry, with_signatures: bool, rrclass: int = 1) -> bool:
         """Write the RRset; returns False, and has written nothing, when it does not fit."""
         octets, rrset = self.octets, entry.rrset
-        mark = len(octets), len(self._written), self._pointers_left
-        repeated = b""
+        start, pointers_left = len(octets), self._pointers_left
         owner, spelled = entry.owner, rrset.spelled_owner
         if spelled and spelled.lower() == owner and not self._qname.endswith(owner):
             owner = spelled
-        groups = [(rrset.rrtype, rrset.spelled_rdatas or rrset.rdatas)]
+        rdatas = rrset.spelled_rdatas or rrset.rdatas
+        number, rrtype, ttl_s, size_octets_max = (
+            len(rdatas),
+            rrset.rrtype,
+            entry.ttl_s,
+            self._size_octets_max,
+        )
         if with_signatures and rrset.signatures:
-            groups.append((RRSIG, rrset.signatures))
-        number = 0
-        for rrtype, rdatas in groups:
-            fixed = rrtype << 48 | rrclass << 32 | entry.ttl_s
-            fixed_octets = fixed.to_bytes(8, "big")
-            plan = COMPRESSED_NAMES.get(rrtype)
-            for rdata in rdatas:
-                if repeated:
-                    octets += repeated
-                else:
-                    repeated = self._write_owner(owner)
-                octets += fixed_octets
-                if plan is None:
-                    octets += len(rdata).to_bytes(2, "big")
-                    octets += rdata
-                else:
-                    self.write_rdata(rdata, *plan)
-                if len(octets) > self._size_octets_max:
-                    self._undo(*mark)
-                    return False
-            number += len(rdatas)
-        self._counts[section] += number
+            rdatas += rrset.signatures
+        plan, pointer = COMPRESSED_NAMES.get(rrtype), b""
+        for rdata in rdatas:
+            if not number:
+                rrtype, plan = RRSIG, None
+            number -= 1
+            if pointer:
+                octets += pointer
+            else:
+                pointer = self.write_name(owner)
+            if plan is None:
+                octets += _pack_fields_and_length(rrtype, rrclass, ttl_s, len(rdata))
+                octets += rdata
+            else:
+                octets += _pack_fields(rrtype, rrclass, ttl_s)
+                self.write_rdata(rdata, *plan)
+            if len(octets) > size_octets_max:
+                self._undo(start, pointers_left)
+                return False
+        self.counts[section] += len(rdatas)
         return True
 
     def finish(self, message_id: int, flags: int, opt: bytes) -> bytes:
         """Return the whole message; *opt* is an OPT record or empty."""
         octets = self.octets
-        answers, authorities, additionals = self._counts
+        answers, authorities, additionals = self.counts
         octets[0:12] = (
             message_id << 80
             | flags << 64
@@ -143,23 +163,10 @@ class ReplyWriter(NameWriter):
         octets += opt
         return bytes(octets)
 
-    def _undo(self, size: int, added: int, pointers_left: int) -> None:
-        del self.octets[size:]
-        for suffix in self._written[added:]:
-            del self._offsets[suffix]
-        del self._written[added:]
-        self._pointers_left = pointers_left
-
-    def _write_owner(self, name: bytes) -> bytes:
-        """Write the owner name.  Return the pointer that later records of the RRset use instead, or
-        empty if there is none."""
-        start = len(self.octets)
-        self.write_name(name)
-        if len(self.octets) == start + 2 and name[0]:
-            return bytes(self.octets[start:])
-        if name[0] and start <= POINTER_OFFSET_MAX:
-            return (0xC000 | start).to_bytes(2, "big")
-        return b""
+    def _undo(self, size_octets: int, pointers_left: int) -> None:
+        del self.octets[size_octets:]
+        self._offsets = {name: at for name, at in self._offsets.items() if at < size_octets}
+        self._pointers_left, self.has_omitted = pointers_left, True
 
 
 def compose(
@@ -176,8 +183,8 @@ def compose(
     the OPT.
     """
     message = ReplyWriter(question, qname, size_octets_max)
-    for number, entries in enumerate(sections.entries):
-        for entry in entries:
-            if not message.add(number, entry, with_signatures, rrclass) and entry.is_required:
+    for section in ANSWER, AUTHORITY, ADDITIONAL:
+        for entry in sections.entries[section]:
+            if not message.add(section, entry, with_signatures, rrclass) and entry.is_required:
                 return ReplyWriter(question, qname, size_octets_max), True
     return message, False

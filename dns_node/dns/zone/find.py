@@ -82,8 +82,8 @@ def find(
         interruption = _find_cut_or_dname(snapshot, apex, zone_id, qname, qtype)
         if interruption is not None:
             return interruption
-    node = _without_nsec3(snapshot.node(zone_id, qname))
-    if node is not None:
+    node = snapshot.node(zone_id, qname)
+    if node is not None and (NSEC3 not in node or (node := _without_nsec3(node))):
         return _match_type(node, qtype, None)
     following = snapshot.successor(zone_id, qname)
     if following is not None and is_subdomain(following, qname):
@@ -188,7 +188,8 @@ def _closest_encloser(
     In canonical order, all names at or below an ancestor are adjacent, and *qname* would be among
     them.  So one of the two names next to *qname* is at or below the closest encloser.
     """
-    ancestor = parent(qname)
+    if (ancestor := parent(qname)) == apex:
+        return apex
     preceding = snapshot.predecessor(zone_id, qname)
     if (
         preceding is not None

@@ -51,21 +51,12 @@ _U32 = struct.Struct("!I")
 @lru_cache(maxsize=4096)
 def owner_key(owner: WireName) -> bytes:
     """Encode *owner* as a store key that sorts in canonical DNS order; the root's key is empty."""
-    found = []
-    at = 0
-    while size := owner[at]:
-        found.append(owner[at + 1 : at + 1 + size])
-        at += size + 1
-    assert at + 1 == len(owner) <= NAME_OCTETS_MAX, "an owner name is one whole wire name"
-    if not found:
+    if not (size := owner[0]):
+        assert len(owner) == 1, "an owner name is one whole wire name"
         return b""
-    found.reverse()
-    found.append(b"")
-    key = b"\0".join(found)
-    if b"\1" in key or key.count(0) != len(found) - 1:
-        key = b"\0".join(label.replace(b"\1", b"\1\2").replace(b"\0", b"\1\1") for label in found)
-    assert len(key) <= 504
-    return key
+    assert len(owner) <= NAME_OCTETS_MAX
+    label = owner[1 : size + 1].replace(b"\1", b"\1\2").replace(b"\0", b"\1\1")
+    return owner_key(owner[size + 1 :]) + label + b"\0"
 
 
 def parse_owner_key(key: bytes) -> WireName:
@@ -130,23 +121,24 @@ def _compose_spelling(rrset: RRset) -> bytes:
 def parse_node(value: bytes) -> dict[int, RRset]:
     """Return the RRsets of a row of table `names`, by type, in the order of their types."""
     flags, count, records = _NODE.unpack_from(value)
-    node = {}
-    at = _NODE.size
-    for _ in range(count):
+    node: dict[int, RRset] = {}
+    at = _FIRST_RRSET
+    while len(node) < count:
         rrtype, ttl_s, rdata_count, signature_count, size = _RRSET.unpack_from(value, at)
-        at += _RRSET.size
+        at += _RRSET_HEAD
         end = at + size
+        if rdata_count == 1 and not signature_count:
+            assert (value[at] << 8) + value[at + 1] + 2 == size
+            node[rrtype], at = RRset(rrtype, ttl_s, (value[at + 2 : end],)), end
+            continue
         found = []
         while at < end:
             start = at + 2
             at = start + (value[at] << 8) + value[at + 1]
             found.append(value[start:at])
         assert at == end and len(found) == rdata_count + signature_count
-        if signature_count:
-            rdatas, signatures = tuple(found[:rdata_count]), tuple(found[rdata_count:])
-            node[rrtype] = RRset(rrtype, ttl_s, rdatas, signatures)
-        else:
-            node[rrtype] = RRset(rrtype, ttl_s, tuple(found))
+        items = tuple(found)
+        node[rrtype] = RRset(rrtype, ttl_s, items[:rdata_count], items[rdata_count:])
     if flags & FLAG_SPELLED:
         assert at == _end_of_records(value)
         for rrtype, rrset in node.items():

@@ -1,45 +1,34 @@
-"""The message cache: complete replies in wire format, kept until their records expire.
+"""The message cache: the resolver's complete replies, kept until their records expire.
 
-The native core implements the same cache with the same behaviour:
+The native core has such a cache of its own. In Python, the replies are entries of the worker's
+`ReplyTable`. In both:
 
-- A reply is stored as one message without OPT, keyed by its question, the DO and CD flags, and a
-  scope.
+- A reply is keyed by its question, the DO and CD flags, and a scope.
 - It expires with its shortest TTL, or earlier if a shorter time was given. When it is sent, every
-  TTL is reduced by the seconds that have passed. The ID, RD, CD and the question are copied from
-  the query, so that names pointing to the question get its letter case. AD is only set for clients
-  that set AD or DO (RFC 6840 section 5.8).
-- A reply that is too long is sent without its additional section or, if that is not enough, with TC
-  and no records.
-- When space is needed, the oldest entry is evicted. Entries used since they were last considered
-  get a second chance and move to the end of the queue, at most `SECOND_CHANCES_MAX` for each new
-  entry.
-- Expired entries are kept for another *stale_s*, unless space is needed. They are never sent
-  directly. The native core passes the ones that it resolved itself to the resolver, which uses them
-  for stale answers (RFC 8767).
-- Entries occupy numbered slots, and the most recently freed slot is reused first. `sweep` continues
-  where it last stopped.
+  TTL is reduced by the seconds that have passed.
 """
 
-from typing import Final
+import struct
+from math import inf
+from typing import Final, Protocol
 
 import msgspec
 
 from dns_node.dns.answer.query import Query
+from dns_node.dns.answer.respond import shape_of
+from dns_node.dns.answer.round_robin import find_addresses
 from dns_node.resolver.cache.invalidations import Invalidations, Table
-from dns_node.wire.codes import AD, CD, HEADER_SIZE_OCTETS, RD, TC
-from dns_node.wire.compression import skip_name
-from dns_node.wire.messages import BULK_LIMITS, parse
+from dns_node.transports.reply_table import KEY_PREFIX, Entry, ReplyTable
+from dns_node.wire.codes import AA, AD, CD, HEADER_SIZE_OCTETS, IN, RD
+from dns_node.wire.compression import NameReader, skip_name
+from dns_node.wire.edns import UDP_SIZE_OCTETS, Edns
+from dns_node.wire.names import NAME_OCTETS_MAX
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import CNAME, OPT
+from dns_node.wire.rrtypes import CNAME
 
-ENTRY_SIZE_OCTETS: Final = 256
-"""Fixed overhead of an entry, in addition to its name, its message and two octets per record."""
-
-SECOND_CHANCES_MAX: Final = 32
-"""Maximum number of recently used entries that eviction skips for one new entry. This bounds the
-time of an insertion."""
-
-_CACHED_FLAGS: Final = ~(TC | RD | CD) & 0xFFFF
+_HEADER: Final = struct.Struct("!2xH2x3H")
+_TTL_AND_LENGTH: Final = struct.Struct("!IH")
+_TTL: Final = struct.Struct("!I")
 _TTL_S_MAX: Final = 0x7FFF_FFFF
 
 
@@ -73,110 +62,33 @@ class MessageKey(msgspec.Struct, frozen=True, gc=False):
     scope: int = 0
 
 
-class MessageEntry(msgspec.Struct, gc=False):
-    """One cached reply.
+def message_key(query: Query, scope: int) -> MessageKey:
+    """Return the key of the reply to *query* for the clients of *scope*."""
+    is_do = query.edns is not None and query.edns.is_do
+    return MessageKey(query.qname, query.qtype, query.qclass, is_do, bool(query.flags & CD), scope)
 
-    *ttl_offsets* are the offsets of the TTLs; *required_size_octets* is the offset of the
-    additional section.  *error* is the info code (RFC 8914) to send in OPT, or None.
-    """
 
-    key: MessageKey
-    message: bytes
-    ttl_offsets: tuple[int, ...]
-    required_size_octets: int
-    error: int | None
-    stored_s: float
-    ttl_s: int
-    slot: int = 0
-    is_used: bool = False
-    uses: int = 0
-    was_due: bool = False
-    tag: int = 0
-    stamp: int = 0
+def query_of(key: MessageKey) -> Query:
+    """Return a query whose reply the cache would hold under *key*."""
+    question = key.qname + key.qtype.to_bytes(2, "big") + key.qclass.to_bytes(2, "big")
+    edns = Edns(UDP_SIZE_OCTETS, 0, True, {}) if key.is_do else None
+    flags = RD | (CD if key.is_cd else 0)
+    return Query(0, flags, 0, question, key.qname, key.qtype, key.qclass, edns, 0)
+
+
+class Messages(Protocol):
+    """The interface of the message cache."""
+
+    prefetch: Prefetch
+
+    def __len__(self) -> int:
+        """Return the number of cached replies."""
+        ...
 
     @property
     def size_octets(self) -> int:
-        """The memory that the entry counts against the cache's size limit."""
-        octets = len(self.key.qname) + len(self.message) + 2 * len(self.ttl_offsets)
-        return ENTRY_SIZE_OCTETS + octets
-
-    def is_over(self, now_s: float, stale_s: int = 0) -> bool:
-        """Return whether the entry expired more than *stale_s* ago."""
-        return now_s - self.stored_s >= self.ttl_s + stale_s
-
-    def is_valid(self, invalidations: Invalidations) -> bool:
-        """Return whether none of the data behind this reply has been withdrawn."""
-        # A failure, or the reply of a policy, does not show which aliases have led to it.
-        if self.error is not None or self.tag or not self.ttl_offsets:
-            return invalidations.is_valid(self.stamp, Table.FAILURE, self.key.qname)
-        names, alias = [self.key.qname], CNAME.to_bytes(2, "big")
-        if any(self.message.startswith(alias, offset - 4) for offset in self.ttl_offsets):
-            answer = parse(self.message, BULK_LIMITS).answer
-            names += (record.rdata for record in answer if record.rrtype == CNAME)
-        return all(invalidations.is_valid(self.stamp, Table.REPLY, name) for name in names)
-
-
-class FoundMessage(msgspec.Struct, frozen=True, gc=False):
-    """A cache hit, with the age of the entry. *is_due*: the entry should be prefetched now."""
-
-    entry: MessageEntry
-    age_s: int
-    is_due: bool
-
-    def compose(self, query: Query, opt: bytes, size_octets_max: int) -> bytes:
-        """Return the reply to *query* with *opt* at its end, at most *size_octets_max* octets
-        long.  The question and OPT always fit."""
-        entry = self.entry
-        message = bytearray(entry.message)
-        octets_max = size_octets_max - len(opt)
-        flags = (message[2] << 8 | message[3]) & _CACHED_FLAGS | query.flags & (RD | CD)
-        if not query.flags & AD and not (query.edns is not None and query.edns.is_do):
-            flags &= ~AD
-        if len(message) > octets_max:
-            message[10:12] = b"\0\0"
-            del message[entry.required_size_octets :]
-        if len(message) > octets_max:
-            flags |= TC
-            message[6:10] = bytes(4)
-            del message[HEADER_SIZE_OCTETS + len(query.question) :]
-        for offset in entry.ttl_offsets:
-            if offset < len(message):
-                ttl_s = int.from_bytes(message[offset : offset + 4], "big") - self.age_s
-                message[offset : offset + 4] = max(0, ttl_s).to_bytes(4, "big")
-        message[0:4] = (query.message_id << 16 | flags).to_bytes(4, "big")
-        message[12 : 12 + len(query.question)] = query.question
-        if opt:
-            additionals = (message[10] << 8 | message[11]) + 1
-            message[10:12] = additionals.to_bytes(2, "big")
-        return bytes(message + opt)
-
-
-class MessageCache:
-    """The message cache of one worker, limited to *size_octets_max*. Expired entries are kept for
-    *stale_s*. *prefetch* may be replaced at any time."""
-
-    def __init__(
-        self,
-        size_octets_max: int,
-        stale_s: int = 0,
-        prefetch: Prefetch = PREFETCH,
-        invalidations: Invalidations | None = None,
-    ):
-        self.size_octets_max = size_octets_max
-        self.stale_s = stale_s
-        self.prefetch = prefetch
-        self._invalidations = invalidations or Invalidations()
-        self._clear()
-
-    def _clear(self) -> None:
-        self.size_octets = 0
-        self._queue: dict[MessageKey, MessageEntry] = {}
-        self._slots: list[MessageEntry | None] = []
-        self._free: list[int] = []
-        self._next_slot = 0
-
-    def __len__(self) -> int:
-        return len(self._queue)
+        """The size of all replies together."""
+        ...
 
     def put(
         self,
@@ -188,141 +100,180 @@ class MessageCache:
         tag: int = 0,
         has_fixed_ttls: bool = False,
     ) -> bool:
-        """Store *message*, a reply without OPT, under *key* for at most *ttl_s*.
+        """Store *message*, a well-formed reply without OPT, under *key* for at most *ttl_s*.
 
-        *tag* is the number under which its uses are counted (0: they are not). With
-        *has_fixed_ttls*, its TTLs neither count down nor limit its lifetime, as suits a reply that
-        this node made up.
+        *error* is the code of its extended error, and *tag* the number under which its uses are
+        counted (0: they are not). With *has_fixed_ttls*, its TTLs neither count down nor limit its
+        lifetime, as suits a reply that this node made up.
 
-        Return False, and store nothing, when the message answers another question, is malformed,
-        has a TTL of 0, or is larger than a quarter of the cache.
+        Return False, and store nothing, if the message has a TTL of 0, or is larger than a quarter
+        of the cache.
         """
-        if (old := self._queue.get(key)) is not None:
-            self._remove(old)
-        layout = _parse_layout(key, message)
-        if layout is None:
-            return False
-        ttl_offsets, required_size_octets, ttl_s_min = layout
-        if has_fixed_ttls:
-            ttl_offsets, ttl_s_min = (), ttl_s
-        ttl_s = min(ttl_s, ttl_s_min)
-        entry = MessageEntry(key, message, ttl_offsets, required_size_octets, error, now_s, ttl_s)
-        entry.tag, entry.stamp = tag, self._invalidations.stamp
-        if ttl_s <= 0 or entry.size_octets > self.size_octets_max // 4:
-            return False
-        self._evict(entry.size_octets)
-        if self._free:
-            entry.slot = self._free.pop()
-            self._slots[entry.slot] = entry
-        else:
-            entry.slot = len(self._slots)
-            self._slots.append(entry)
-        self._queue[key] = entry
-        self.size_octets += entry.size_octets
-        return True
-
-    def find(self, key: MessageKey, now_s: float) -> FoundMessage | None:
-        """Return the reply under *key*, None when there is none or it has expired."""
-        entry = self._queue.get(key)
-        if entry is None or not self._is_valid(entry):
-            return None
-        if entry.is_over(now_s):
-            if entry.is_over(now_s, self.stale_s):
-                self._remove(entry)
-            return None
-        entry.is_used = True
-        entry.uses += 1
-        age_s = max(0, int(now_s - entry.stored_s))
-        before_end_s = max(entry.ttl_s * self.prefetch.percent // 100, entry.ttl_s > 1)
-        is_near_end = before_end_s > 0 and age_s >= entry.ttl_s - before_end_s
-        is_due = not entry.was_due and is_near_end and entry.uses >= self.prefetch.uses
-        entry.was_due |= is_due
-        return FoundMessage(entry, age_s, is_due)
+        ...
 
     def flush_name(self, qname: WireName) -> int:
-        """Remove all replies about *qname*; return their number."""
-        found = [entry for entry in self._slots if entry and entry.key.qname == qname]
-        for entry in found:
-            self._remove(entry)
-        return len(found)
+        """Forget all replies about *qname*; return how many there were."""
+        ...
 
     def flush_all(self) -> int:
         """Remove all replies; return their number."""
-        number = len(self._queue)
-        self._clear()
+        ...
+
+    def sweep(self, now_s: float, slots_max: int) -> int:
+        """Remove the expired ones among the next *slots_max* replies; return their number."""
+        ...
+
+    def take_uses(self) -> list[int]:
+        """Return how often cached replies were sent since the last call, indexed by their tag."""
+        ...
+
+    def take_due(self) -> list[MessageKey]:
+        """Return the keys of the replies that became due for prefetch since the last call."""
+        ...
+
+
+class _Resolved(Entry, gc=False):
+    """A reply that was stored at *stored_s* for *ttl_s*, in the *generation* that is its stamp in
+    `Invalidations`. The TTLs at *ttl_offsets* of its records have been reduced by *age_s*."""
+
+    ttl_offsets: tuple[int, ...] = ()
+    stored_s: float = 0.0
+    ttl_s: int = 0
+    generation: int = 0
+    age_s: int = 0
+    was_due: bool = False
+
+
+class TableMessages:
+    """The resolver's entries in *table*; implements `Messages`. After a change of *invalidations*,
+    the table must be put in doubt."""
+
+    def __init__(self, table: ReplyTable, invalidations: Invalidations):
+        self._table, self._invalidations = table, invalidations
+        self._due: list[MessageKey] = []
+        self.prefetch = PREFETCH
+
+    def __len__(self) -> int:
+        return self._table.resolved
+
+    @property
+    def size_octets(self) -> int:
+        """The size of all replies together."""
+        return self._table.resolved_octets
+
+    def put(
+        self,
+        key: MessageKey,
+        message: bytes,
+        ttl_s: int,
+        now_s: float,
+        error: int | None = None,
+        tag: int = 0,
+        has_fixed_ttls: bool = False,
+    ) -> bool:
+        """Store a reply; see `Messages.put`."""
+        flags, answers, authorities, additionals = _HEADER.unpack_from(message)
+        start = HEADER_SIZE_OCTETS + len(key.qname)
+        offset, ttl_offsets = start + 4, []
+        for _ in range(0 if has_fixed_ttls else answers + authorities + additionals):
+            offset = skip_name(message, offset) + 4
+            record_ttl_s, size_octets = _TTL_AND_LENGTH.unpack_from(message, offset)
+            # A TTL with the highest bit set counts as 0 (RFC 2181 section 8).
+            ttl_s = min(ttl_s, record_ttl_s if record_ttl_s <= _TTL_S_MAX else 0)
+            ttl_offsets.append(offset - start)
+            offset += _TTL_AND_LENGTH.size + size_octets
+        if ttl_s <= 0 or len(message) > self._table.size_octets_max // 4:
+            return False
+        counts = answers, authorities, additionals
+        entry = _Resolved(
+            shape_of(flags & (AA | AD | 15), *counts, error, is_resolved=True, tag=tag),
+            message[start:],
+            find_addresses(message, start + 4, answers) if answers > 1 else None,
+            until_s=-inf,
+            ttl_offsets=tuple(ttl_offsets),
+            stored_s=now_s,
+            ttl_s=ttl_s,
+            generation=self._invalidations.stamp,
+        )
+        self._table.put(
+            KEY_PREFIX.pack(key.scope, key.qtype, key.is_do, key.is_cd) + key.qname, entry
+        )
+        return True
+
+    def renew(self, key: bytes, entry: Entry, now_s: float) -> bool:
+        """Count down the TTLs of *entry*, which is about to be used, and note if it is due for
+        prefetch. Return False if it has expired or was withdrawn."""
+        assert isinstance(entry, _Resolved)
+        if self._has_ended(key, entry, now_s):
+            entry.until_s = -inf
+            return False
+        if (age_s := int(now_s - entry.stored_s)) > entry.age_s:
+            records, passed_s = bytearray(entry.records), age_s - entry.age_s
+            for offset in entry.ttl_offsets:
+                _TTL.pack_into(records, offset, _TTL.unpack_from(records, offset)[0] - passed_s)
+            entry.records, entry.age_s = bytes(records), age_s
+        entry.until_s = entry.stored_s + entry.age_s + 1
+        before_end_s = entry.ttl_s * self.prefetch.percent // 100 or entry.ttl_s > 1
+        if age_s >= entry.ttl_s - before_end_s and not entry.was_due:
+            entry.was_due = entry.uses + 1 >= self.prefetch.uses
+            if entry.was_due:
+                scope, qtype, is_do, is_cd = KEY_PREFIX.unpack_from(key)
+                self._due.append(MessageKey(key[KEY_PREFIX.size :], qtype, IN, is_do, is_cd, scope))
+            else:
+                entry.until_s = -inf  # The next use may make it due.
+        return True
+
+    def flush_name(self, qname: WireName) -> int:
+        """Remove all replies about *qname*; return their number."""
+        return self._table.sweep(
+            lambda key, entry: entry.shape.is_resolved and key[KEY_PREFIX.size :] == qname,
+            len(self._table.entries),
+        )
+
+    def flush_all(self) -> int:
+        """Remove all replies; return the number of the resolver's."""
+        number = len(self)
+        self._table.clear()
         return number
 
     def sweep(self, now_s: float, slots_max: int) -> int:
-        """Remove expired entries from the next *slots_max* slots; return their number."""
-        removed = 0
-        for _ in range(min(slots_max, len(self._slots))):
-            self._next_slot = self._next_slot % len(self._slots)
-            entry = self._slots[self._next_slot]
-            if entry is not None and (
-                entry.is_over(now_s, self.stale_s) or not self._is_valid(entry)
-            ):
-                self._remove(entry)
-                removed += 1
-            self._next_slot += 1
-        return removed
+        """Remove the expired ones among the next *slots_max* replies; return their number."""
 
-    def _is_valid(self, entry: MessageEntry) -> bool:
-        """Return whether *entry* is valid. If so, renew its stamp, so that it is checked once."""
+        def has_ended(key: bytes, entry: Entry) -> bool:
+            return isinstance(entry, _Resolved) and self._has_ended(key, entry, now_s)
+
+        return self._table.sweep(has_ended, slots_max) if len(self) else 0
+
+    def take_uses(self) -> list[int]:
+        """Return how often cached replies were sent since the last call, indexed by their tag."""
+        uses = self._table.uses
+        return [uses.pop(tag, 0) for tag in range(max(uses, default=-1) + 1)]
+
+    def take_due(self) -> list[MessageKey]:
+        """Return the keys of the replies that became due for prefetch since the last call."""
+        due, self._due = self._due, []
+        return due
+
+    def _has_ended(self, key: bytes, entry: _Resolved, now_s: float) -> bool:
+        if now_s - entry.stored_s >= entry.ttl_s:
+            return True
         stamp = self._invalidations.stamp
-        if entry.stamp != stamp and entry.is_valid(self._invalidations):
-            entry.stamp = stamp
-        return entry.stamp == stamp
+        if entry.generation != stamp and self._is_valid(key[KEY_PREFIX.size :], entry):
+            entry.generation = stamp
+        return entry.generation != stamp
 
-    def _evict(self, size_octets: int) -> None:
-        skips_left = SECOND_CHANCES_MAX
-        while self.size_octets + size_octets > self.size_octets_max:
-            oldest = next(iter(self._queue.values()))
-            if oldest.is_used and skips_left:
-                skips_left -= 1
-                oldest.is_used = False
-                self._queue[oldest.key] = self._queue.pop(oldest.key)
-            else:
-                self._remove(oldest)
-
-    def _remove(self, entry: MessageEntry) -> None:
-        del self._queue[entry.key]
-        self._slots[entry.slot] = None
-        self._free.append(entry.slot)
-        self.size_octets -= entry.size_octets
-
-
-def _parse_layout(key: MessageKey, message: bytes) -> tuple[tuple[int, ...], int, int] | None:
-    """Return the offsets of the TTLs, the offset of the additional section and the shortest TTL of
-    *message*. Return None unless it is a well-formed reply, without OPT, to the question of
-    *key*."""
-    name_end = HEADER_SIZE_OCTETS + len(key.qname)
-    offset = name_end + 4
-    is_reply = offset <= len(message) <= 65535 and message[4:6] == b"\0\1" and message[2] & 0x80
-    if not is_reply or message[HEADER_SIZE_OCTETS:name_end].lower() != key.qname:
-        return None
-    if message[name_end:offset] != key.qtype.to_bytes(2, "big") + key.qclass.to_bytes(2, "big"):
-        return None
-    answers, authorities, additionals = (message[at] << 8 | message[at + 1] for at in (6, 8, 10))
-    offsets: list[int] = []
-    ttl_s_min, required_size_octets = _TTL_S_MAX, offset
-    try:
-        for number in range(answers + authorities + additionals):
-            if number == answers + authorities:
-                required_size_octets = offset
-            offset = skip_name(message, offset)
-            rrtype = message[offset] << 8 | message[offset + 1]
-            end = offset + 10 + (message[offset + 8] << 8 | message[offset + 9])
-            if rrtype == OPT or end > len(message):
-                return None
-            offsets.append(offset + 4)
-            # A TTL with the highest bit set counts as 0 (RFC 2181 section 8).
-            ttl_s = int.from_bytes(message[offset + 4 : offset + 8], "big")
-            ttl_s_min = min(ttl_s_min, ttl_s if ttl_s <= _TTL_S_MAX else 0)
-            offset = end
-    except IndexError:
-        return None
-    if offset != len(message):
-        return None
-    if not additionals:
-        required_size_octets = offset
-    return tuple(offsets), required_size_octets, ttl_s_min
+    def _is_valid(self, qname: WireName, entry: _Resolved) -> bool:
+        """Return whether none of the data behind the reply about *qname* has been withdrawn."""
+        is_valid, shape = self._invalidations.is_valid, entry.shape
+        # A failure, or the reply of a policy, does not show which aliases have led to it.
+        if shape.error is not None or shape.tag or not entry.ttl_offsets:
+            return is_valid(entry.generation, Table.FAILURE, qname)
+        start, alias = HEADER_SIZE_OCTETS + len(qname), CNAME.to_bytes(2)
+        message = bytes(HEADER_SIZE_OCTETS) + qname + entry.records
+        reader = NameReader(message, NAME_OCTETS_MAX * shape.answers)
+        targets = [
+            reader.read_name(start + offset + _TTL_AND_LENGTH.size)[0].lower()
+            for offset in entry.ttl_offsets[: shape.answers]
+            if entry.records.startswith(alias, offset - 4)
+        ]
+        return all(is_valid(entry.generation, Table.REPLY, name) for name in (qname, *targets))

@@ -1,11 +1,8 @@
-"""The message cache in the native core, with the interface of `MessageCache`."""
+"""The message cache in the native core, with the interface `Messages`."""
 
 from typing import TYPE_CHECKING
 
-from msgspec.structs import astuple
-
 from dns_node.dns.answer.access import Networks
-from dns_node.dns.answer.query import Query
 from dns_node.native_module import loaded_module
 from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.message_cache import PREFETCH, MessageKey, Prefetch
@@ -17,9 +14,8 @@ if TYPE_CHECKING:
 
 
 class NativeMessageCache:
-    """The message cache of the native core. It is filled and flushed like
-    `resolver.cache.message_cache.MessageCache`. The native core answers from it directly for
-    clients in *recursion*."""
+    """The message cache of the native core. The core answers from it directly for clients in
+    *recursion*, and keeps expired replies for *stale_s* to give stale answers (RFC 8767)."""
 
     def __init__(
         self,
@@ -33,7 +29,6 @@ class NativeMessageCache:
         self._cache = core.cache()
         self.size_octets_max = size_octets_max
         self.prefetch = prefetch
-        self._due: list[MessageKey] = []
         rule = prefetch.uses, prefetch.percent
         core.configure_recursion(plain(recursion.texts), size_octets_max, stale_s, rule)
         checked = (invalidations or Invalidations()).for_module(loaded_module())
@@ -57,26 +52,9 @@ class NativeMessageCache:
         tag: int = 0,
         has_fixed_ttls: bool = False,
     ) -> bool:
-        """Store a reply; see `MessageCache.put`."""
+        """Store a reply; see `Messages.put`."""
         parts = (key.qname, key.qtype, key.qclass, key.is_do, key.is_cd, key.scope)
         return self._cache.put(parts, message, ttl_s, now_s, error, tag, has_fixed_ttls)
-
-    def error_of(self, key: MessageKey) -> int | None:
-        """Return the extended error of the reply under *key*, if there is one."""
-        return self._cache.error_of(astuple(key))
-
-    def reply(
-        self, key: MessageKey, query: Query, opt: bytes, size_octets_max: int, now_s: float
-    ) -> bytes | None:
-        """Return the cached reply to a *query* that the native core has not looked up, or None.
-        See `FoundMessage.compose`."""
-        asked = query.message_id, query.flags, query.question
-        found = self._cache.reply(astuple(key), *asked, opt, size_octets_max, now_s)
-        if found is None:
-            return None
-        if found[1]:
-            self._due.append(key)
-        return found[0]
 
     def flush_name(self, qname: WireName) -> int:
         """Remove all replies about *qname*; return their number."""
@@ -97,8 +75,7 @@ class NativeMessageCache:
 
     def take_due(self) -> list[MessageKey]:
         """Return the keys of the entries that have become due for prefetch since the last call."""
-        used_here, self._due = self._due, []
-        return used_here + [
+        return [
             MessageKey(
                 due[:-7],
                 int.from_bytes(due[-7:-5], "big"),

@@ -8,8 +8,8 @@
 - Record data keeps its letter case. An owner name uses the case of the question, or of the
   preceding alias target.
 - Bogus data becomes SERVFAIL, except for clients that do their own validation (CD).
-- The whole reply is cached as one message. The client's reply is truncated as in `message_cache`,
-  so that the first reply equals later ones from the cache.
+- The whole reply is cached as one message. If it is too long for the client, it is sent without
+  its additional section or, if that is not enough, with TC and no records.
 """
 
 from typing import Final
@@ -49,7 +49,7 @@ class ClientReply(msgspec.Struct, frozen=True, gc=False):
     """The *reply* for the client, and the entry for the message cache.
 
     *message* may be stored under *key* for *ttl_s*, with the extended error code *error*
-    (`MessageCache.put`). If *message* is empty, the reply must not be cached.
+    (`Messages.put`). If *message* is empty, the reply must not be cached.
     """
 
     reply: Reply

@@ -1,4 +1,4 @@
-"""Resolving a client's question: message cache, limits, policy, resolution, reply.
+"""Resolving a question that the message cache can't answer: limits, policy, resolution, reply.
 
 The pipeline never raises: after an internal error the client gets SERVFAIL, and *report* is called.
 """
@@ -17,13 +17,7 @@ from dns_node.dns.answer.sections import Sections
 from dns_node.query_log.events import Source
 from dns_node.resolver import responsibility
 from dns_node.resolver.budget import Budget
-from dns_node.resolver.cache.cached_replies import (
-    Messages,
-    find_cached_reply,
-    message_key,
-    query_of,
-)
-from dns_node.resolver.cache.message_cache import MessageKey
+from dns_node.resolver.cache.message_cache import MessageKey, Messages, message_key, query_of
 from dns_node.resolver.iterator.handover import Handover
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.iterator.resolver import Resolver
@@ -32,7 +26,7 @@ from dns_node.resolver.pipeline.admission import Admission, Excess
 from dns_node.resolver.pipeline.client_reply import compose_reply
 from dns_node.resolver.pipeline.local_zones import LocalZones
 from dns_node.resolver.pipeline.pending_question import PendingQuestion, is_fruitless, refusal
-from dns_node.resolver.pipeline.policy_counts import LOCAL_TAG, PolicyCounts
+from dns_node.resolver.pipeline.policy_counts import PolicyCounts
 from dns_node.resolver.pipeline.shared_questions import Questions, SharedQuestion
 from dns_node.resolver.pipeline.time_servers import TimeServers
 from dns_node.resolver.pipeline.view_settings import CachePartition
@@ -48,6 +42,7 @@ from dns_node.resolver.policy.decision import (
 from dns_node.resolver.policy.policy import Policy, PolicyCheck
 from dns_node.resolver.question import ExtendedError, Outcome, Question, Security
 from dns_node.transports.answering import Answering, Local, Send
+from dns_node.transports.envelopes import LOCAL_TAG
 from dns_node.transports.stage_times import Stage
 from dns_node.wire.codes import CD, SERVFAIL, TC
 from dns_node.wire.edns_codes import BLOCKING_CODES, OTHER_ERROR
@@ -63,10 +58,8 @@ _SECURE: Final = INDEX["recursion_secure"]
 _POLICY: Final = INDEX["recursion_policy"]
 _FAULTS: Final = INDEX["recursion_faults"]
 _PREFETCHES: Final = INDEX["recursion_prefetches"]
-_HITS: Final = INDEX["message_cache_hits"]
 _MISSES: Final = INDEX["message_cache_misses"]
 _RRSET_HITS: Final = INDEX["rrset_cache_hits"]
-_CACHED_FAILURES: Final = INDEX["message_cache_failures"]
 _LIMIT_COUNTERS: Final = {
     Excess.WORKER: INDEX["recursion_over_worker"],
     Excess.CLIENT: INDEX["recursion_over_client"],
@@ -121,7 +114,6 @@ class Pipeline:
         self._clock = clock
         self._monotonic = answering.clock.monotonic
         self.zones = LocalZones(answering)
-        self._lookup = Stage(self._counters, "cache_lookup")
         self._dispatcher = Stage(self._counters, "query_dispatcher")
         self._resolving = Stage(self._counters, "resolver")
         self._writer = Stage(self._counters, "cache_writer")
@@ -156,51 +148,22 @@ class Pipeline:
             limits = self.resolver.settings.limits
             pending.budget = Budget(limits, self._clock.seconds() - waited_s)
         try:
-            is_looked_up = self._answering.native is not None
-            if not is_looked_up and self._answer_from_cache(pending):
-                return
+            # The native core counts its own misses.
+            if self._answering.native is None and recurse.name == recurse.query.qname:
+                self._counters_for(pending).add(_MISSES)
             if self._admit(pending):
                 self._dispatch(pending)
         except Exception as error:
             self._on_internal_error(pending, error)
 
     def take_unfiltered(self, recurse: Recurse, octets: bytes, local: Local, send: Send) -> None:
-        """Resolve a query like `take`, but skip the policy zones. The message cache is bypassed
-        too, because its replies are filtered."""
+        """Resolve a query like `take`, but skip the policy zones."""
         pending = PendingQuestion(recurse, octets, local, send, self._monotonic())
         try:
             if self._admit(pending):
                 self._dispatch(pending, is_exempt=True)
         except Exception as error:
             self._on_internal_error(pending, error)
-
-    # ---- cache lookup (the native core, if present, has already done this)
-
-    def _answer_from_cache(self, pending: PendingQuestion) -> bool:
-        recurse = pending.recurse
-        if recurse.name != recurse.query.qname:
-            return False  # The alias chain starts in our own zones, which may change at any time.
-        client = recurse.client
-        if self.policy.depends_on_client and self.policy.has_client_rule(client.real_address):
-            return False
-        now_s = self._clock.seconds()
-        settings = self._answering.settings
-        found = find_cached_reply(self.messages, recurse, settings, now_s, self.scope)
-        reply = None if found is None else found.reply
-        self._lookup.done(self._monotonic() - pending.began_s)
-        # A cached failure (RFC 9520) is no answer, so it is no hit.
-        is_failure = reply is not None and reply.octets[3] & 15 == SERVFAIL
-        self._counters_for(pending).add(_MISSES if reply is None or is_failure else _HITS)
-        if is_failure:
-            self._counters.add(_CACHED_FAILURES)
-        if found is not None and found.tag:
-            self._count_matches(pending, found.tag)
-        if found is not None and found.error in BLOCKING_CODES:
-            self._answering.count_blocked(pending.octets, client, found.reply.octets[3] & 15)
-        if found is not None:
-            pending.source = Source.LOCAL if found.tag == LOCAL_TAG else Source.CACHE
-            pending.send(self._finish_reply(pending, reply))
-        return reply is not None
 
     # ---- query dispatcher: limits, policy and deduplication
 

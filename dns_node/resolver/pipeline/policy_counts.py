@@ -2,13 +2,10 @@
 
 from collections import Counter
 from collections.abc import Iterable
-from typing import Final
 
 from dns_node.resolver.policy.decision import Match
+from dns_node.transports.envelopes import LOCAL_TAG
 from dns_node.wire.rrset import WireName
-
-LOCAL_TAG: Final = 1
-"""The tag of replies that the policy gave by itself without any match, as for local names."""
 
 
 class PolicyCounts:

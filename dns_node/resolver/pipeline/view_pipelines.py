@@ -9,7 +9,8 @@ from collections.abc import Callable, Iterator, Mapping
 
 from msgspec.structs import replace
 
-from dns_node.dns.answer.respond import AnswerSettings, Recurse
+from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse
+from dns_node.resolver.cache.message_cache import TableMessages
 from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.pipeline.device_pipelines import DevicePipelines
 from dns_node.resolver.pipeline.pipeline import Pipeline
@@ -17,6 +18,7 @@ from dns_node.resolver.pipeline.view_settings import CachePartition
 from dns_node.resolver.settings import ResolverSettings
 from dns_node.resolver.upstreams.server_sets import SetReport
 from dns_node.transports.answering import Local, Send
+from dns_node.transports.reply_table import Entry
 
 Basis = tuple[ResolverSettings, CachePartition]
 """The settings and the cache partition that determine a resolver's cache contents; views with an
@@ -47,13 +49,27 @@ class Pipelines:
 
     def take(self, recurse: Recurse, octets: bytes, local: Local, send: Send) -> None:
         """Pass the question to the client's pipeline; see `Recursion.take`."""
-        pipeline = self.by_view.get(recurse.client.view_name)
+        pipeline = self._of_client(recurse.client)
         if pipeline is None:  # The view has just been removed: the client will ask again.
             send(None)
         else:
-            self.devices.for_sender(recurse.client.sender, pipeline).take(
-                recurse, octets, local, send
-            )
+            pipeline.take(recurse, octets, local, send)
+
+    def scope_of(self, client: Client) -> int | None:
+        """Return the scope of the cached replies that *client* may get, or None."""
+        pipeline = self._of_client(client)
+        if pipeline is None or pipeline.policy.has_client_rule(client.real_address):
+            return None
+        return pipeline.scope
+
+    def renew_entry(self, key: bytes, entry: Entry, now_s: float) -> bool:
+        """Bring a resolved *entry* of the reply table up to date; return False if it has ended."""
+        messages = self.first.messages
+        return isinstance(messages, TableMessages) and messages.renew(key, entry, now_s)
+
+    def _of_client(self, client: Client) -> Pipeline | None:
+        view = self.by_view.get(client.view_name)
+        return view and self.devices.for_sender(client.sender, view)
 
     def of_scope(self, scope: int) -> Pipeline | None:
         """Return a pipeline that uses the message cache partition *scope*, or None."""

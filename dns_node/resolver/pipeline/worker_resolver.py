@@ -16,9 +16,8 @@ from dns_node.config.views_section import is_resolving
 from dns_node.diagnostics.errors import StoreError
 from dns_node.dns.answer.access import Networks
 from dns_node.native_module import loaded_module
-from dns_node.resolver.cache.cached_replies import Messages, PythonMessages
 from dns_node.resolver.cache.invalidations import Invalidation, Invalidations, Listed
-from dns_node.resolver.cache.message_cache import PREFETCH, Prefetch
+from dns_node.resolver.cache.message_cache import PREFETCH, Messages, Prefetch, TableMessages
 from dns_node.resolver.cache.native_message_cache import NativeMessageCache
 from dns_node.resolver.cache.rrset_cache import RRsetCache
 from dns_node.resolver.feeds.policy_builder import ZonePool, make_policy
@@ -118,6 +117,7 @@ class Resolving:
         )
         self._invalidations = self._withdrawals.invalidations
         self.answering = answering
+        self._table_messages = TableMessages(answering.replies, self._invalidations)
         self._own = OwnAddresses(listening, world.clock)
         self._module = native
         """The native module for the resolvers of a process that answers without the core."""
@@ -282,6 +282,7 @@ class Resolving:
             return
         pipelines.devices.clear()
         pipelines.number_scopes(self._rules)
+        self.answering.doubt_replies()
         if core is not None:
             names = (*(view.name for view in self.answering.settings.views.sections), "")
             core.configure_scopes([pipelines.by_view[name].scope for name in names])
@@ -363,6 +364,7 @@ class Resolving:
     def _on_withdrawn(self, news: list[Listed]) -> None:
         if self.pipelines is None or self._housekeeper is None:
             return
+        self.answering.doubt_replies()
         if self.sharing is not None:
             link = self.sharing.link
             link.flushed_ms = max([link.flushed_ms, *(item.at_ms or 0 for item in news)])
@@ -456,7 +458,7 @@ class Resolving:
             answering,
             Admission(answering.block),
             Questions(asks, clock, counters, report, FAULT, link),
-            PythonMessages(0),
+            self._table_messages,
             self._resolver(settings, DEFAULT_PARTITION),
             Policy(),
             clock,
@@ -566,9 +568,10 @@ class Resolving:
             for pipeline in self.pipelines:
                 pipeline.policy.rules_changed()
             self.pipelines.first.messages.flush_all()
+            self.answering.doubt_replies()  # A new rule may be about a client.
 
     def _use_messages(self, settings: ResolverSettings, is_new: bool) -> None:
-        """Select the message cache: the native core's if there is one, else a Python one. Empty it
+        """Select the message cache: the native core's, or else the reply table. Empty it
         if *is_new*."""
         core, workers = self.answering.native, self.others.workers
         size_octets_max = table_sizes(settings.cache, is_native=True, workers=workers).messages
@@ -577,18 +580,13 @@ class Resolving:
             messages: Messages = NativeMessageCache(
                 core, self._clients, size_octets_max, stale_s, self._prefetch, self._invalidations
             )
-            if is_new:
-                messages.flush_all()
-        elif (
-            self.pipeline is None
-            or is_new
-            or not isinstance(self.pipeline.messages, PythonMessages)
-        ):
-            messages = PythonMessages(size_octets_max, self._invalidations)
-            messages.prefetch = self._prefetch
+            self.answering.replies.clear()
         else:
-            messages = self.pipeline.messages
+            messages = self._table_messages
             messages.prefetch = self._prefetch
+            self.answering.replies.size_octets_max = size_octets_max
+        if is_new:
+            messages.flush_all()
         for pipeline in self.pipelines or ():
             pipeline.messages = messages
 

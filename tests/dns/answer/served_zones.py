@@ -1,6 +1,6 @@
 """Signed zones as they are served: what `look_up` finds in them, given to our own validator."""
 
-from dns_node.dns.answer.lookup import look_up
+from dns_node.dns.answer.lookup import Scope
 from dns_node.dns.answer.sections import ANSWER, AUTHORITY
 from dns_node.resolver.question import OwnedRRset, Question
 from dns_node.resolver.validator.claim import Claim
@@ -27,7 +27,7 @@ class ServedWorld(World):
         self.view = view_of(*zones)
 
     def said(self, asked: Question) -> Claim:
-        sections = look_up(self.view, asked.qname, asked.qtype, True)
+        sections = Scope(self.view, True).look_up(asked.qname, asked.qtype)
         answer, authority = (
             tuple(OwnedRRset(entry.owner, _sent(entry)) for entry in sections.entries[number])
             for number in (ANSWER, AUTHORITY)
@@ -37,7 +37,7 @@ class ServedWorld(World):
 
 def referral(parent: SignedZone, name: bytes) -> tuple[Question, Claim]:
     """Return what a referral for *name* from *parent* alone claims of the cut's DS."""
-    sections = look_up(view_of(parent), name, 1, True)
+    sections = Scope(view_of(parent), True).look_up(name, 1)
     assert not sections.is_authoritative
     entries = sections.entries[AUTHORITY]
     assert entries[0].rrset.rrtype == NS

@@ -39,7 +39,9 @@ def evaluate_many(
     evaluated, number, address="192.0.2.1", kind=Kind.ANSWER, name=NAME, now_us=0, port=999
 ):
     """Return the verdicts of *number* equal answers at one moment."""
-    return [evaluated.evaluate(address, port, kind, name, now_us) for _ in range(number)]
+    return [
+        evaluated.accounts_of(address).evaluate(port, kind, name, now_us) for _ in range(number)
+    ]
 
 
 # ---- how many
@@ -164,7 +166,8 @@ def evaluate_replies(
 ):
     """Return the verdicts of *number* equally long replies at one moment."""
     return [
-        evaluated.evaluate_octets(address, excess_octets, has_cookie, now_us) for _ in range(number)
+        evaluated.accounts_of(address).evaluate_octets(excess_octets, has_cookie, now_us)
+        for _ in range(number)
     ]
 
 
@@ -216,7 +219,7 @@ def test_in_no_stretch_of_time_more_octets_are_sent_than_the_rate_and_one_bucket
     evaluated, now_us, sent = limiter(octets_per_s=rate), 0, 0
     for gap_us, excess_octets in replies:
         now_us += gap_us
-        if evaluated.evaluate_octets("192.0.2.1", excess_octets, False, now_us) is SEND:
+        if evaluated.accounts_of("192.0.2.1").evaluate_octets(excess_octets, False, now_us) is SEND:
             sent += excess_octets
     # What a reply costs is cut to whole microseconds.
     assert sent <= rate * (1 + (now_us + len(replies)) / SECOND_US)
