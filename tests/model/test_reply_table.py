@@ -73,8 +73,9 @@ def a_question(rng):
         size, flags = rng.choice([512, 1232]), rng.choice([0, 0x8000])
         opt = b"\0" + struct.pack("!5H", 41, size, 0, flags, len(data)) + data
     header = struct.pack("!5H", rng.choice([0, 0, 0x100, 0x130]), 1, 0, 0, bool(opt))
+    qname, qtype = rng.choice([(rng.choice(ASKED), rng.choice(TYPES))] * 3 + [(ASKED[1], A)])
     client = Client(rng.choice(CLIENTS), 0, rng.choice([UDP, UDP, TCP, TLS]))
-    return client, header, rng.choice(ASKED), struct.pack("!HH", rng.choice(TYPES), 1) + opt
+    return client, header, qname, struct.pack("!HH", qtype, 1) + opt
 
 
 def fail(what, error):
@@ -87,6 +88,7 @@ def node(tmp_path, monkeypatch):
     made.do("VIEW add one 10.1.0.0/16")
     for name in NAMES[:8]:
         made.do(f"ADD: {name} A 192.0.2.1")
+    made.do("ADD: www.shop.example A 10.0.0.1 view=one")
     yield made
     made.close()
 
