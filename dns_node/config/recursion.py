@@ -283,7 +283,8 @@ class Cache:
 
     messages_mib: int = setting(
         whole(1, 1_048_576, "MiB"),
-        "Size of the cache of whole replies, which is divided among the workers.", 32,
+        "Size of the cache of whole replies, which is divided among the workers. On the Python "
+        "data path, it also holds replies from zones.", 32,
         is_live=True,
     )  # fmt: skip
     rrsets_mib: int = setting(

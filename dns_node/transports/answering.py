@@ -49,7 +49,7 @@ from dns_node.store.item_edits import complete_edits, read_id, renames
 from dns_node.store.reader import LmdbReader
 from dns_node.system.world import Clock
 from dns_node.transports.catch_up_queue import UNAUTHENTICATED_MAX, CatchUpQueue
-from dns_node.transports.envelopes import Envelope, Tallies
+from dns_node.transports.envelopes import CachedReplies, Envelope, Tallies
 from dns_node.transports.native import (
     NativeFaultError,
     configure_core,
@@ -189,19 +189,11 @@ class Remainder(NamedTuple):
     tickets: Tickets = ()
 
 
-class Recursion(Protocol):
+class Recursion(CachedReplies, Protocol):
     """The interface to the recursive resolver, implemented in `resolver.pipeline`."""
 
     def take(self, recurse: Recurse, octets: bytes, local: Local, send: Send) -> None:
         """Resolve the query *octets*, received at *local*, and call *send* with the reply."""
-        ...
-
-    def scope_of(self, client: Client) -> int | None:
-        """Return the scope of the cached replies that *client* may get, or None."""
-        ...
-
-    def renew_entry(self, key: bytes, entry: Entry, now_s: float) -> bool:
-        """Bring a resolved *entry* of the reply table up to date; return False if it has ended."""
         ...
 
 
@@ -578,7 +570,7 @@ class Answering:
         self._received_octets += len(octets)
         if ":" in client.address:
             self.counters.add(_QUERIES_IPV6)
-        # If a label has a zero octet, the name is not in the table, and `_search` notices that.
+        # If a label has a zero octet, the name is not in the table, and the search notices that.
         end = octets.find(0, HEADER_SIZE_OCTETS) + 1
         sender = client.address, client.transport, client.claimed_id, octets[2:12], octets[end:]
         envelope = self._envelopes.get(sender) or self._open(sender, octets, end, client)
@@ -594,13 +586,17 @@ class Answering:
             and (entry.stamp == table.stamp or table.is_current(entry, qname))
         ):
             entry.uses += 1
-        elif isinstance(found := self._search(envelope, entry, octets, qname, client), Entry):
-            entry = found
-        elif found is None:
-            return self._answer(octets, client, local)
         else:
-            self._sample(envelope, octets)
-            return found
+            try:
+                found = envelope.search(table, entry, octets, qname, client.port, self._now_s)
+            except Exception:  # `_decide` meets the same fault, and reports it.
+                found = None
+            if found is None:
+                return self._answer(octets, client, local)
+            if isinstance(found, Recurse):
+                self._sample(envelope, octets)
+                return found
+            entry = found
         frame = envelope.frames.get(entry.shape) or envelope.add_frame(
             entry.shape, octets, self._tallies, is_counted=envelope.counters is self.counters
         )
@@ -650,60 +646,16 @@ class Answering:
             exchange = begin_lookups(octets, snapshot, client, self._now_s, settings)
             if exchange is None:
                 return None
-            named, scope = exchange.client, None
-            if exchange.leads_onward and self.recursion is not None:
-                scope = self.recursion.scope_of(named)
             counters = self.counters_for(client, octets)
-            top_key = self._top_list_key(*named.sender) if counters is self.counters else None
+            is_counted = counters is self.counters
+            top_key = self._top_list_key(*exchange.client.sender) if is_counted else None
             is_proven = client.transport.is_address_proven or exchange.has_good_cookie
             accounts = None if is_proven else self.limiter.accounts_of(client.address)
-            zones = exchange.zones_of(snapshot)
+            envelope = Envelope(exchange, snapshot, self.recursion, counters, top_key, accounts)
         except Exception:  # `_decide` meets the same fault, and reports it.
             return None
-        envelope = Envelope(exchange, zones, scope, counters, top_key, accounts)
         self._envelopes[sender] = envelope
         return envelope
-
-    def _search(
-        self,
-        envelope: Envelope,
-        entry: Entry | None,
-        octets: bytes,
-        qname: WireName,
-        client: Client,
-    ) -> Entry | Recurse | None:
-        """Answer the query *octets* about *qname*, whose *entry* is missing or in doubt. Return
-        None if that takes the whole of `respond`."""
-        table, exchange, recursion = self.replies, envelope.exchange, self.recursion
-        key, now_s = envelope.prefix + qname, self._now_s
-        is_resolved = entry is not None and entry.shape.is_resolved
-        try:
-            if is_resolved:
-                assert entry is not None and recursion is not None
-                is_resolved = recursion.renew_entry(key, entry, now_s)
-                is_decided = entry.audience == envelope.audience and table.is_current(entry, qname)
-                if is_resolved and is_decided:
-                    entry.uses += 1
-                    return entry
-            elif end_of_name(qname) != len(qname):
-                return None
-            message_id = octets[0] << 8 | octets[1]
-            sections = exchange.search(envelope.zones, qname, message_id, client.port)
-            if sections.onward is None and not sections.is_withheld:
-                return envelope.build_entry(table, key, qname, sections)
-        except Exception:  # `_decide` meets the same fault, and reports it.
-            return None
-        if sections.is_withheld or recursion is None:
-            return None
-        # An alias chain that starts in our own zones may change at any time.
-        if is_resolved and sections.onward == qname:
-            assert entry is not None
-            entry.audience, entry.stamp = envelope.audience, table.stamp
-            entry.uses += 1
-            return entry
-        question = octets[HEADER_SIZE_OCTETS : HEADER_SIZE_OCTETS + len(qname) + 4]
-        query = replace(exchange.query, message_id=message_id, question=question, qname=qname)
-        return exchange.recurse(query, replace(exchange.client, port=client.port), sections)
 
     def _sample(self, envelope: Envelope, octets: bytes) -> None:
         """Offer the query *octets* to the top lists, or count it as left out of the statistics."""

@@ -1,13 +1,14 @@
 """The work that is done once for all queries of a client that differ only in ID and name."""
 
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, Protocol
 
 import msgspec
+from msgspec.structs import replace
 
 from dns_node.diagnostics.metrics import INDEX, Counters
 from dns_node.dns.answer.rate_limit import Accounts, Kind
-from dns_node.dns.answer.respond import Exchange, Shape
+from dns_node.dns.answer.respond import Client, Exchange, Recurse, Shape
 from dns_node.dns.answer.round_robin import find_addresses
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.zone.snapshot import ZoneSnapshot
@@ -16,6 +17,7 @@ from dns_node.transports.reply_counts import block_counters, reply_counters
 from dns_node.transports.reply_table import KEY_PREFIX, Entry, ReplyTable
 from dns_node.wire.codes import CD, HEADER_SIZE_OCTETS, REFUSED, SERVFAIL
 from dns_node.wire.edns_codes import BLOCKING_CODES
+from dns_node.wire.names import end_of_name
 from dns_node.wire.rrset import WireName
 
 LOCAL_TAG: Final = 1
@@ -64,29 +66,41 @@ class Frame(msgspec.Struct, gc=False):
     is_noted: bool
 
 
-class Envelope:
-    """Answers queries that differ from the one of *exchange* only in ID and name, from *zones*.
+class CachedReplies(Protocol):
+    """The resolver's care for its entries in the reply table."""
 
-    *scope* is the partition of the resolver's replies that the client may get, if any. Its queries
-    are added to *counters*, and sampled under *top_key* unless that is None. Its replies are
-    charged to *accounts*, unless its address is proven.
+    def scope_of(self, client: Client) -> int | None:
+        """Return the scope of the cached replies that *client* may get, or None."""
+        ...
+
+    def renew_entry(self, key: bytes, entry: Entry, now_s: float) -> bool:
+        """Bring a resolved *entry* up to date; return False if it has ended."""
+        ...
+
+
+class Envelope:
+    """Answers the queries that differ from the one of *exchange* only in ID and name, from
+    *snapshot* and from the cached replies of *resolver*.
+
+    The queries are added to *counters*, and sampled under *top_key* unless that is None. The
+    replies are charged to *accounts*, unless the client's address is proven.
     """
 
     __slots__ = (
-        "accounts", "audience", "counters", "exchange", "frames", "prefix",
-        "size_octets_max", "top_key", "zones",
+        "_resolver", "_zones", "accounts", "audience", "counters", "exchange", "frames", "prefix",
+        "size_octets_max", "top_key",
     )  # fmt: skip
 
     def __init__(
         self,
         exchange: Exchange,
-        zones: ZoneSnapshot,
-        scope: int | None,
+        snapshot: ZoneSnapshot,
+        resolver: CachedReplies | None,
         counters: Counters,
         top_key: str | None,
         accounts: Accounts | None,
     ):
-        self.exchange, self.zones = exchange, zones
+        self.exchange, self._zones, self._resolver = exchange, exchange.zones_of(snapshot), resolver
         self.counters, self.top_key = counters, top_key
         self.accounts = accounts if accounts and accounts.netblock else None
         self.size_octets_max = exchange.size_octets_max
@@ -95,6 +109,7 @@ class Envelope:
         views = number_of(exchange.client.view_name) << 15 | number_of(exchange.records_of)
         self.audience = views << 1 | exchange.leads_onward
         """Clients with the same audience get the same results from a search of the zones."""
+        scope = resolver.scope_of(exchange.client) if resolver and exchange.leads_onward else None
         self.prefix = KEY_PREFIX.pack(
             ~self.audience if scope is None else scope,
             query.qtype,
@@ -102,7 +117,47 @@ class Envelope:
             query.flags & CD,
         )
 
-    def build_entry(
+    def search(
+        self,
+        table: ReplyTable,
+        entry: Entry | None,
+        octets: bytes,
+        qname: WireName,
+        port: int,
+        now_s: float,
+    ) -> Entry | Recurse | None:
+        """Answer the query *octets* about *qname* from *port*, whose *entry* in *table* is missing
+        or in doubt. Return None if that takes the whole of `respond`."""
+        exchange, resolver, key = self.exchange, self._resolver, self.prefix + qname
+        if entry is None and end_of_name(qname) != len(qname):
+            return None
+        resolved = None
+        if (
+            entry
+            and entry.shape.is_resolved
+            and resolver
+            and resolver.renew_entry(key, entry, now_s)
+        ):
+            resolved = entry
+            if entry.audience == self.audience and table.is_current(entry, qname):
+                entry.uses += 1
+                return entry
+        message_id = octets[0] << 8 | octets[1]
+        sections = exchange.search(self._zones, qname, message_id, port)
+        if sections.is_withheld or (sections.onward and resolver is None):
+            return None
+        if sections.onward is None:
+            return self._build_entry(table, key, qname, sections)
+        # An alias chain that starts in our own zones may change at any time.
+        if resolved is not None and sections.onward == qname:
+            resolved.audience, resolved.stamp = self.audience, table.stamp
+            resolved.uses += 1
+            return resolved
+        question = octets[HEADER_SIZE_OCTETS : HEADER_SIZE_OCTETS + len(qname) + 4]
+        query = replace(exchange.query, message_id=message_id, question=question, qname=qname)
+        return exchange.recurse(query, replace(exchange.client, port=port), sections)
+
+    def _build_entry(
         self, table: ReplyTable, key: bytes, qname: WireName, sections: Sections
     ) -> Entry:
         """Return the entry for the answer *sections* about *qname*. Put it into *table* under *key*

@@ -318,7 +318,8 @@ impl Default for QuestionLimitsSection {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default)]
 pub struct Cache {
-    /// Size of the cache of whole replies, which is divided among the workers.
+    /// Size of the cache of whole replies, which is divided among the workers. On the Python data
+    /// path, it also holds replies from zones.
     pub messages_mib: u32,
     /// Size of the cache of RRsets, which all workers share.
     pub rrsets_mib: u32,
