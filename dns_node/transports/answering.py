@@ -267,7 +267,7 @@ class Answering:
         self._has_store_fault = False
         self._now_s = 0.0
         self._now_us = 0
-        self._views_seen: tuple[int, int] | None = None
+        self._store_seen: tuple[object, ...] | None = None
         self._stored_views: str | None = None
         self._views_by_id: dict[str, str] = {}
         self._views_versions: tuple[str | None, ...] = ()
@@ -295,8 +295,7 @@ class Answering:
         if self.reader is not None:
             try:
                 self.reader.renew()
-                self._follow_private_zones(self.reader)
-                self._follow_zones(self.reader)
+                self._follow_store(self.reader)
             except Exception as error:
                 self._has_store_fault = True
                 self.report("the store can't be read", error)
@@ -307,13 +306,23 @@ class Answering:
         elif self._envelopes_s != int(self._now_s):  # Cookies have the time in seconds.
             self._forget_clients()
 
-    def _follow_zones(self, reader: StoreReader) -> None:
-        """Put the finished replies in doubt that the changes since the last batch may affect."""
+    def _follow_store(self, reader: StoreReader) -> None:
+        """Follow the changes since the last batch: hide the new private zones, and put the finished
+        replies in doubt that may be affected."""
+        seen: tuple[object, ...]
+        if isinstance(reader, LmdbReader):
+            seen = reader.transaction_number(), reader.path
+        else:
+            seen = reader.revision(), int(self._now_s)  # A new store may have the same revision.
+        if seen == self._store_seen:
+            return
+        self._follow_private_zones(reader)
         if isinstance(reader, LmdbReader) and (version := version_of(reader)) != self._version:
             self.replies.note_change(changed_names(reader, self._version))
             self._version = version
             if self.settings.views:  # Their readers remember the zones that they have met.
                 self._forget_clients()
+        self._store_seen = seen
 
     def doubt_replies(self) -> None:
         """Decide anew which finished replies each client gets."""
@@ -344,9 +353,6 @@ class Answering:
         be parsed. The native core is given the versions of the views and of the private zones;
         whenever these differ from the store's, it falls back to Python for all queries.
         """
-        seen = reader.revision(), int(self._now_s)  # A new store may have the same revision.
-        if seen == self._views_seen:
-            return
         stored = reader.setting(VIEWS)
         if stored != self._stored_views and (names := self._find_renamed_views(reader, stored)):
             # The records have moved already, and the settings would come a moment too late.
@@ -355,7 +361,7 @@ class Answering:
             reader.renew()
             stored = reader.setting(VIEWS)
         versions = reader.setting(VIEWS + MARK), reader.setting(PRIVACY)
-        if self._views_seen is None or versions != self._views_versions:
+        if self._store_seen is None or versions != self._views_versions:
             self._private = stored_privacy(reader)
             views = self.settings.views.hiding(self._private)
             self.settings = replace(self.settings, views=views)
@@ -363,7 +369,7 @@ class Answering:
                 shown = [sorted(views.private_zones_of(each.name)) for each in views.sections]
                 self.native.configure_private(versions, list(views.private), shown)
         self._views_versions = versions
-        self._views_seen, self._stored_views = seen, stored
+        self._stored_views = stored
 
     def end(self) -> None:
         """Release the snapshot, so that an idle worker pins no pages, and start the deferred
@@ -503,7 +509,7 @@ class Answering:
         they are read from the node's shared memory."""
         views = settings.views.hiding(self._private)
         self.settings = replace(settings, views=views)
-        self._views_seen = None
+        self._store_seen = None
         self.limiter.use(settings.config.rate_limit)
         for sampler in (self._asked, self._blocked):
             sampler.switch(is_on=settings.config.logging.top_lists)

@@ -149,7 +149,9 @@ class Envelope:
         if sections.onward is None:
             return self._build_entry(table, key, qname, sections)
         # An alias chain that starts in our own zones may change at any time.
-        if resolved is not None and sections.onward == qname:
+        if resolved is None and sections.onward == qname:
+            table.expect(key, self.audience)
+        elif resolved is not None and sections.onward == qname:
             resolved.audience, resolved.stamp = self.audience, table.stamp
             resolved.uses += 1
             return resolved

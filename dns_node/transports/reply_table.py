@@ -33,7 +33,8 @@ CHANGED_NAMES_MAX: Final = 4096
 SECOND_CHANCES_MAX: Final = 64
 """Maximum number of used entries that eviction passes over for one new entry."""
 
-SIGHTINGS: Final = 1 << 14
+SIGHTINGS: Final = 1 << 12
+"""Maximum number of questions that are remembered without an entry, for each of two reasons."""
 
 KEY_PREFIX: Final = struct.Struct("!iH??")
 """A key is the scope, the type, DO and CD in this format, and then the name in lower case."""
@@ -73,7 +74,8 @@ class ReplyTable:
         self._changed: dict[WireName, int] = {}
         self._new: deque[bytes] = deque()
         self._used: deque[bytes] = deque()
-        self._sightings: dict[int, None] = {}
+        self._sightings: set[int] = set()
+        self._expected: dict[bytes, tuple[int, int]] = {}
 
     def note_change(self, names: Collection[WireName] | None = None) -> None:
         """Put the entries in doubt that depend on *names*, or else all entries."""
@@ -99,8 +101,19 @@ class ReplyTable:
             return True
         if len(self._sightings) == SIGHTINGS:
             self._sightings.clear()
-        self._sightings[number] = None
+        self._sightings.add(number)
         return False
+
+    def expect(self, key: bytes, audience: int) -> None:
+        """Note that the zones leave the question with *key* to the resolver, for *audience*."""
+        if len(self._expected) == SIGHTINGS:
+            self._expected.clear()
+        self._expected[key] = audience, self.stamp
+
+    def put_resolved(self, key: bytes, entry: Entry) -> None:
+        """Store an *entry* of the resolver. Unless it was expected, it is in doubt."""
+        entry.audience, entry.stamp = self._expected.pop(key, (None, -1))
+        self.put(key, entry)
 
     def put(self, key: bytes, entry: Entry) -> None:
         """Store *entry*. It takes the place of any other under *key*."""

@@ -40,11 +40,11 @@ class Stage:
 
     def done(self, took_s: float, number: int = 1) -> None:
         """Record that *number* queries completed this stage, each in *took_s* seconds."""
-        counters, first = self._counters, self._first
-        took_us = int(took_s * 1e6)
-        counters.add(first + _DONE, number)
-        counters.add(first + _SUM_US, took_us * number)
-        counters.add(first + _FIRST_BUCKET + bisect.bisect_left(STAGE_BOUNDS_US, took_us), number)
+        numbers, first = self._counters.numbers, self._first
+        took_us = int(took_s * 1e6) if took_s > 0 else 0
+        numbers[first + _DONE] += number
+        numbers[first + _SUM_US] += took_us * number
+        numbers[first + _FIRST_BUCKET + bisect.bisect_left(STAGE_BOUNDS_US, took_us)] += number
 
     def fail(self, number: int = 1) -> None:
         """Record that *number* queries failed in this stage."""

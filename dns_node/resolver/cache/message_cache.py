@@ -195,7 +195,7 @@ class TableMessages:
             ttl_s=ttl_s,
             generation=self._invalidations.stamp,
         )
-        self._table.put(
+        self._table.put_resolved(
             KEY_PREFIX.pack(key.scope, key.qtype, key.is_do, key.is_cd) + key.qname, entry
         )
         return True
