@@ -63,6 +63,9 @@ class Responsible(msgspec.Struct, frozen=True):
     trust: Trust
 
 
+_PUBLIC: Final = Responsible(Source.PUBLIC, ROOT, None, ROOT, PUBLIC_TRUST)
+
+
 def find_responsible(
     question: Question,
     own: OwnData | None,
@@ -77,6 +80,8 @@ def find_responsible(
     *own* is what our zones have for it, and *special* is its special-use domain. *routes* has all
     routed domains; those in *recursive_routes* have no servers, so they can't be private.
     """
+    if own is None and special is None and not routes and not is_local_name:
+        return _PUBLIC
     qname, qtype = question.qname, question.qtype
     routed = [name for name in ancestors(qname) if name != ROOT and name in routes]
     route = next((name for name in routed if len(name) <= len(holding_name(qname, qtype))), ROOT)

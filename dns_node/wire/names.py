@@ -10,7 +10,7 @@ stay UTF-8 (RFC 6763 section 4.1.3).
 import ipaddress
 import re
 import string
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
@@ -252,14 +252,14 @@ def parent(name: WireName) -> WireName:
     return name[name[0] + 1 :]
 
 
-def ancestors(name: WireName) -> Iterator[WireName]:
-    """Yield *name* itself, then each of its ancestors, up to and including the root."""
-    while True:
-        yield name
-        length = name[0]
-        if not length:
-            return
-        name = name[length + 1 :]
+@lru_cache(maxsize=128)
+def ancestors(name: WireName) -> tuple[WireName, ...]:
+    """Return *name* itself, then each of its ancestors, up to and including the root. Cached,
+    because the resolver looks for the ancestors of one name in a dozen tables."""
+    found = [name]
+    while length := name[0]:
+        found.append(name := name[length + 1 :])
+    return tuple(found)
 
 
 def is_subdomain(name: WireName, apex: WireName) -> bool:

@@ -6,7 +6,6 @@ from hypothesis import strategies as st
 from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.iterator.qname_minimisation import (
     MINIMISE_COUNT_MAX,
-    label_offsets,
     next_name,
 )
 from dns_node.resolver.question import Server
@@ -111,6 +110,6 @@ def test_rfc9156_after_four_labels_what_is_missing_is_spread_over_the_steps_that
         if known == qname:
             break
         name = next_name(qname, known, step)
-        added.append(len(label_offsets(name)) - len(label_offsets(known)))
+        added.append(len(ancestors(name)) - len(ancestors(known)))
         known = name
     assert added == [1, 1, 1, 1, 4, 4, 3, 3, 3, 3]

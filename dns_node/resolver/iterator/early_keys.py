@@ -47,7 +47,7 @@ def _needed(
         if is_signed and validator.cached_status(apex, now_s) is None:
             return Question(apex, DNSKEY)
         return None
-    names = list(ancestors(qname))
+    names = ancestors(qname)
     if apex != ROOT or len(names) < 3 or validator.cached_status(names[-3], now_s) is not None:
         return None
     top = validator.cached_status(names[-2], now_s)

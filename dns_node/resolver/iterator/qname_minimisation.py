@@ -7,20 +7,11 @@ are added at once, so that MINIMISE_COUNT_MAX steps reach the full name (section
 
 from typing import Final
 
+from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
 
 MINIMISE_COUNT_MAX: Final = 10
 MINIMISE_ONE_LABEL: Final = 4
-
-
-def label_offsets(name: WireName) -> list[int]:
-    """Return the offsets of the labels of *name*, ending with the root's."""
-    offsets = [0]
-    offset = 0
-    while name[offset]:
-        offset += name[offset] + 1
-        offsets.append(offset)
-    return offsets
 
 
 def next_name(qname: WireName, known: WireName, step: int) -> WireName:
@@ -29,8 +20,8 @@ def next_name(qname: WireName, known: WireName, step: int) -> WireName:
     *known* is the longest ancestor of *qname* (or *qname* itself) that is known to exist, initially
     the apex of the zone. *step* counts the minimised queries so far, across all zones.
     """
-    offsets = label_offsets(qname)
-    missing = len(offsets) - len(label_offsets(known))
+    names = ancestors(qname)
+    missing = len(names) - len(ancestors(known))
     assert missing >= 0, "the name is below what is known of it"
     if missing <= 1 or step >= MINIMISE_COUNT_MAX:
         return qname
@@ -39,4 +30,4 @@ def next_name(qname: WireName, known: WireName, step: int) -> WireName:
         # Spread the missing labels over the remaining steps, more of them over the later ones.
         left = MINIMISE_COUNT_MAX - step
         labels = -(-missing // left)
-    return qname[offsets[missing - labels] :]
+    return names[missing - labels]

@@ -230,8 +230,7 @@ class ResolverState:
 
     def responsible(self, question: Question, own: OwnData | None) -> Responsible:
         """Return who is responsible for *question*, for which our zones have *own*."""
-        recursive = self._recursive_routes or ()
-        return find_responsible(question, own, self._routes or (), recursive_routes=recursive)
+        return find_responsible(question, own, self._routes, recursive_routes=self._recursive_routes)
 
     def route_key(self, question: Question) -> WireName:
         """Return the key of the route for *question*, or the root if it has none."""

@@ -14,6 +14,7 @@ from dns_node.resolver.pipeline.view_settings import DEFAULT_PARTITION, CachePar
 from dns_node.resolver.question import Question
 from dns_node.store.layout import parse_zone, parse_zone_key
 from dns_node.transports.answering import Answering
+from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
 
 ZONES_MAX: Final = 2000
@@ -107,6 +108,8 @@ class LocalZones:
             return None
         reader.renew()
         try:
+            if reader.enclosing_zone(question.qname) is None and reader.zone(ROOT) is None:
+                return None  # Views only hide zones, so none of them has one for this name.
             self._follow(stored_privacy(reader))
             snapshot: ZoneSnapshot = reader
             if self.partition.records_of or self._hidden:

@@ -14,10 +14,10 @@ from dns_node.wire.rrtypes import NSEC, NSEC3, SOA
 
 def is_compact_nxdomain(outcome: Outcome) -> bool:
     """Return whether *outcome* is NODATA with a validated proof that the name does not exist."""
-    if outcome.rcode != NOERROR or not outcome.authority:
+    denials = [each for each in outcome.authority if each.rrset.rrtype in (NSEC, NSEC3)]
+    if outcome.rcode != NOERROR or not denials:
         return False
     zone = next((each.owner for each in outcome.authority if each.rrset.rrtype == SOA), None)
-    denials = [each for each in outcome.authority if each.rrset.rrtype in (NSEC, NSEC3)]
     if zone is None or any(each.security is not Security.SECURE for each in denials):
         return False
     return collect(zone, denials).are_compact_nxdomain

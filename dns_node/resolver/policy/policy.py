@@ -228,7 +228,7 @@ class Policy:
     ) -> Responsible:
         own, special = request.own_zones(question), self.special.find_apex(question)
         return find_responsible(
-            question, own, self._routes or (), special=special, is_local_name=is_local
+            question, own, self._routes, special=special, is_local_name=is_local
         )
 
     def _steps(self, request: PolicyRequest) -> Steps:

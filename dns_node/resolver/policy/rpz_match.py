@@ -110,7 +110,7 @@ def _find_question(
 def _find_filters(table: Table, name: WireName, pattern_keys: list[RuleKey]) -> list[Filter]:
     """Return the filters for *name*, whatever their conditions: the closest first."""
     first = FILTERS + bytes((Trigger.QNAME,))
-    keys = [first + name, *(first + b"\1*" + above for above in [*ancestors(name)][1:])]
+    keys = [first + name, *(first + b"\1*" + above for above in ancestors(name)[1:])]
     keys += [key for key in pattern_keys if key[0] == Trigger.FILTER]
     return [each for key in keys for each in table.find_filters(key)]
 

@@ -165,8 +165,9 @@ class SpecialNames:
         return question.qname if zone is self.short_names else zone.apex
 
     def _find(self, question: Question) -> SpecialZone | None:
-        names = list(ancestors(question.qname))
-        zone = next((self.zones[name] for name in names if name in self.zones), None)
+        names = ancestors(question.qname)
+        apex = next(filter(self.zones.__contains__, names), None)
+        zone = None if apex is None else self.zones[apex]
         is_short = len(names) == 2 and question.qtype in (A, AAAA, HTTPS)
         return self.short_names if zone is None and is_short else zone
 

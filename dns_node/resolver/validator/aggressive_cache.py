@@ -9,7 +9,7 @@ records that were made up for one name.
 """
 
 from bisect import bisect_right, insort
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from itertools import islice
 from typing import Final
 
@@ -213,7 +213,7 @@ class AggressiveCache:
         if not self._zones or qtype in (ANY, RRSIG):
             return None
         start = parent(qname) if qtype == DS and qname[0] else qname
-        apex = next((name for name in ancestors(start) if name in self._zones), None)
+        apex = next(filter(self._zones.__contains__, ancestors(start)), None)
         if apex is None or len(apex) < len(boundary):
             return None
         zone = self._zones[apex]
@@ -263,8 +263,8 @@ class AggressiveCache:
 
         used: list[_CachedProof] = []
         next_closer: WireName | None = None
-        for number, name in enumerate(_up_to(qname, apex)):
-            if number > LABELS_HASHED_MAX:
+        for number, name in enumerate(ancestors(qname)):
+            if number > LABELS_HASHED_MAX or len(name) < len(apex):
                 return None
             if (encloser := find(name, is_match=True)) is not None:
                 used.append(encloser)
@@ -314,13 +314,6 @@ def _is_minimal(record: Nsec | Nsec3) -> bool:
         return record.next_name == b"\1\0" + record.owner
     owner, following = record.owner_hash, record.next_hash
     return owner != following and following.startswith(owner[: len(owner) // 2])
-
-
-def _up_to(qname: WireName, apex: WireName) -> Iterator[WireName]:
-    for name in ancestors(qname):
-        yield name
-        if name == apex:
-            return
 
 
 def _negative(

@@ -181,7 +181,7 @@ class Anchors:
 
     def closest(self, name: WireName) -> WireName | None:
         """Return the closest zone with a trust anchor at or above *name*."""
-        return next((above for above in ancestors(name) if above in self._zones), None)
+        return next(filter(self._zones.__contains__, ancestors(name)), None)
 
     def ds_records(self, zone: WireName) -> tuple[DsRecord, ...]:
         """Return the current trust anchors of *zone* as DS records."""

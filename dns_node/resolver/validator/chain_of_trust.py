@@ -5,7 +5,8 @@ one zone at a time, until it meets a zone whose status is known.  Below a zone t
 DS, everything is insecure.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
+from itertools import takewhile
 
 import msgspec
 
@@ -171,7 +172,7 @@ class ChainOfTrust:
     def note_delegation(self, name: WireName, proofs: Proofs) -> bool:
         """Return whether *proofs* show an insecure delegation at or above *name*. If so, cache the
         delegated zone as INSECURE."""
-        names = list(_between(proofs.zone, name))[:NAMES_NOTED_MAX]
+        names = _between(proofs.zone, name)[:NAMES_NOTED_MAX]
         rounds = max((record.iterations + 1 for record in proofs.nsec3s), default=0)
         cost = rounds * len(names) * (len(names) + 3)
         if not proofs.owned or cost > self.budget.limits.nsec3_hashes_max - self.budget.hashes:
@@ -484,11 +485,6 @@ def _parse_ds_records(rrset: RRset) -> _SignedDsRecords:
     return _SignedDsRecords(tuple(records), rrset.ttl_s)
 
 
-def _between(apex: WireName, name: WireName) -> Iterator[WireName]:
-    """Yield the names below *apex* down to *name*, the highest first."""
-    below = []
-    for each in ancestors(name):
-        if each == apex:
-            break
-        below.append(each)
-    return reversed(below)
+def _between(apex: WireName, name: WireName) -> list[WireName]:
+    """Return the names below *apex* down to *name*, the highest first."""
+    return list(takewhile(apex.__ne__, ancestors(name)))[::-1]

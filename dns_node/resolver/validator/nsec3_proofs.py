@@ -11,7 +11,7 @@ from dns_node.dns.dnssec.nsec3 import hash_name
 from dns_node.dns.dnssec.records import Nsec3
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.settings import Limits
-from dns_node.wire.names import NAME_OCTETS_MAX, ancestors, is_subdomain, parent
+from dns_node.wire.names import NAME_OCTETS_MAX, ancestors, is_subdomain
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DNAME, DS, NS, SOA
 
@@ -124,4 +124,5 @@ class Nsec3Proofs:
 
 def _next_closer(qname: WireName, encloser: WireName) -> WireName:
     """Return the name one label longer than *encloser* towards *qname*."""
-    return next(name for name in ancestors(qname) if parent(name) == encloser)
+    names = ancestors(qname)
+    return names[names.index(encloser) - 1]
