@@ -204,7 +204,7 @@ class OwnedRRset(msgspec.Struct, frozen=True, gc=False):
         """The memory for the owner, the records and the signatures, each in its own allocation."""
         rrset = self.rrset
         parts = (self.owner, *rrset.rdatas, *rrset.signatures, *rrset.spelled_rdatas)
-        return sum(ALLOCATION_OCTETS + len(part) for part in parts)
+        return ALLOCATION_OCTETS * len(parts) + sum(map(len, parts))
 
 
 class ExtendedError(msgspec.Struct, frozen=True, gc=False, array_like=True):

@@ -189,6 +189,8 @@ class Invalidations:
 
     def is_valid(self, stamp: int, table: Table, key: bytes) -> bool:
         """Return whether the entry of *table* with *stamp* and *key* is valid."""
+        if stamp == self.stamp and table is not Table.SERVER:
+            return True
         own, generation, listed = self.stamp_for(table), stamp >> 1, self.applied
         if stamp & ~own & _PROVISIONAL:
             return False  # A copy of the entry would lose the mark.

@@ -112,6 +112,11 @@ class RRsetCache:
     def __len__(self) -> int:
         return len(self._entries)
 
+    @property
+    def is_shared(self) -> bool:
+        """Whether there is a table of all workers behind this cache."""
+        return self._shared is not None
+
     def set_prefetch_percent(self, percent: int) -> None:
         """Set the last part of an entry's lifetime, in which a prefetch renews it."""
         self._prefetch_percent = percent
@@ -132,7 +137,7 @@ class RRsetCache:
         (ghost domains). An RRset that was expanded from a wildcard expires with its *proofs*.
         """
         rrset, settings = owned.rrset, self.settings
-        ttl_s = min(rrset.ttl_s, settings.ttl_max_s, *(each.rrset.ttl_s for each in proofs))
+        ttl_s = min(rrset.ttl_s, settings.ttl_max_s, *[each.rrset.ttl_s for each in proofs])
         if owned.security is not Security.SECURE:
             ttl_s = max(ttl_s, settings.ttl_min_s)
         if until_s < now_s + ttl_s:
@@ -205,7 +210,7 @@ class RRsetCache:
             self._remove(old)
         entry.stamp = self._invalidations.stamp
         self._count(entry, 1)
-        for refuted in find_superseded(self.entry, entry, has_nxdomains=self._nxdomains > 0):
+        for refuted in find_superseded(self.entry, entry, self._denials):
             self._invalidate(refuted, now_s)
         if self.size_octets + size_octets > self.size_octets_max:
             self._evict(size_octets)
@@ -259,13 +264,19 @@ class RRsetCache:
         ):
             self.hits += 1
             return self._found(entry, owner, now_s)
-        if self._nxdomains:
-            found = self._nxdomain(owner, now_s, credibility_min, boundary)
-            if found is not None:
+        denials = self._denials(owner)
+        for denial in denials:
+            if (
+                len(denial.owner) >= len(boundary)
+                and denial.state & CREDIBILITY_BITS >= credibility_min
+                and now_s < denial.expires_s
+                and denial.packed
+                and (denial.owner == owner or self.trusts_unproven_nxdomain or denial.is_secure)
+            ):
                 self.hits += 1
-                return found
+                return self._found(denial, denial.owner, now_s)
         self.misses += 1
-        if not allows_stale or entry is None and not self._nxdomains:
+        if not allows_stale or entry is None and not denials:
             return None
         entry = self._stale(owner, rrtype, now_s, boundary, credibility_min)
         if entry is None or is_alias(entry, owner, rrtype):
@@ -333,8 +344,14 @@ class RRsetCache:
         return entry if entry is None or self._is_valid(entry) else None
 
     def _is_valid(self, entry: RRsetEntry) -> bool:
-        stamp, current = entry.stamp, self._invalidations
-        return stamp == current.stamp or current.is_valid(stamp, Table.RRSET, entry.key)
+        return self._invalidations.is_valid(entry.stamp, Table.RRSET, entry.key)
+
+    def _denials(self, owner: WireName) -> list[RRsetEntry]:
+        """Return the NXDOMAINs at and above *owner* and their tombstones, the closest first. The
+        list is empty while the cache has no NXDOMAIN."""
+        names = ancestors(owner) if self._nxdomains else ()
+        found = [entry for name in names if (entry := self._entries.get(name + _WHOLE_NAME))]
+        return found and list(filter(self._is_valid, found))
 
     def entries(self) -> Iterator[RRsetEntry]:
         """Yield all entries as they are. The cache must not change during the iteration."""
@@ -383,24 +400,6 @@ class RRsetCache:
             and now_s < hiding.expires_s
             and hiding.is_secure >= entry.is_secure
         )
-
-    def _nxdomain(
-        self, owner: WireName, now_s: float, credibility_min: int, boundary: WireName
-    ) -> FoundRRset | None:
-        """Return the cached NXDOMAIN for *owner*, or for an ancestor within *boundary*."""
-        for ancestor in ancestors(owner):
-            if len(ancestor) < len(boundary):
-                break
-            entry = self.entry(ancestor + _WHOLE_NAME)
-            if (
-                entry is not None
-                and entry.state & CREDIBILITY_BITS >= credibility_min
-                and now_s < entry.expires_s
-                and entry.packed
-                and (ancestor == owner or self.trusts_unproven_nxdomain or entry.is_secure)
-            ):
-                return self._found(entry, ancestor, now_s)
-        return None
 
     def _found(
         self, entry: RRsetEntry, owner: WireName, now_s: float, *, is_stale: bool = False

@@ -110,7 +110,7 @@ class RRsetEntry(msgspec.Struct, gc=False):
     @property
     def owner(self) -> WireName:
         """The owner name."""
-        return self.key[:-3] if self.is_failure else self.key[:-2]
+        return self.key[: -3 if self.state & KIND_BITS == FAILURE else -2]
 
     @property
     def rrtype(self) -> int:

@@ -86,17 +86,16 @@ def find_latest(
 
 
 def find_superseded(
-    entry_of: EntryOf, entry: RRsetEntry, *, has_nxdomains: bool
+    entry_of: EntryOf, entry: RRsetEntry, denials_above: Callable[[WireName], list[RRsetEntry]]
 ) -> Iterator[RRsetEntry]:
     """Yield the older entries that *entry* contradicts: any NXDOMAIN at or above its owner that is
     not more secure, and an expired CNAME at the same name."""
     owner, rrtype = entry.owner, entry.rrtype
     if rrtype == WHOLE_NAME or entry.state & CREDIBILITY_BITS < Credibility.ANSWER:
         return
-    for name in ancestors(owner) if has_nxdomains else ():
-        denial = entry_of(key_of(name, WHOLE_NAME))
-        is_weak = denial is not None and denial.hides and denial.is_secure <= entry.is_secure
-        if denial is not None and is_weak and learnt_s_of(denial) <= learnt_s_of(entry):
+    for denial in denials_above(owner):
+        is_weak = denial.hides and denial.is_secure <= entry.is_secure
+        if is_weak and learnt_s_of(denial) <= learnt_s_of(entry):
             yield denial
     alias = None if rrtype in CNAME_EXEMPT_TYPES else entry_of(key_of(owner, CNAME))
     if alias is not None and not alias.state & KIND_BITS and alias.expires_s <= learnt_s_of(entry):

@@ -340,8 +340,11 @@ def _renew(
 def _ask(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
     """Ask servers about *question*. Meanwhile the native core leaves it to Python, so that equal
     questions share their queries and the timer for stale answers."""
-    with state.resolver.asking(question):
+    state.resolver.count_asking(question, 1)
+    try:
         result = yield from _ask_and_validate(state, question)
+    finally:
+        state.resolver.count_asking(question, -1)
     state.drop_early_queries()
     return result
 

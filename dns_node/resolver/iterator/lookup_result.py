@@ -4,7 +4,6 @@ import math
 from typing import Final
 
 import msgspec
-from msgspec.structs import replace
 
 from dns_node.resolver.cache.negative_answers import WHOLE_NAME, NegativeAnswer
 from dns_node.resolver.cache.rrset_cache import RRsetCache
@@ -74,17 +73,16 @@ def from_cache(
     if found is not None and qtype == DS and _is_unproven_nxdomain(found):
         return None  # It may be from the child zone, which has no authority over its DS.
     if found is not None and not found.is_stale and _may_use(found, needs_validated):
-        return replace(_from_entry(found, found.kept, NOERROR), is_due=found.is_due)
+        return _from_entry(found)
     if qtype not in CNAME_EXEMPT_TYPES:
         alias = cache.find_alias(
             qname, now_s, allows_stale=allows_stale, rrtype=qtype, boundary=boundary
         )
         if alias is not None and _may_use(alias, needs_validated):
-            aliased = _from_alias(qname, alias)
             if found is None or not alias.is_stale:
-                return replace(aliased, is_due=alias.is_due)
+                return _from_alias(qname, alias)
     if found is not None and _may_use(found, needs_validated):
-        return _from_entry(found, found.kept, NOERROR)
+        return _from_entry(found)
     return None
 
 
@@ -98,27 +96,37 @@ def _may_use(found: FoundRRset, needs_validated: bool) -> bool:
     return not needs_validated or found.kept.security is not Security.INDETERMINATE
 
 
-def _from_entry(found: FoundRRset, kept: OwnedRRset | NegativeAnswer, rcode: int) -> LookupResult:
+def _from_entry(found: FoundRRset) -> LookupResult:
+    kept = found.kept
     if isinstance(kept, OwnedRRset):
-        return LookupResult(
-            rcode, (kept,), found.proofs, None, found.ttl_s, kept.security, found.is_stale
-        )
-    rcode = NXDOMAIN if kept.is_nxdomain else NOERROR
-    return LookupResult(rcode, (), kept.authority, None, found.ttl_s, kept.security, found.is_stale)
+        return _from_found(found, NOERROR, (kept,), found.proofs)
+    return _from_found(found, NXDOMAIN if kept.is_nxdomain else NOERROR, (), kept.authority)
 
 
 def _from_alias(qname: WireName, found: FoundRRset) -> LookupResult:
     owned = found.kept
     assert isinstance(owned, OwnedRRset), "an alias is an RRset"
-    ttl_s, security, is_stale = found.ttl_s, owned.security, found.is_stale
     target = owned.rrset.rdatas[0]
     if owned.rrset.rrtype == CNAME:
-        return LookupResult(NOERROR, (owned,), found.proofs, target, ttl_s, security, is_stale)
+        return _from_found(found, NOERROR, (owned,), found.proofs, target)
     target = qname[: -len(owned.owner)] + target
     if len(target) > NAME_OCTETS_MAX:
-        return LookupResult(YXDOMAIN, (owned,), (), None, ttl_s, security, is_stale)
-    cname = OwnedRRset(qname, synthesize_cname(owned.rrset, target), security)
-    return LookupResult(NOERROR, (owned, cname), (), target, ttl_s, security, is_stale)
+        return _from_found(found, YXDOMAIN, (owned,), ())
+    cname = OwnedRRset(qname, synthesize_cname(owned.rrset, target), owned.security)
+    return _from_found(found, NOERROR, (owned, cname), (), target)
+
+
+def _from_found(
+    found: FoundRRset,
+    rcode: int,
+    answer: tuple[OwnedRRset, ...],
+    authority: tuple[OwnedRRset, ...],
+    target: WireName | None = None,
+) -> LookupResult:
+    ttl_s, security = found.ttl_s, found.kept.security
+    return LookupResult(
+        rcode, answer, authority, target, ttl_s, security, found.is_stale, is_due=found.is_due
+    )
 
 
 def from_servers(
@@ -156,17 +164,14 @@ def from_servers(
     if answer and answer[-1].rrset.rrtype == NS:
         answer = tuple(_cap_ttl(owned, delegation, now_s) for owned in answer)
     ttl_min_s, ttl_max_s = min(settings.ttl_min_s, ttl_max_s), min(settings.ttl_max_s, ttl_max_s)
-    answer = tuple(
-        owned if owned.rrset.ttl_s <= ttl_max_s else _with_ttl(owned, ttl_max_s) for owned in answer
-    )
     if isinstance(classified, NoDataResponse | NxDomainResponse):
         if classified.soa is None and not ttl_s:
             ttl_s = settings.bare_negative_ttl_s
         ttl_s = min(ttl_s, settings.negative_ttl_max_s)
-    for owned in answer:
-        if owned.rrset.ttl_s < ttl_s:
-            ttl_s = owned.rrset.ttl_s
-    ttl_s = min(ttl_s, ttl_max_s)
+    ttls_s = [owned.rrset.ttl_s for owned in answer]
+    ttl_s = min(ttl_s, ttl_max_s, *ttls_s)
+    if answer and max(ttls_s) > ttl_max_s:
+        answer = tuple(_with_ttl(owned, min(owned.rrset.ttl_s, ttl_max_s)) for owned in answer)
     if ttl_s < ttl_min_s and answer and security is not Security.SECURE:
         ttl_s = ttl_min_s
     return LookupResult(rcode, answer, authority, target, ttl_s, security)

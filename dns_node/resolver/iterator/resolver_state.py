@@ -1,8 +1,7 @@
 """The state of one worker's resolver: settings, caches, and what it has learnt about servers."""
 
 import math
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -275,16 +274,11 @@ class ResolverState:
             server_set.conclude(0.0, Finding())
         self.select_upstreams()
 
-    @contextmanager
-    def asking(self, question: Question) -> Iterator[None]:
-        """Keep the native core from asking servers about *question* within the context."""
+    def count_asking(self, question: Question, number: int) -> None:
+        """Add *number* to the resolutions in Python that are asking servers about *question*. While
+        there are any, the native core does not ask."""
         if self.core is not None:
-            self.core.count_asking(question, 1)
-        try:
-            yield
-        finally:
-            if self.core is not None:
-                self.core.count_asking(question, -1)
+            self.core.count_asking(question, number)
 
     def server_at(self, rdata: bytes) -> Server:
         """Return the name server at an address of 4 or 16 octets."""
@@ -299,7 +293,8 @@ class ResolverState:
         glue = delegation.glue
         addresses: dict[bytes, WireName] = {}
         for name in delegation.names:
-            addresses |= dict.fromkeys(glue.get(name, ()), name)
+            for rdata in glue.get(name, ()):
+                addresses[rdata] = name
             # Only the parent zone decides where a name server inside the zone is.
             if name not in glue or not is_subdomain(name, delegation.apex):
                 for found in self.addresses.find(name, now_s).values():
@@ -308,17 +303,17 @@ class ResolverState:
 
     def servers_of(self, delegation: Delegation, now_s: float) -> list[NameServer]:
         """Return the servers of *delegation* whose addresses are known and have not expired."""
-        rdatas = self.addresses_of(delegation, now_s)
-        servers = list(dict.fromkeys((*delegation.servers, *self.servers_at(rdatas))))
+        servers = self.servers_at(self.addresses_of(delegation, now_s))
+        if delegation.servers:
+            servers = list(dict.fromkeys((*delegation.servers, *servers)))
         for server in servers:
             server.read_shared()
         return servers
 
-    def unresolved_names(self, delegation: Delegation, now_s: float) -> tuple[WireName, ...]:
+    def unresolved_names(self, delegation: Delegation, now_s: float) -> list[WireName]:
         """Return the name servers of *delegation* that have neither glue nor a current lookup."""
-        glue = delegation.glue
-        names = (name for name in delegation.names if name not in glue)
-        return tuple(name for name in names if not self.addresses.find(name, now_s))
+        glue, find = delegation.glue, self.addresses.find
+        return [name for name in delegation.names if name not in glue and not find(name, now_s)]
 
     def note_few_servers(self, delegation: Delegation, known: int, now_s: float) -> None:
         """Remember a zone that has answered, if only a few of its addresses were *known* and more

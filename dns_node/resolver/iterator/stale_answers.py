@@ -29,7 +29,7 @@ def find_cached(state: ResolutionState, question: Question) -> LookupResult | No
     If this worker's result is missing, stale or about to expire, the shared table is read too.
     """
     cache, cached = state.resolver.cache, _from_own_cache(state, question)
-    if cached is not None and not (cached.is_stale or cached.is_due):
+    if not cache.is_shared or cached is not None and not (cached.is_stale or cached.is_due):
         return cached
     if cache.read_shared(answer_keys(question), state.now_s):
         cached = _from_own_cache(state, question)

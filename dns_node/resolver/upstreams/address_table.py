@@ -6,6 +6,7 @@ entries are plain values. The native core has a class with the same interface.
 
 import ipaddress
 from collections import OrderedDict
+from functools import lru_cache
 from typing import Final
 
 import msgspec
@@ -30,6 +31,7 @@ class Addresses(msgspec.Struct, frozen=True, gc=False):
     is_glue: bool = False
 
 
+@lru_cache(maxsize=1024)
 def address_text(octets: bytes) -> str:
     """Return the text of an address of 4 or 16 octets."""
     return str(ipaddress.ip_address(octets))
@@ -69,8 +71,7 @@ class AddressTable:
         if entry is None:
             return {}
         self._entries.move_to_end(name)
-        by_type = sorted(entry.items())
-        return {rrtype: found for rrtype, found in by_type if found.expires_s > now_s}
+        return {rrtype: found for rrtype, found in entry.items() if found.expires_s > now_s}
 
     def put(self, name: WireName, rrtype: int, addresses: Addresses) -> None:
         """Store the result of a lookup of type A or AAAA."""
@@ -106,7 +107,7 @@ class AddressTable:
         return entry
 
     def _store(self, name: WireName, entry: _Entry) -> None:
-        self._entries[name] = entry
+        self._entries[name] = dict(sorted(entry.items()))
         self._stamps[name] = self._invalidations.stamp
         self._size_octets += _size_octets(name, entry)
         while self._size_octets > self._size_octets_max:

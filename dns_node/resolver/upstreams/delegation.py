@@ -111,10 +111,11 @@ class Delegation:
     @property
     def size_octets(self) -> int:
         """The memory of this delegation."""
-        names = sum(ALLOCATION_OCTETS + len(name) for name in (self.apex, *self.names, *self.glue))
-        glue = ALLOCATION_OCTETS * sum(map(len, self.glue.values()))
+        names = self.apex, *self.names, *self.glue
+        allocations = len(names) + sum(map(len, self.glue.values()))
         rrsets = () if self.ds is None else self.ds.answer + self.ds.authority
-        return _ENTRY_OCTETS + names + glue + sum(owned.data_octets for owned in rrsets)
+        data_octets = sum(map(len, names)) + sum(owned.data_octets for owned in rrsets)
+        return _ENTRY_OCTETS + ALLOCATION_OCTETS * allocations + data_octets
 
     def for_domain(self, apex: WireName) -> "Delegation":
         """Return the delegation of this route for *apex*, one of its domains."""
@@ -223,7 +224,7 @@ class Delegations:
         return self._recursive if route and not route.servers else self
 
     def _route_at(self, apex: WireName) -> Delegation | None:
-        key = self._sets.route_of(apex, self._configured)
+        key = self._sets.route_of(apex, self._configured) if self._configured else None
         return None if key is None else self._configured[key]
 
     def _find_configured(self, apex: WireName) -> Delegation | None:
@@ -265,11 +266,12 @@ class Delegations:
         zone is asked for a fresh referral.
         """
         for suffix in ancestors(name):
-            found = self._find_learnt(suffix, now_s)
+            may_be_learnt = suffix in self._learnt or self._shared is not None
+            found = self._find_learnt(suffix, now_s) if may_be_learnt else None
             if found is not None and (not found.failures or found.failed_until_s > now_s):
                 found.is_used = True
                 return found
-            if found := self._find_configured(suffix):
+            if self._configured and (found := self._find_configured(suffix)):
                 if self._recursive is not None and not found.servers:
                     return self._recursive.deepest(name, now_s)
                 return found
