@@ -44,11 +44,13 @@ class Budget:
     """Tracks the work done for one client question against its limits.
 
     Each method charges some work to the budget. If that would exceed a limit, it charges
-    nothing and raises BudgetExceeded. *began_s* is the time of the client's query.
+    nothing and raises BudgetExceeded. *began_s* is the time of the client's query. By *answer_by_s*
+    the client gets its outcome, even if the work goes on until *deadline_s*.
     """
 
     __slots__ = (
         "address_lookups",
+        "answer_by_s",
         "began_s",
         "checks",
         "deadline_s",
@@ -63,24 +65,14 @@ class Budget:
     def __init__(self, limits: Limits, now_s: float):
         self.limits = limits
         self.began_s = now_s
-        self.deadline_s = now_s + limits.time_max_s
+        self.deadline_s = self.answer_by_s = now_s + limits.time_max_s
         self.queries = self.octets = self.restarts = self.referrals = 0
         self.checks = self.hashes = self.address_lookups = 0
 
     @property
-    def _alias_allowance(self) -> int:
-        """The additional queries for the targets of aliases. The native core falls back instead."""
-        return self.restarts * self.limits.queries_per_alias
-
-    @property
     def queries_max(self) -> int:
-        """The limit on queries, given the aliases followed so far."""
-        return self.limits.queries_max + self._alias_allowance
-
-    @property
-    def answer_by_s(self) -> float:
-        """The time by which the client gets its outcome, even if the work goes on."""
-        return self.began_s + self.limits.time_max_s
+        """The limit on queries, which grows with each alias. The native core falls back instead."""
+        return self.limits.queries_max + self.restarts * self.limits.queries_per_alias
 
     def allow_for_line(self, delay_s: float) -> None:
         """Let the work go on after `answer_by_s`, because the line adds *delay_s* to each query.
@@ -110,7 +102,8 @@ class Budget:
 
     def charge_referral(self) -> None:
         """Charge one referral."""
-        if self.referrals >= self.limits.referrals_max + self._alias_allowance:
+        limits = self.limits
+        if self.referrals >= limits.referrals_max + self.restarts * limits.queries_per_alias:
             raise BudgetExceeded("referrals_max")
         self.referrals += 1
 

@@ -4,14 +4,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.resolver.cache.invalidations import Invalidations
-from dns_node.resolver.iterator.qname_minimisation import (
-    MINIMISE_COUNT_MAX,
-    next_name,
-)
+from dns_node.resolver.iterator.qname_minimisation import MINIMISE_COUNT_MAX, next_name
 from dns_node.resolver.question import Server
 from dns_node.resolver.upstreams.delegation import CUT_FAILURE_MAX_S, Delegation, Delegations
 from dns_node.resolver.upstreams.name_servers import NameServer
-from dns_node.wire.names import is_subdomain, parse_name
+from dns_node.wire.names import ancestors, is_subdomain, parse_name
 from tests.examples import examples
 from tests.resolver.flushing import flush
 from tests.resolver.world import NOW_S
@@ -92,8 +89,7 @@ names = st.lists(labels, min_size=1, max_size=40).map(
 @examples(200)
 @given(names, st.data())
 def test_rfc9156_every_step_goes_down_and_the_end_is_reached_in_time(qname, data):
-    offsets = label_offsets(qname)
-    known = qname[data.draw(st.sampled_from(offsets)) :]
+    known = data.draw(st.sampled_from(ancestors(qname)))
     step = 0
     while known != qname:
         name = next_name(qname, known, step)

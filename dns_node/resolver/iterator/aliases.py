@@ -214,7 +214,7 @@ def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
         _distinct(result.authority + proofs),
         security,
         ttl_s,
-        tuple(each for each in state.errors.values() if each.code in _CODES_ON_SUCCESS),
+        tuple([each for each in state.errors.values() if each.code in _CODES_ON_SUCCESS]),
         steps=tuple(state.steps or ()),
     )
     return stale_answers.as_stale(state, outcome) if is_stale else outcome
@@ -222,6 +222,8 @@ def _follow(state: ResolutionState) -> Subtask[Outcome | None]:
 
 def _distinct(rrsets: tuple[OwnedRRset, ...]) -> tuple[OwnedRRset, ...]:
     """Return *rrsets* without duplicates, which may differ in their TTLs."""
+    if len(rrsets) < 2:
+        return rrsets
     found: dict[object, OwnedRRset] = {}
     for owned in rrsets:
         found.setdefault((owned.owner, owned.rrset.rdatas), owned)

@@ -57,6 +57,7 @@ RECHECK_S: Final = 4.0
 """Time after a failure from which one question may test a zone that is in backoff."""
 
 _NEVER: Final = 1 << 20
+_ANSWERS: Final = PositiveAnswer, NoDataResponse, NxDomainResponse
 
 
 def ask_zone(
@@ -91,13 +92,13 @@ def ask_zone(
     elif not (delegation.is_forwarder or load.outstanding) and now_s >= load.failed_s + RECHECK_S:
         is_recheck = True
         _reopen(servers, now_s, kind)
-    is_learnt, outage = state.delegations.is_learnt(delegation), state.resolver.outage
-    if is_learnt and outage.forbids(delegation, now_s):
+    outage = state.resolver.outage
+    if state.delegations.is_learnt(delegation) and outage.forbids(delegation, now_s):
         state.explain(NO_REACHABLE_AUTHORITY, EXPLANATION)
         state.step(EXPLANATION)
         return None
-    has_lame = any(server.is_lame(delegation.apex, now_s) for server in servers)
-    if delegation.failed_until_s > now_s and not (is_probe or is_recheck or has_lame):
+    is_in_backoff = delegation.failed_until_s > now_s and not (is_probe or is_recheck)
+    if is_in_backoff and not any(server.is_lame(delegation.apex, now_s) for server in servers):
         state.explain(NO_REACHABLE_AUTHORITY, "the servers gave no answer just now")
         return None
     if not is_probe and delegation.is_overloaded(
@@ -127,9 +128,11 @@ def ask_zone(
 
 def _reopen(servers: list[NameServer], now_s: float, kind: int) -> None:
     """End the backoff of *servers* if all are in backoff for *kind*."""
-    if all(server.is_paused(now_s, kind) for server in servers):
-        for server in servers:
-            server.reopen(kind)
+    for server in servers:
+        if not server.is_paused(now_s, kind):
+            return
+    for server in servers:
+        server.reopen(kind)
 
 
 class _ZoneQuery:
@@ -175,7 +178,7 @@ class _ZoneQuery:
                 timeouts_before = state.timeouts
                 name_server, classified = yield from self._ask(name_server)
                 self._timeouts += state.timeouts - timeouts_before
-                if isinstance(classified, ErrorResponse | UnusableResponse):
+                if isinstance(classified, (ErrorResponse, UnusableResponse)):
                     self._note_unusable(name_server, classified)
                 elif classified is not None:
                     note_better_server(state, delegation, name_server, self._failing, self._kind)
@@ -208,7 +211,7 @@ class _ZoneQuery:
                 return adapted if state.now_s < state.until_s else None
             best = self._choose(search.servers, apex)
             tries = _NEVER if best is None else self._tries.get(best, 0)
-            if best is not None and not tries and self._needs_lookup(best):
+            if best is not None and not tries and self._tries and self._needs_lookup(best):
                 self._has_looked_up = True
                 yield from search.find_more(Effort.MISSING)
             elif not tries or not (yield from search.find_more(self._effort(tries))):
@@ -223,7 +226,7 @@ class _ZoneQuery:
 
     def _needs_lookup(self, best: NameServer) -> bool:
         """Return whether to look for another provider's server before a retry goes to *best*."""
-        if not self._tries or self._has_looked_up:
+        if self._has_looked_up:
             return False
         return RetryOrder(self._state, self._delegation, self._tries).needs_lookup(best)
 
@@ -262,15 +265,12 @@ class _ZoneQuery:
         adapted = (each for each in replied if each.capabilities.without(now_s))
         return [each for each in adapted if each not in self._failing]
 
-    def _untried(self, servers: list[NameServer]) -> list[NameServer]:
-        return [each for each in servers if each not in self._tries]
-
     def _choose(self, servers: list[NameServer], apex: WireName | None) -> NameServer | None:
         state = self._state
-        left = [each for each in servers if self._tries.get(each, 0) < self._tries_max]
         at_s = math.inf if self._is_probe else state.now_s  # A probe ignores backoff.
         if not self._tries:
-            return choose(left, self._tries, apex, at_s, self._kind)
+            return choose(servers, self._tries, apex, at_s, self._kind)
+        left = [each for each in servers if self._tries.get(each, 0) < self._tries_max]
         if not (left := least_tried(left, self._tries, apex, at_s, self._kind)):
             return None
         # Servers at the same distance often belong together, whatever their names.
@@ -300,7 +300,7 @@ class _ZoneQuery:
             is_retry=self._timeouts > 0,
         )
         attempt.tests_errors = self._has_tested and name_server == self._suspect
-        servers = self._untried(self._search.servers)
+        servers = [each for each in self._search.servers if each not in self._tries]
         if self._avoided or self._failing:
             # A nearer server was passed over for a reason, but would win the race.
             servers = [each for each in servers if each.expected_s >= name_server.expected_s]
@@ -340,8 +340,7 @@ class _ZoneQuery:
             is_spoof_proof=state.is_spoof_proof,
             is_elsewhere=partial(is_elsewhere, state, delegation.apex, question.qtype),
         )
-        is_answer = isinstance(classified, PositiveAnswer | NoDataResponse | NxDomainResponse)
-        if is_answer and response.flags & AA:
+        if response.flags & AA and isinstance(classified, _ANSWERS):
             _add_child_servers(state, delegation, response)
         return name_server, classified
 
@@ -436,12 +435,11 @@ def _add_child_servers(state: ResolutionState, delegation: Delegation, response:
     """
     if delegation.is_forwarder:
         return
-    names = tuple(
+    names = [
         record.rdata
-        for records in (response.answer, response.authority)
-        for record in records
+        for record in response.answer + response.authority
         if record.rrtype == NS and record.owner == delegation.apex and record.rdata != b"\0"
-    )
-    if any(name not in delegation.names for name in names):
+    ]
+    if names and not set(delegation.names).issuperset(names):
         names_max = state.resolver.settings.limits.name_servers_max
-        state.delegations.add_names(delegation, names, names_max)
+        state.delegations.add_names(delegation, tuple(names), names_max)

@@ -85,14 +85,15 @@ class Race:
         if is_retry or budget.queries >= budget.limits.queries_max // 2:
             self._send(first, attempt)
         else:
-            self._send_first(first, attempt)
-            if may_probe:
-                self._probe(first)
+            others = self._others(first)
+            self._send_first(first, attempt, others)
+            if may_probe and others:
+                self._probe(first, others)
         return True
 
     def begin_early(self, first: NameServer) -> None:
         """Ask the server *first*, and leave the rest of the race to a later step."""
-        exchange = self._send_first(first, self._attempt(first))
+        exchange = self._send_first(first, self._attempt(first), self._others(first))
         exchange.hedge_s = self._hedge_s
         self._state.keep_early(exchange)
 
@@ -125,9 +126,8 @@ class Race:
             self._detach_others()
             if len(self._sent) > 1 and isinstance(event, Replied):
                 state.step("{server} is the first to reply", server.server.label)
-            attempt.has_alternative = not self._tries and any(
-                each != server for each in self._servers
-            )
+            has_others = self._servers.count(server) < len(self._servers)
+            attempt.has_alternative = has_others and not self._tries
             response = yield from ask_server.retry(
                 state, server, question, attempt, result, self._tries, self._is_alone
             )
@@ -141,16 +141,14 @@ class Race:
         for each in sent:
             self._send(each.name_server, self._attempt(each.name_server))
 
-    def _send_first(self, first: NameServer, attempt: Attempt) -> Exchange:
-        servers = 1 + len(self._others(first))
-        attempt.timeout_min_s = min(servers * first.timeout_s(0), RACE_S_MAX)
+    def _send_first(self, first: NameServer, attempt: Attempt, others: list[NameServer]) -> Exchange:
+        attempt.timeout_min_s = min((1 + len(others)) * first.timeout_s(0), RACE_S_MAX)
         exchange = self._send(first, attempt)
         self._hedge_s = self._state.now_s + self._overdue_s(exchange)
         return exchange
 
-    def _probe(self, first: NameServer) -> None:
-        others = self._others(first)
-        if not others or others[0].in_flight >= IN_FLIGHT_MAX or not has_spare_queries(self._state):
+    def _probe(self, first: NameServer, others: list[NameServer]) -> None:
+        if others[0].in_flight >= IN_FLIGHT_MAX or not has_spare_queries(self._state):
             return
         if first.rtt_s < 0.0 and not others[0].timeouts:
             self._send_extra(others[0])  # The first server may be the farthest.
@@ -189,9 +187,9 @@ class Race:
 
     def _others(self, first: NameServer) -> list[NameServer]:
         """Return the servers besides *first* that may still join the race, the nearest first."""
-        asked = {first, *(each.name_server for each in self._sent)}
-        free = (each for each in self._servers if each not in asked)
-        return usable_servers(free, self._delegation.apex, self._state.now_s, self._kind)
+        asked = [first, *[each.name_server for each in self._sent]]
+        free = [each for each in self._servers if each not in asked]
+        return free and usable_servers(free, self._delegation.apex, self._state.now_s, self._kind)
 
     def _overdue_s(self, exchange: Exchange) -> float:
         overdue_s = exchange.name_server.overdue_s

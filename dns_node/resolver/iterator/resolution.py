@@ -69,15 +69,14 @@ class Resolution:
     @property
     def next_wake_s(self) -> float | None:
         """The time at which the caller must call `wake`, or None if no timer is needed."""
-        wake_s = min(
-            (self._stale_timer_s, self._give_up_s, *(state.timer_s for state in self._tasks))
-        )
+        timers_s = [state.timer_s for state in self._tasks]
+        wake_s = min(self._stale_timer_s, self._give_up_s, *timers_s)
         return None if wake_s == math.inf else wake_s
 
     @property
     def _give_up_s(self) -> float:
         """The time at which the client gets SERVFAIL while the work goes on over a slow line."""
-        budget = self.budget
+        budget = self._main_task.budget
         is_extended = self.outcome is None and budget.deadline_s > budget.answer_by_s
         return budget.answer_by_s if is_extended else math.inf
 
@@ -236,7 +235,7 @@ class Resolution:
             return actions + self._answer_at_once(state.now_s) if self._was_woken else actions
         if outcome.is_stale and self._bogus_ahead is not None:
             outcome = self._bogus_ahead  # There may have been no time to ask for the target again.
-        if not outcome.is_stale:
+        if self._tasks and not outcome.is_stale:
             actions += self._close_all()
         self._stale_timer_s = math.inf
         return actions + self._deliver(outcome)
@@ -253,6 +252,8 @@ class Resolution:
         state.drop_early_queries()
         for number in list(state.outstanding):
             state.forget(number)
+        if not state.actions:
+            return []
         asked = {action.number for action in state.actions if isinstance(action, Ask)}
         asked -= state.background.keys()
         return [

@@ -259,7 +259,8 @@ class ResolutionState:
     ) -> Exchange:
         """Send *query* to *name_server*. Raises BudgetExceeded."""
         budget = self.budget
-        budget.allow_for_line(name_server.line.delay_s)
+        if delay_s := name_server.line.delay_s:
+            budget.allow_for_line(delay_s)
         if self.until_s >= budget.answer_by_s:
             self.until_s = budget.deadline_s
         budget.charge_query(self.now_s)
@@ -326,6 +327,8 @@ class ResolutionState:
     def sent_before(self, question: Question) -> list[Exchange]:
         """Return the queries for *question* that a step can take over: those of the native core
         before it fell back, and the early ones."""
+        if self.handover is None and not self.early:
+            return []
         of_core = self.handover.exchanges if self.handover else []
         early = [each for each in self.early if each.is_early]
         return [each for each in of_core + early if each.question == question]
@@ -335,8 +338,10 @@ class ResolutionState:
     ) -> NameServer | None:
         """Return a server among *servers*, and not in *tried*, that has a query of
         `sent_before`."""
-        asked = (each.name_server for each in self.sent_before(question))
-        return next((each for each in asked if each in servers and each not in tried), None)
+        for each in self.sent_before(question):
+            if each.name_server in servers and each.name_server not in tried:
+                return each.name_server
+        return None
 
     def query_time_s(self, name_server: NameServer | None, question: Question) -> float:
         """Return when *question* was sent before to *name_server* (None: to any server), or else
@@ -350,8 +355,8 @@ class ResolutionState:
         self, name_server: NameServer, question: Question, attempt: Attempt
     ) -> Exchange | None:
         """If this query was sent before, make it outstanding and return it."""
-        wanted = name_server, attempt.transport, not attempt.has & CASE
         for each in self.sent_before(question):
+            wanted = name_server, attempt.transport, not attempt.has & CASE
             if (each.name_server, each.ask.transport, each.ask.is_lower_case) == wanted:
                 self._take_over(each)
                 return each

@@ -79,12 +79,12 @@ def note_better_server(
     state: ResolutionState,
     delegation: Delegation,
     winner: NameServer,
-    losers: Iterable[NameServer],
+    losers: Collection[NameServer],
     kind: int = ADDRESS_QUERIES,
 ) -> None:
     """Record that *winner* has given a good result where the responses of *losers* were useless.
     So the fault is in those servers, and not in the name."""
-    for loser in set(losers) - {winner}:
+    for loser in set(losers) - {winner} if losers else ():
         state.resolver.history.note_success(delegation.apex, winner)
         if delegation.is_forwarder:  # It serves all zones, so it must stay at hand.
             loser.read_shared()

@@ -68,7 +68,7 @@ def rank_of(result: Result) -> Rank:
     if result.rcode == NXDOMAIN:
         return Rank.NO_NAME
     cuts = {record.owner for record in result.authority if record.rrtype == NS}
-    if not cuts or any(record.rrtype == SOA for record in result.authority):
+    if not cuts or SOA in [record.rrtype for record in result.authority]:
         return Rank.NO_DATA
     return Rank.FAILURE if cuts == {ROOT} else Rank.RECORDS
 

@@ -11,6 +11,7 @@ with ``==``, not with ``is``.
 import math
 import struct
 from collections.abc import Iterable, Iterator, Sequence
+from operator import attrgetter
 from typing import Final
 
 from dns_node.dns.answer.access import Networks
@@ -70,6 +71,8 @@ _PRIVATE: Final = Networks((
 _SHARED: Final = struct.Struct("<12d")
 FAMILY_FAILURES_MAX: Final = 3
 FAMILY_PAUSE_S: Final = 60.0
+
+_expected_s: Final = attrgetter("expected_s")
 
 
 def _has_private_address(server: Server) -> bool:
@@ -390,7 +393,7 @@ def choose(
     the same server, and can share one query.
     """
     usable = least_tried(candidates, tries, apex, now_s, kind)
-    return min(usable, key=lambda candidate: candidate.expected_s, default=None)
+    return min(usable, key=_expected_s) if usable else None
 
 
 def least_tried(
@@ -434,10 +437,10 @@ def usable_servers(
 ) -> list[NameServer]:
     """Return the *servers* that are not lame, in backoff or in an unreachable address family, the
     nearest first."""
-    usable = (
+    usable = [
         each
         for each in servers
         if each.family.last_until_s <= now_s
         and not (each.is_paused(now_s, kind) or each.is_lame(apex, now_s, kind))
-    )
-    return sorted(usable, key=lambda each: each.expected_s)
+    ]
+    return sorted(usable, key=_expected_s)

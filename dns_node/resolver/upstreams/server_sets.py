@@ -24,7 +24,7 @@ from dns_node.resolver.failure_causes import (
 )
 from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.delegation import Delegation
-from dns_node.wire.names import ROOT, labels
+from dns_node.wire.names import ROOT, ancestors, labels
 from dns_node.wire.rrset import WireName
 
 EVERY_S: Final = 2.0
@@ -201,7 +201,7 @@ class ServerSet:
 
     def _record_result(self, question: Question, now_s: float, error: int | None) -> None:
         # A domain counts once, however many of its names are asked for.
-        domain = zlib.crc32(b".".join(labels(question.qname)[-self._domain_labels :]))
+        domain = zlib.crc32(ancestors(question.qname)[-self._domain_labels - 1 :][0])
         results = self._results
         if results.pop(domain, None) is None and len(results) >= DOMAINS_MAX:
             del results[next(iter(results))]
