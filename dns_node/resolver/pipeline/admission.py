@@ -113,13 +113,13 @@ class Admission:
         per_client = limits.questions_per_client
         if is_known:
             per_client = limits.questions_per_known_client
-        client_total = sum(table[admitted.client] for table in self._all_clients)
+        client_total = sum([table[admitted.client] for table in self._all_clients])
         if (
             client_total >= per_client
             or self._clients[admitted.client] + questions >= questions_max
         ):
             return Excess.CLIENT
-        by_name = sum(table[admitted.name] for table in self._all_names)
+        by_name = sum([table[admitted.name] for table in self._all_names])
         if by_name >= limits.questions_per_name and any(
             table[admitted.own] for table in self._all_names
         ):

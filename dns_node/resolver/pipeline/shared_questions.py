@@ -4,7 +4,6 @@ A `Resolution` does no I/O and returns actions. This module carries them out: it
 feeds replies back and runs timers. The outcome is delivered to every waiting client.
 """
 
-import heapq
 from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any, Final
@@ -14,6 +13,7 @@ from dns_node.resolver.cache.rrset_entry import RRsetEntry
 from dns_node.resolver.cache.shared_cache_link import SharedCacheLink, TakeEntries
 from dns_node.resolver.iterator.resolution import Action, Resolution
 from dns_node.resolver.question import Ask, Event, Failed, Forget, Outcome, Question, Recall
+from dns_node.resolver.upstreams.deadlines import Deadlines
 from dns_node.resolver.upstreams.outgoing_queries import OutgoingQueries, Ticket
 from dns_node.wire.transport import UDP
 
@@ -74,10 +74,9 @@ class Questions:
         self._look_up = _look_up_nothing if shared_cache is None else shared_cache.look_up
         self._shared: dict[object, SharedQuestion] = {}
         self._running: set[SharedQuestion] = set()
-        self._wakes: list[tuple[float, int, SharedQuestion]] = []
-        self._number = 0
-        self._timer: Any = None
-        self._timer_s = 0.0
+        self._wakes = Deadlines[SharedQuestion](
+            clock, lambda shared: shared.resolution is None, self._wake
+        )
 
     def __len__(self) -> int:
         """Return the number of running resolutions."""
@@ -106,12 +105,7 @@ class Questions:
         asked."""
         shared.resolution = resolution
         self._running.add(shared)
-        try:
-            actions = resolution.begin(self._clock.seconds())
-        except Exception as error:
-            self._on_internal_error(shared, error)
-            return
-        self._execute(shared, actions)
+        self._advance(shared, resolution.begin)
 
     def stop_sharing(self) -> None:
         """Let no more clients join the questions that are being resolved."""
@@ -128,6 +122,17 @@ class Questions:
                 self._on_internal_error(shared, error)
 
     # ---- carrying out the actions of a resolution
+
+    def _advance(
+        self, shared: SharedQuestion, step: Callable[..., list[Action]], *arguments: object
+    ) -> None:
+        """Call *step*, a method of the resolution, with *arguments* and the time."""
+        try:
+            actions = step(*arguments, self._clock.seconds())
+        except Exception as error:
+            self._on_internal_error(shared, error)
+        else:
+            self._execute(shared, actions)
 
     def _execute(self, shared: SharedQuestion, actions: list[Action]) -> None:
         resolution = shared.resolution
@@ -147,37 +152,26 @@ class Questions:
             self._end(shared)
         elif (wake_s := resolution.next_wake_s) is not None and wake_s != shared.wake_s:
             shared.wake_s = wake_s
-            self._add_timer(wake_s, shared)
+            self._wakes.add(shared, wake_s)
 
     def _put(self, shared: SharedQuestion, ask: Ask) -> None:
         if not ask.is_counted:
             self._counters.add(_SENT)
-            self._counters.add(_STREAMS, ask.transport is not UDP)
-        shared.tickets[ask.number] = self._asks.put(ask, _Feed(self, shared), shared.client)
+            if ask.transport is not UDP:
+                self._counters.add(_STREAMS)
+        shared.tickets[ask.number] = self._asks.put(ask, partial(self.feed, shared), shared.client)
 
     def feed(self, shared: SharedQuestion, event: Event) -> None:
         """Pass an upstream reply or failure to the resolution of *shared*."""
         shared.tickets.pop(event.number, None)
         count_event(self._counters, event)
         resolution = shared.resolution
-        if resolution is None or resolution.is_over:
-            return
-        try:
-            actions = resolution.feed(event, self._clock.seconds())
-        except Exception as error:
-            self._on_internal_error(shared, error)
-            return
-        self._execute(shared, actions)
+        if resolution is not None and not resolution.is_over:
+            self._advance(shared, resolution.feed, event)
 
     def _on_shared_entries(self, shared: SharedQuestion, entries: Iterable[RRsetEntry]) -> None:
-        if shared.resolution is None:
-            return
-        try:
-            actions = shared.resolution.recalled(entries, self._clock.seconds())
-        except Exception as error:
-            self._on_internal_error(shared, error)
-            return
-        self._execute(shared, actions)
+        if shared.resolution is not None:
+            self._advance(shared, shared.resolution.recalled, entries)
 
     def _deliver(self, shared: SharedQuestion, outcome: Outcome) -> None:
         if self._shared.get(shared.key) is shared:
@@ -198,42 +192,10 @@ class Questions:
         self._end(shared)
         self._deliver(shared, self._on_fault)
 
-    # ---- timers
-
-    def _add_timer(self, wake_s: float, shared: SharedQuestion) -> None:
-        self._number += 1
-        heapq.heappush(self._wakes, (wake_s, self._number, shared))
-        self._set_timer(wake_s)
-
-    def _set_timer(self, wake_s: float) -> None:
-        """Make sure that the timer fires no later than *wake_s*."""
-        if self._timer is not None:
-            if self._timer_s <= wake_s:
-                return
-            self._timer.cancel()
-        self._timer_s = wake_s
-        self._timer = self._clock.callLater(
-            max(0.0, wake_s - self._clock.seconds()), self._on_timer
-        )
-
-    def _on_timer(self) -> None:
-        self._timer = None
-        now_s = self._clock.seconds()
-        wakes = self._wakes
-        while wakes and (wakes[0][0] <= now_s or wakes[0][2].resolution is None):
-            wake_s, _, shared = heapq.heappop(wakes)
-            resolution = shared.resolution
-            if resolution is None or wake_s != shared.wake_s:
-                continue
+    def _wake(self, shared: SharedQuestion, wake_s: float) -> None:
+        if shared.resolution is not None and wake_s == shared.wake_s:
             shared.wake_s = None
-            try:
-                actions = resolution.wake(now_s)
-            except Exception as error:
-                self._on_internal_error(shared, error)
-                continue
-            self._execute(shared, actions)
-        if wakes:
-            self._set_timer(wakes[0][0])
+            self._advance(shared, shared.resolution.wake)
 
 
 def count_event(counters: Counters, event: Event) -> None:
@@ -246,17 +208,3 @@ def count_event(counters: Counters, event: Event) -> None:
 
 def _look_up_nothing(_group: bytes, _keys: tuple[bytes, ...], take: TakeEntries) -> None:
     take(())
-
-
-class _Feed:
-    """Callback that passes a reply or failure to its question (cheaper than
-    `functools.partial`)."""
-
-    __slots__ = ("_shared_question", "_questions")
-
-    def __init__(self, questions: Questions, shared: SharedQuestion):
-        self._questions = questions
-        self._shared_question = shared
-
-    def __call__(self, event: Event) -> None:
-        self._questions.feed(self._shared_question, event)

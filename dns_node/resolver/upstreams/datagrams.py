@@ -11,8 +11,10 @@ import errno
 import select
 import socket
 from collections.abc import Callable
+from socket import SocketType
 from typing import Any, Final
 
+import msgspec
 from twisted.internet.interfaces import IReadDescriptor
 from zope.interface import implementer
 
@@ -31,28 +33,26 @@ EVENTS_MAX: Final = 256
 """Maximum number of sockets read per reactor iteration."""
 
 _RECEIVE_OCTETS: Final = 65_535
-_MTU_DISCOVER: Final = {
-    socket.AF_INET: (socket.IPPROTO_IP, 10),
-    socket.AF_INET6: (socket.IPPROTO_IPV6, 23),
-}
+_IPV4: Final = socket.AF_INET, "0.0.0.0", socket.IPPROTO_IP, 10
+_IPV6: Final = socket.AF_INET6, "::", socket.IPPROTO_IPV6, 23
+"""A family, its wildcard address, and the level and number of its option MTU_DISCOVER. With an
+empty address, `bind` would call `getaddrinfo`."""
+_KIND: Final = socket.SOCK_DGRAM | socket.SOCK_NONBLOCK
 _PMTUDISC_OMIT: Final = 5
 
 OnReply = Callable[[bytes], None]
 OnFailure = Callable[[Exception], None]
 
 
-class DatagramQuery:
+class DatagramQuery(msgspec.Struct, eq=False):
     """An outstanding UDP query; *near_misses* counts the received datagrams that did not match
     it."""
 
-    __slots__ = ("near_misses", "on_failure", "on_reply", "query", "socket")
-
-    def __init__(self, query: bytes, on_reply: OnReply, on_failure: OnFailure):
-        self.query = query
-        self.on_reply = on_reply
-        self.on_failure = on_failure
-        self.near_misses = 0
-        self.socket: socket.socket | None = None
+    query: bytes
+    on_reply: OnReply
+    on_failure: OnFailure
+    socket: SocketType | None
+    near_misses: int = 0
 
     def redirect(self, on_reply: OnReply, on_failure: OnFailure) -> None:
         """Pass the result to the callbacks of a new owner."""
@@ -80,8 +80,13 @@ class Datagrams:
     ) -> DatagramQuery:
         """Send *query* to *server*. Either *on_reply* or *on_failure* is called later, unless the
         query is cancelled with `forget`. Raises OSError if it can't be sent."""
-        made = self._bound(socket.AF_INET6 if ":" in server.address else socket.AF_INET)
+        family, wildcard, level, option = _IPV6 if ":" in server.address else _IPV4
+        made = SocketType(family, _KIND)  # The subclass `socket.socket` is slower to make and close.
         try:
+            with contextlib.suppress(OSError):
+                # Spoofed ICMP messages must not change the path MTU.
+                made.setsockopt(level, option, _PMTUDISC_OMIT)
+            self._bind(made, wildcard)
             made.connect(socket_address(server.address, server.port))
             made.send(query)
             return self.adopt(made, query, on_reply, on_failure)
@@ -90,13 +95,12 @@ class Datagrams:
             raise
 
     def adopt(
-        self, made: socket.socket, query: bytes, on_reply: OnReply, on_failure: OnFailure
+        self, made: SocketType, query: bytes, on_reply: OnReply, on_failure: OnFailure
     ) -> DatagramQuery:
         """Wait for the reply to *query*, which was sent from the connected socket *made*."""
-        inquiry = DatagramQuery(query, on_reply, on_failure)
-        self._epoll.register(made.fileno(), select.EPOLLIN)
-        inquiry.socket = made
-        self._by_descriptor[made.fileno()] = inquiry
+        inquiry, descriptor = DatagramQuery(query, on_reply, on_failure, made), made.fileno()
+        self._epoll.register(descriptor, select.EPOLLIN)
+        self._by_descriptor[descriptor] = inquiry
         return inquiry
 
     def forget(self, inquiry: DatagramQuery) -> None:
@@ -151,20 +155,11 @@ class Datagrams:
             self.forget(inquiry)
             inquiry.on_failure(error)
 
-    def _bound(self, family: socket.AddressFamily) -> socket.socket:
-        made = socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_CLOEXEC | socket.SOCK_NONBLOCK)
-        try:
-            with contextlib.suppress(OSError):
-                # Spoofed ICMP messages must not change the path MTU.
-                made.setsockopt(*_MTU_DISCOVER[family], _PMTUDISC_OMIT)
-            for left in range(BINDS_MAX, 0, -1):
-                try:
-                    made.bind(("", self._rng.port()))
-                    return made
-                except OSError as error:
-                    if error.errno not in (errno.EADDRINUSE, errno.EACCES) or left == 1:
-                        raise
-        except OSError:
-            made.close()
-            raise
-        raise AssertionError("a bind succeeds or fails")
+    def _bind(self, made: SocketType, wildcard: str) -> None:
+        for left in range(BINDS_MAX, 0, -1):
+            try:
+                made.bind((wildcard, self._rng.port()))
+                return
+            except OSError as error:
+                if error.errno not in (errno.EADDRINUSE, errno.EACCES) or left == 1:
+                    raise

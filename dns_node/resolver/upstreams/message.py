@@ -125,6 +125,14 @@ def _mix_case(name: WireName, case_bits: int) -> bytes:
     return (int.from_bytes(name, "big") ^ mask).to_bytes(size, "big")
 
 
+def question_name_end(query: bytes) -> int:
+    """Return the offset of the zero octet that ends the name in a *query* of `compose_query`."""
+    end = HEADER_SIZE_OCTETS
+    while length := query[end]:
+        end += length + 1
+    return end
+
+
 def is_reply(query: bytes, octets: bytes, *, checks_case: bool = True) -> bool:
     """Return whether *octets* are the reply to *query*, which was made by `compose_query`.
 
@@ -140,7 +148,7 @@ def is_reply(query: bytes, octets: bytes, *, checks_case: bool = True) -> bool:
         return is_rejection and octets[6:10] == b"\0\0\0\0"
     if octets[4:6] != b"\0\1":
         return False
-    end = end_of_name(query, HEADER_SIZE_OCTETS) + 4
+    end = question_name_end(query) + 5
     theirs, ours = octets[HEADER_SIZE_OCTETS:end], query[HEADER_SIZE_OCTETS:end]
     if checks_case:
         return theirs == ours

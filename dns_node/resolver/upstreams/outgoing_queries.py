@@ -12,16 +12,18 @@ server for the others.
 """
 
 import contextlib
-import heapq
 import socket
-from collections import Counter
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
+
+import msgspec
 
 from dns_node.resolver.question import Ask, Event, Failed, Replied, Server
 from dns_node.resolver.upstreams.datagrams import DatagramQuery, Datagrams
+from dns_node.resolver.upstreams.deadlines import Deadlines
 from dns_node.resolver.upstreams.faults import OverloadError, classify
+from dns_node.resolver.upstreams.message import question_name_end
 from dns_node.resolver.upstreams.named_servers import NamedQuery, NamedServers
 from dns_node.resolver.upstreams.shared_queries import Claim, JoinedQuery, SharedQueries
 from dns_node.resolver.upstreams.streams import OnFailure, OnReply, StreamQuery, Streams
@@ -46,35 +48,28 @@ LINGER_S: Final = 3.0
 Take = Callable[[Event], None]
 SentQuery = DatagramQuery | StreamQuery | NamedQuery
 _Inquiry = SentQuery | JoinedQuery
-Key = TypeVar("Key")
 
 _HEADER_OCTETS: Final = 12
 
 
-class Ticket:
+class Ticket(msgspec.Struct, eq=False):
     """A caller's handle on an outgoing query, valid until the result is delivered or the query is
     cancelled."""
 
-    __slots__ = ("ask", "flight", "take")
-
-    def __init__(self, ask: Ask, flight: "_Flight", take: Take):
-        self.ask = ask
-        self.flight: _Flight | None = flight
-        self.take = take
+    ask: Ask
+    flight: "_Flight | None"
+    take: Take
 
 
-class _Transmission:
+class _Transmission(msgspec.Struct, eq=False):
     """One transmission of a query: its octets, the send time and the transport's handle."""
 
-    __slots__ = ("inquiry", "query", "sent_s")
-
-    def __init__(self, query: bytes, sent_s: float):
-        self.query = query
-        self.sent_s = sent_s
-        self.inquiry: _Inquiry | None = None
+    query: bytes
+    sent_s: float
+    inquiry: _Inquiry | None = None
 
 
-class _Flight:
+class _Flight(msgspec.Struct, eq=False):
     """An outstanding query to one server, shared by all callers that wait for its reply.
 
     *client* is the netblock of the first client. *sent* holds the unanswered transmissions.
@@ -83,22 +78,16 @@ class _Flight:
     timer *linger* ends the query once all callers have timed out.
     """
 
-    __slots__ = (
-        "client", "is_overdue", "key", "linger", "replied", "resend", "sent", "server", "tickets",
-        "claim",
-    )  # fmt: skip
-
-    def __init__(self, key: object, server: Server, client: bytes):
-        self.key = key
-        self.server = server
-        self.client = client
-        self.sent: list[_Transmission] = []
-        self.tickets: list[Ticket] = []
-        self.is_overdue = False
-        self.replied: tuple[_Transmission, bytes, float] | None = None
-        self.claim: Claim | None = None
-        self.linger: Any = None
-        self.resend: Any = None
+    key: object
+    server: Server
+    client: bytes
+    sent: list[_Transmission] = []
+    tickets: list[Ticket] = []
+    is_overdue: bool = False
+    replied: tuple[_Transmission, bytes, float] | None = None
+    claim: Claim | None = None
+    linger: Any = None
+    resend: Any = None
 
 
 class OutgoingQueries:
@@ -121,12 +110,9 @@ class OutgoingQueries:
         self._clock = clock
         self._flights: dict[object, _Flight] = {}
         self._lingering = 0
-        self._unanswered: Counter[Server] = Counter()
-        self._unanswered_of: Counter[tuple[Server, bytes]] = Counter()
-        self._deadlines: list[tuple[float, int, Ticket]] = []
-        self._number = 0
-        self._timer: Any = None
-        self._timer_s = 0.0
+        self._unanswered: dict[Server | tuple[Server, bytes], int] = {}
+        """The number of unanswered transmissions by server, and by server and client."""
+        self._deadlines = Deadlines[Ticket](clock, lambda each: each.flight is None, self._time_out)
         self.sent = 0
         self.joined = 0
 
@@ -144,8 +130,7 @@ class OutgoingQueries:
             if len(self._flights) >= FLIGHTS_MAX:
                 overload = OverloadError("too many queries are in flight")
                 return self._refused(ask, flight, take, overload)
-            is_first = not self._unanswered_of[ask.server, client]
-            if not (self._has_capacity(ask.server) or is_first):
+            if not self._has_capacity(ask.server) and (ask.server, client) in self._unanswered:
                 overload = OverloadError("too many queries wait for this server")
                 return self._refused(ask, flight, take, overload)
             try:
@@ -157,7 +142,7 @@ class OutgoingQueries:
             self._join(ask, flight)
         ticket = Ticket(ask, flight, take)
         flight.tickets.append(ticket)
-        self._add_deadline(self._clock.seconds() + ask.timeout_s, ticket)
+        self._deadlines.add(ticket, self._clock.seconds() + ask.timeout_s)
         return ticket
 
     def adopt(
@@ -229,7 +214,7 @@ class OutgoingQueries:
     # ---- flights
 
     def _has_capacity(self, server: Server) -> bool:
-        return self._unanswered[server] < SERVER_DATAGRAMS_MAX
+        return self._unanswered.get(server, 0) < SERVER_DATAGRAMS_MAX
 
     def _send_or_join(self, ask: Ask, flight: _Flight) -> None:
         """Send the first query of *flight*, unless another worker has sent the same."""
@@ -276,8 +261,12 @@ class OutgoingQueries:
     def _note_sent(self, flight: _Flight, sent: _Transmission) -> None:
         flight.sent.append(sent)
         self.sent += 1
-        self._unanswered[flight.server] += 1
-        self._unanswered_of[flight.server, flight.client] += 1
+        self._count_unanswered(flight, 1)
+
+    def _count_unanswered(self, flight: _Flight, number: int) -> None:
+        for key in (flight.server, (flight.server, flight.client)):
+            if total := self._unanswered.pop(key, 0) + number:
+                self._unanswered[key] = total
 
     def _send_to(
         self, ask: Ask, server: Server, on_reply: OnReply, on_failure: OnFailure
@@ -295,7 +284,8 @@ class OutgoingQueries:
         return ticket
 
     def _end_flight(self, flight: _Flight) -> None:
-        self._release(flight)
+        if flight.claim:
+            self._release(flight)
         if self._flights.get(flight.key) is flight:
             del self._flights[flight.key]
         if flight.linger is not None:
@@ -310,16 +300,16 @@ class OutgoingQueries:
 
     def _cancel_sent(self, flight: _Flight, sent: _Transmission) -> None:
         flight.sent.remove(sent)
-        _decrement(self._unanswered, flight.server)
-        _decrement(self._unanswered_of, (flight.server, flight.client))
+        self._count_unanswered(flight, -1)
         self.cancel(sent.inquiry)
+        sent.inquiry = None  # Its callbacks refer to *sent*, and only a collection frees a cycle.
 
     def cancel(self, inquiry: _Inquiry | None) -> None:
         """End one transmission; none of its callbacks is called afterwards."""
-        if isinstance(inquiry, StreamQuery):
-            self.streams.forget(inquiry)
-        elif isinstance(inquiry, DatagramQuery):
+        if isinstance(inquiry, DatagramQuery):
             self._datagrams.forget(inquiry)
+        elif isinstance(inquiry, StreamQuery):
+            self.streams.forget(inquiry)
         elif isinstance(inquiry, NamedQuery):
             inquiry.cancel()
         elif isinstance(inquiry, JoinedQuery) and (shared := self._shared()):
@@ -328,7 +318,7 @@ class OutgoingQueries:
     def _on_reply(self, flight: _Flight, sent: _Transmission, octets: bytes) -> None:
         flight.replied = (sent, octets, max(0.0, self._clock.seconds() - sent.sent_s))
         near_misses = _near_misses(flight)
-        if not near_misses:
+        if flight.claim and not near_misses:
             self._release(flight, octets, flight.replied[2])
         for each in list(flight.sent):
             self._cancel_sent(flight, each)
@@ -363,13 +353,21 @@ class OutgoingQueries:
 
     # ---- deadlines
 
-    def _let_linger(self, ticket: Ticket, flight: _Flight) -> None:
-        """Detach the caller that has timed out, but keep the query open so that a retry can use a
-        late reply."""
-        ticket.flight = None
-        flight.tickets.remove(ticket)
-        if not flight.tickets:
-            self._linger(flight)
+    def _time_out(self, ticket: Ticket, _deadline_s: float) -> None:
+        """Detach the caller that has timed out. A query over UDP stays open, so that a retry can
+        use a late reply."""
+        flight = ticket.flight
+        assert flight is not None, "the caller still waits"
+        near_misses = _near_misses(flight)
+        flight.is_overdue = True
+        if near_misses or ticket.ask.transport is not UDP:
+            self.forget(ticket)
+        else:
+            ticket.flight = None
+            flight.tickets.remove(ticket)
+            if not flight.tickets:
+                self._linger(flight)
+        ticket.take(Failed(ticket.ask.number, True, "", near_misses))
 
     def _linger(self, flight: _Flight) -> None:
         self._lingering += 1
@@ -380,50 +378,9 @@ class OutgoingQueries:
         self._lingering -= 1
         self._end_flight(flight)
 
-    def _add_deadline(self, deadline_s: float, ticket: Ticket) -> None:
-        self._number += 1
-        heapq.heappush(self._deadlines, (deadline_s, self._number, ticket))
-        self._set_timer(deadline_s)
-
-    def _set_timer(self, deadline_s: float) -> None:
-        """Make sure that the timer fires no later than *deadline_s*."""
-        if self._timer is not None:
-            if self._timer_s <= deadline_s:
-                return
-            self._timer.cancel()
-        self._timer_s = deadline_s
-        delay_s = max(0.0, deadline_s - self._clock.seconds())
-        self._timer = self._clock.callLater(delay_s, self._on_timer)
-
-    def _on_timer(self) -> None:
-        self._timer = None
-        now_s = self._clock.seconds()
-        deadlines = self._deadlines
-        while deadlines and (deadlines[0][0] <= now_s or deadlines[0][2].flight is None):
-            ticket = heapq.heappop(deadlines)[2]
-            flight = ticket.flight
-            if flight is None:
-                continue  # Already finished or cancelled.
-            near_misses = _near_misses(flight)
-            flight.is_overdue = True
-            if near_misses or ticket.ask.transport is not UDP:
-                self.forget(ticket)
-            else:
-                self._let_linger(ticket, flight)
-            ticket.take(Failed(ticket.ask.number, True, "", near_misses))
-        if deadlines:
-            self._set_timer(deadlines[0][0])
-
-
-def _decrement(counter: Counter[Key], key: Key) -> None:
-    """Decrement the count of *key*, and delete the entry when it reaches 0."""
-    counter[key] -= 1
-    if not counter[key]:
-        del counter[key]
-
 
 def _near_misses(flight: _Flight) -> int:
-    return sum(sent.inquiry.near_misses for sent in flight.sent if sent.inquiry is not None)
+    return sum([sent.inquiry.near_misses for sent in flight.sent if sent.inquiry is not None])
 
 
 def _detach_tickets(flight: _Flight) -> list[Ticket]:
@@ -436,14 +393,14 @@ def _detach_tickets(flight: _Flight) -> list[Ticket]:
 def flight_key(ask: Ask) -> object:
     """Return the deduplication key of *ask*. It has the message without its ID, and with the name
     in lower case."""
-    query, end = ask.query, _name_end(ask.query)
+    query, end = ask.query, question_name_end(ask.query)
     message = query[2:_HEADER_OCTETS] + query[_HEADER_OCTETS:end].lower() + query[end:]
     return ask.server, ask.transport, ask.is_lower_case, ask.is_repeat, ask.generation, message
 
 
 def _shared_key(ask: Ask) -> bytes:
     """Return a key like `flight_key` for other workers, which may have another server cookie."""
-    query, end = ask.query, _name_end(ask.query)
+    query, end = ask.query, question_name_end(ask.query)
     route = f"{ask.server} {ask.transport.name} {ask.is_lower_case} {ask.is_repeat}".encode()
     type_and_opt, client_cookie = query[end : end + 14], query[end + 20 : end + 28]
     return (
@@ -460,12 +417,5 @@ def _as_reply_to(query: bytes, octets: bytes) -> bytes:
     """Return the reply *octets* with the message ID and the letter case of *query*."""
     if octets[4:6] == b"\0\0":
         return query[:2] + octets[2:]  # a server that could not read the question
-    end = _name_end(query)
+    end = question_name_end(query)
     return query[:2] + octets[2:_HEADER_OCTETS] + query[_HEADER_OCTETS:end] + octets[end:]
-
-
-def _name_end(query: bytes) -> int:
-    end = _HEADER_OCTETS
-    while query[end]:
-        end += query[end] + 1
-    return end

@@ -1,0 +1,45 @@
+"""Many deadlines on one timer of the reactor. Most are never reached, so none is cancelled."""
+
+import heapq
+from collections.abc import Callable
+from itertools import count
+from typing import Any, Generic, TypeVar
+
+Item = TypeVar("Item")
+
+
+class Deadlines(Generic[Item]):
+    """Calls *expire* with an item and its deadline when the reactor *clock* has reached that time,
+    unless the item *is_over* by then."""
+
+    def __init__(
+        self, clock: Any, is_over: Callable[[Item], bool], expire: Callable[[Item, float], None]
+    ):
+        self._clock, self._is_over, self._expire = clock, is_over, expire
+        self._heap: list[tuple[float, int, Item]] = []
+        self._numbers = count()
+        self._timer: Any = None
+        self._timer_s = 0.0
+
+    def add(self, item: Item, deadline_s: float) -> None:
+        """Add a deadline for *item*."""
+        heapq.heappush(self._heap, (deadline_s, next(self._numbers), item))
+        if self._timer is None or deadline_s < self._timer_s:
+            self._set_timer(deadline_s)
+
+    def _set_timer(self, deadline_s: float) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer_s = deadline_s
+        delay_s = max(0.0, deadline_s - self._clock.seconds())
+        self._timer = self._clock.callLater(delay_s, self._on_timer)
+
+    def _on_timer(self) -> None:
+        self._timer = None
+        heap, now_s = self._heap, self._clock.seconds()
+        while heap and ((is_over := self._is_over(heap[0][2])) or heap[0][0] <= now_s):
+            deadline_s, _, item = heapq.heappop(heap)
+            if not is_over:
+                self._expire(item, deadline_s)
+        if heap:
+            self._set_timer(heap[0][0])
