@@ -233,9 +233,12 @@ def _distinct(rrsets: tuple[OwnedRRset, ...]) -> tuple[OwnedRRset, ...]:
 def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
     """Look up one name of the alias chain in our own zones, in the cache, or at its servers. Return
     _NO_ANSWER on failure."""
-    if own := find_own_answer(state, question):
+    source = state.responsible(question).source
+    if source is Source.OWN_ZONE and (own := find_own_answer(state, question)):
         return own
-    if short_names.is_routed(state, question):
+    if (
+        source is Source.SHORT_NAMES_ROUTE and question == state.question
+    ):  # Not for an alias target.
         if _has_cached_failure(state, question) or not state.may_ask:
             return _NO_ANSWER
         return (yield from short_names.ask_route(state, question)) or _NO_ANSWER
@@ -258,7 +261,8 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
     known = state.heard.get(question) or _synthesize(state, question, cached)
     if known is not None:
         return known
-    if state.may_ask and not state.is_prefetch and (yield from recall(state, question)):
+    may_recall = state.resolver.has_others and state.may_ask and not state.is_prefetch
+    if may_recall and (yield from recall(state, question)):
         cached = stale_answers.find_cached(state, question)
         if cached is not None and not cached.is_stale:
             state.step("{name:found} {type:word} is in the shared cache", question)

@@ -141,7 +141,9 @@ class Race:
         for each in sent:
             self._send(each.name_server, self._attempt(each.name_server))
 
-    def _send_first(self, first: NameServer, attempt: Attempt, others: list[NameServer]) -> Exchange:
+    def _send_first(
+        self, first: NameServer, attempt: Attempt, others: list[NameServer]
+    ) -> Exchange:
         attempt.timeout_min_s = min((1 + len(others)) * first.timeout_s(0), RACE_S_MAX)
         exchange = self._send(first, attempt)
         self._hedge_s = self._state.now_s + self._overdue_s(exchange)

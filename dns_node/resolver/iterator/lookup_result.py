@@ -15,14 +15,10 @@ from dns_node.resolver.upstreams.delegation import Delegation
 from dns_node.resolver.upstreams.response_kinds import (
     AliasResponse,
     ClassifiedResponse,
-    ErrorResponse,
     NameTooLong,
     NoDataResponse,
     NxDomainResponse,
     PositiveAnswer,
-    ReferralResponse,
-    Refusal,
-    UnusableResponse,
 )
 from dns_node.resolver.validator.claim import ValidationResult
 from dns_node.resolver.validator.proofs import wildcard_proofs
@@ -33,6 +29,7 @@ from dns_node.wire.rrtypes import AAAA, CNAME, DNAME, DS, HTTPS, NS
 from dns_node.wire.spelling import synthesize_cname
 
 TTL_S_MAX: Final = 0x7FFF_FFFF
+_RESULTS: Final = PositiveAnswer, AliasResponse, NoDataResponse, NxDomainResponse, NameTooLong
 
 
 class LookupResult(msgspec.Struct, frozen=True, gc=False):
@@ -78,9 +75,8 @@ def from_cache(
         alias = cache.find_alias(
             qname, now_s, allows_stale=allows_stale, rrtype=qtype, boundary=boundary
         )
-        if alias is not None and _may_use(alias, needs_validated):
-            if found is None or not alias.is_stale:
-                return _from_alias(qname, alias)
+        if alias and _may_use(alias, needs_validated) and (found is None or not alias.is_stale):
+            return _from_alias(qname, alias)
     if found is not None and _may_use(found, needs_validated):
         return _from_entry(found)
     return None
@@ -143,19 +139,19 @@ def from_servers(
     RRset of a zone expires with the delegation.
     """
     target, rcode, ttl_s = None, NOERROR, TTL_S_MAX
-    match classified:
-        case PositiveAnswer(aliases=aliases, answer=found):
-            answer = aliases + found
-        case AliasResponse(aliases=answer):
-            target = classified.target
-        case NoDataResponse(aliases=answer, ttl_s=ttl_s):
-            pass
-        case NxDomainResponse(aliases=answer, ttl_s=ttl_s):
-            rcode = NXDOMAIN
-        case NameTooLong(aliases=answer):
-            rcode = YXDOMAIN
-        case _:
-            raise AssertionError("the response is not an answer")
+    assert isinstance(classified, _RESULTS), "the response is an answer"
+    answer = classified.aliases
+    if isinstance(classified, PositiveAnswer):
+        answer += classified.answer
+    elif isinstance(classified, AliasResponse):
+        target = classified.target
+    elif isinstance(classified, NameTooLong):
+        rcode = YXDOMAIN
+    else:
+        rcode = NXDOMAIN if isinstance(classified, NxDomainResponse) else NOERROR
+        is_bare = classified.soa is None and not classified.ttl_s
+        ttl_s = settings.bare_negative_ttl_s if is_bare else classified.ttl_s
+        ttl_s = min(ttl_s, settings.negative_ttl_max_s)
     authority, security = classified.authority, Security.INDETERMINATE
     if validated is not None:
         answer, authority, security = validated.answer, validated.authority, validated.security
@@ -164,10 +160,6 @@ def from_servers(
     if answer and answer[-1].rrset.rrtype == NS:
         answer = tuple(_cap_ttl(owned, delegation, now_s) for owned in answer)
     ttl_min_s, ttl_max_s = min(settings.ttl_min_s, ttl_max_s), min(settings.ttl_max_s, ttl_max_s)
-    if isinstance(classified, NoDataResponse | NxDomainResponse):
-        if classified.soa is None and not ttl_s:
-            ttl_s = settings.bare_negative_ttl_s
-        ttl_s = min(ttl_s, settings.negative_ttl_max_s)
     ttls_s = [owned.rrset.ttl_s for owned in answer]
     ttl_s = min(ttl_s, ttl_max_s, *ttls_s)
     if answer and max(ttls_s) > ttl_max_s:
@@ -205,8 +197,7 @@ def cache_result(
     Records about the zone's own name servers expire with the delegation. Data that can't be cached
     still invalidates older entries (RFC 8767 section 4).
     """
-    assert not isinstance(classified, ReferralResponse), "referrals are kept as delegations"
-    assert not isinstance(classified, ErrorResponse | Refusal | UnusableResponse), "no result"
+    assert isinstance(classified, _RESULTS), "the response is an answer"
     keys: list[RRsetKey] = []
     if result.security is Security.BOGUS or isinstance(classified, NameTooLong):
         return keys
@@ -214,7 +205,7 @@ def cache_result(
     for owned in result.answer:
         keys.append(key_of(owned.owner, owned.rrset.rrtype))
         credibility = classified.credibility
-        if isinstance(classified, PositiveAnswer | AliasResponse):
+        if isinstance(classified, (PositiveAnswer, AliasResponse)):
             credibility = classified.credibility_of(owned)
         until_s = min(delegation.limit_s(owned.owner, owned.rrset.rrtype), now_s + ttl_max_s)
         proofs = wildcard_proofs(owned, result.authority)
@@ -222,15 +213,15 @@ def cache_result(
         if follows_signed_dname or not cache.put(owned, credibility, now_s, until_s, proofs):
             cache.put_tombstone(keys[-1], credibility, owned.security, now_s)
         follows_signed_dname = owned.rrset.rrtype == DNAME and bool(owned.rrset.signatures)
-    if isinstance(classified, NoDataResponse | NxDomainResponse):
+    if isinstance(classified, (NoDataResponse, NxDomainResponse)):
         rcode, security = result.rcode, result.security
         if validated is not None and validated.denial_zone is not None:
             # A proven denial is secure even if an unsigned alias has led to it.
             rcode, security = validated.rcode, Security.SECURE
         # Some load balancers send NXDOMAIN for these types although the name has an A record (RFC
         # 4074 section 4.2). Only the message cache keeps such an answer, for this type alone.
-        is_signed = any(owned.rrset.signatures for owned in result.authority)
-        is_doubtful = rcode == NXDOMAIN and question.qtype in (AAAA, HTTPS) and not is_signed
+        is_doubtful = rcode == NXDOMAIN and question.qtype in (AAAA, HTTPS)
+        is_doubtful = is_doubtful and not any(each.rrset.signatures for each in result.authority)
         rrtype = WHOLE_NAME if rcode == NXDOMAIN and not is_doubtful else question.qtype
         keys.append(key_of(classified.target, rrtype))
         negative = NegativeAnswer(classified.target, rrtype, result.authority, security)

@@ -24,7 +24,7 @@ def recall(state: ResolutionState, question: Question) -> Subtask[bool]:
     """Load the entries that other workers have for *question* into the cache. Return whether the
     other workers were asked."""
     resolver, qname = state.resolver, question.qname
-    if not resolver.has_others or not _is_shareable(resolver, qname, state.now_s, state.validates):
+    if not _is_shareable(resolver, qname, state.now_s, state.validates):
         return False
     types = dict.fromkeys((question.qtype, CNAME, WHOLE_NAME))
     state.actions.append(Recall(tuple(key_of(qname, rrtype) for rrtype in types), resolver.group))

@@ -338,7 +338,7 @@ def read_referral(
     apex = referral.zone
     names = referral.name_servers.rrset.rdatas[: limits.name_servers_max]
     glue = usable_glue(state, referral.glue)
-    ttls_s = (owned.rrset.ttl_s for owned in (referral.name_servers, *referral.glue))
+    ttls_s = [owned.rrset.ttl_s for owned in (referral.name_servers, *referral.glue)]
     ttl_s: float = min(cache.ttl_max_s, *ttls_s)
     if above.apex != ROOT:
         ttl_s = max(0.0, min(ttl_s, above.expires_s - now_s))

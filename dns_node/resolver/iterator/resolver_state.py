@@ -229,7 +229,9 @@ class ResolverState:
 
     def responsible(self, question: Question, own: OwnData | None) -> Responsible:
         """Return who is responsible for *question*, for which our zones have *own*."""
-        return find_responsible(question, own, self._routes, recursive_routes=self._recursive_routes)
+        return find_responsible(
+            question, own, self._routes, recursive_routes=self._recursive_routes
+        )
 
     def route_key(self, question: Question) -> WireName:
         """Return the key of the route for *question*, or the root if it has none."""

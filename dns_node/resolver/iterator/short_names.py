@@ -8,14 +8,7 @@ from dns_node.resolver.iterator.lookup_result import LookupResult, from_servers
 from dns_node.resolver.iterator.resolution_state import ResolutionState, Subtask
 from dns_node.resolver.iterator.upstream_filter import ask_upstreams, refused
 from dns_node.resolver.question import Question
-from dns_node.resolver.responsibility import Source
 from dns_node.resolver.upstreams.response_kinds import Refusal
-
-
-def is_routed(state: ResolutionState, question: Question) -> bool:
-    """Return whether *question* takes the route. The target of an alias never does."""
-    is_short = state.responsible(question).source is Source.SHORT_NAMES_ROUTE
-    return is_short and question == state.question
 
 
 def ask_route(state: ResolutionState, question: Question) -> Subtask[LookupResult | None]:

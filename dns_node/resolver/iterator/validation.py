@@ -30,6 +30,7 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DNSKEY, DS
 
 _NO_SERVERS: Final[frozenset[NameServer]] = frozenset()
+_RCODES: Final[dict[type, int]] = {NxDomainResponse: NXDOMAIN, NameTooLong: YXDOMAIN}
 
 
 class _Source(NamedTuple):
@@ -172,18 +173,10 @@ def _rank_sources(state: ResolutionState, zone: WireName, sources: list[_Source]
 
 def claim_of(question: Question, classified: ClassifiedResponse, zone: bytes | None) -> Claim:
     """Convert the classified response to *question* to a `Claim`, the input of the validator."""
-    rcode = NOERROR
-    match classified:
-        case PositiveAnswer(aliases=aliases, answer=found):
-            answer = aliases + found
-        case NxDomainResponse(aliases=answer):
-            rcode = NXDOMAIN
-        case NameTooLong(aliases=answer):
-            rcode = YXDOMAIN
-        case _:
-            answer = getattr(classified, "aliases", ())
-    is_open = isinstance(classified, AliasResponse)
-    authority = getattr(classified, "authority", ())
+    answer, authority = getattr(classified, "aliases", ()), getattr(classified, "authority", ())
+    if isinstance(classified, PositiveAnswer):
+        answer += classified.answer
+    rcode, is_open = _RCODES.get(type(classified), NOERROR), isinstance(classified, AliasResponse)
     return Claim(question, rcode, answer, authority, zone, is_open)
 
 

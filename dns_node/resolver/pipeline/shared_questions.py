@@ -6,6 +6,7 @@ feeds replies back and runs timers. The outcome is delivered to every waiting cl
 
 from collections.abc import Callable, Iterable
 from functools import partial
+from operator import attrgetter
 from typing import Any, Final
 
 from dns_node.diagnostics.metrics import INDEX, Counters
@@ -74,9 +75,7 @@ class Questions:
         self._look_up = _look_up_nothing if shared_cache is None else shared_cache.look_up
         self._shared: dict[object, SharedQuestion] = {}
         self._running: set[SharedQuestion] = set()
-        self._wakes = Deadlines[SharedQuestion](
-            clock, lambda shared: shared.resolution is None, self._wake
-        )
+        self._wakes = Deadlines[SharedQuestion](clock, attrgetter("resolution"), self._wake)
 
     def __len__(self) -> int:
         """Return the number of running resolutions."""

@@ -2,6 +2,8 @@
 
 from typing import Final
 
+import msgspec
+
 from dns_node.resolver.upstreams.capabilities import CASE, COOKIE, EDNS, Trial
 from dns_node.resolver.upstreams.name_servers import NameServer
 from dns_node.wire.rrset import WireName
@@ -11,7 +13,7 @@ RETRIAL_TIMEOUTS: Final = 3
 """One in so many queries to a server that has fallen silent goes without mixed case and cookie."""
 
 
-class Attempt:
+class Attempt(msgspec.Struct, gc=False):
     """The parameters of a query to one server, which are adjusted between retries.
 
     - *kind*: the group in which timeouts are counted (`ignored_queries.query_kind`).
@@ -29,25 +31,25 @@ class Attempt:
     - *rejections*: number of replies that have rejected a cookie or EDNS.
     """
 
-    __slots__ = (
-        "has", "has_cookie", "has_no_tcp", "is_cd", "is_rd", "is_recheck", "rejections",
-        "has_case_mismatch", "kind", "scope", "sent_s", "tests_errors", "transport", "trial",
-        "without", "is_repeat", "timeout_min_s", "has_alternative", "needs_capital",
-    )  # fmt: skip
-
-    def __init__(self, transport: Transport, without: int, is_rd: bool, is_cd: bool, kind: int):
-        self.kind = kind
-        self.transport = transport
-        self.without = without
-        self.has = 0
-        self.is_rd = is_rd
-        self.is_cd = is_cd
-        self.is_recheck = self.has_cookie = self.has_no_tcp = self.has_case_mismatch = False
-        self.rejections = 0
-        self.tests_errors = self.is_repeat = self.has_alternative = self.needs_capital = False
-        self.sent_s = self.timeout_min_s = 0.0
-        self.scope: WireName | None = None
-        self.trial: Trial | None = None
+    transport: Transport
+    without: int
+    is_rd: bool
+    is_cd: bool
+    kind: int
+    has: int = 0
+    rejections: int = 0
+    sent_s: float = 0.0
+    timeout_min_s: float = 0.0
+    scope: WireName | None = None
+    trial: Trial | None = None
+    is_recheck: bool = False
+    is_repeat: bool = False
+    has_cookie: bool = False
+    has_no_tcp: bool = False
+    has_case_mismatch: bool = False
+    has_alternative: bool = False
+    tests_errors: bool = False
+    needs_capital: bool = False
 
     @property
     def is_spoof_proof(self) -> bool:

@@ -10,12 +10,15 @@ Item = TypeVar("Item")
 
 class Deadlines(Generic[Item]):
     """Calls *expire* with an item and its deadline when the reactor *clock* has reached that time,
-    unless the item *is_over* by then."""
+    if the item still *is_pending*."""
 
     def __init__(
-        self, clock: Any, is_over: Callable[[Item], bool], expire: Callable[[Item, float], None]
+        self,
+        clock: Any,
+        is_pending: Callable[[Item], object],
+        expire: Callable[[Item, float], None],
     ):
-        self._clock, self._is_over, self._expire = clock, is_over, expire
+        self._clock, self._is_pending, self._expire = clock, is_pending, expire
         self._heap: list[tuple[float, int, Item]] = []
         self._numbers = count()
         self._timer: Any = None
@@ -37,9 +40,9 @@ class Deadlines(Generic[Item]):
     def _on_timer(self) -> None:
         self._timer = None
         heap, now_s = self._heap, self._clock.seconds()
-        while heap and ((is_over := self._is_over(heap[0][2])) or heap[0][0] <= now_s):
+        while heap and (heap[0][0] <= now_s or not self._is_pending(heap[0][2])):
             deadline_s, _, item = heapq.heappop(heap)
-            if not is_over:
+            if self._is_pending(item):
                 self._expire(item, deadline_s)
         if heap:
             self._set_timer(heap[0][0])

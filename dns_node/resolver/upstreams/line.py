@@ -24,8 +24,9 @@ class Line:
 
     def note_reply(self, rtt_s: float) -> None:
         """Record the round trip to any server."""
-        self._recent_s.append(rtt_s if rtt_s >= SLOW_S else 0.0)
-        self.delay_s = min(self._recent_s) if rtt_s >= SLOW_S else 0.0
+        is_slow = rtt_s >= SLOW_S
+        self._recent_s.append(rtt_s if is_slow else 0.0)
+        self.delay_s = min(self._recent_s) if is_slow else 0.0
 
     def reset(self, rtt_s: float) -> None:
         """Replace all samples with *rtt_s*, a round trip that only the line can have delayed."""

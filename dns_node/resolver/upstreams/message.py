@@ -48,6 +48,8 @@ def parse_response(octets: bytes) -> Message:
     if not message.flags & QR or message.opcode != QUERY:
         raise WireError("not a response to a QUERY")
     for section in (message.answer, message.authority, message.additional):
+        if len(section) <= DNSSEC_RECORDS_MAX:
+            continue
         if sum(record.rrtype in (DNSKEY, DS, RRSIG) for record in section) > DNSSEC_RECORDS_MAX:
             raise WireError(f"a section has more than {DNSSEC_RECORDS_MAX} keys and signatures")
     for record in message.answer + message.authority:

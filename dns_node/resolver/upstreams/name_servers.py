@@ -120,6 +120,7 @@ class NameServer:
     """
 
     __slots__ = (
+        "_key",
         "_shared",
         "answered",
         "asked",
@@ -168,15 +169,12 @@ class NameServer:
         self.capabilities = Capabilities()
         self.is_private = _has_private_address(server)
         self.asked = self.answered = self.in_flight = 0
+        self._key = b""
         if shared is not None:
+            is_plain = type(server) is Server and not server.tls_name and "%" not in server.address
+            self._key = (server.endpoint if is_plain else repr(server)).encode()
             # Workers that share a query must expect the same cookie in its reply.
             self.client_cookie = shared.hash(self._key)
-
-    @property
-    def _key(self) -> bytes:
-        server = self.server
-        is_plain = type(server) is Server and not server.tls_name and "%" not in server.address
-        return (server.endpoint if is_plain else repr(server)).encode()
 
     def read_shared(self) -> None:
         """Take over what other workers have learnt about the server's distance and capabilities."""
@@ -204,13 +202,14 @@ class NameServer:
             timeout_s = FIRST_TIMEOUT_S
         else:
             timeout_s = max(TIMEOUT_MIN_S, self.rtt_s + 4 * self.rtt_variation_s)
-        timeout_s = max(timeout_s, 2 * self.line.delay_s)
+        delay_s = self.line.delay_s
+        timeout_s = max(timeout_s, 2 * delay_s)
         # Timeouts of any question count: the same short timeout would fail again.
-        doublings = max(tries, self.timeouts)
-        if is_alone and not doublings:
-            timeout_s = max(timeout_s, ALONE_TIMEOUT_S + self.line.delay_s)
-        timeout_s *= 1 << min(doublings, 4)
-        return min(timeout_s, max(TIMEOUT_MAX_S, 1.5 * self.line.delay_s))
+        if tries or self.timeouts:
+            timeout_s *= 1 << min(max(tries, self.timeouts), 4)
+        elif is_alone:
+            timeout_s = max(timeout_s, ALONE_TIMEOUT_S + delay_s)
+        return min(timeout_s, max(TIMEOUT_MAX_S, 1.5 * delay_s))
 
     @property
     def overdue_s(self) -> float:

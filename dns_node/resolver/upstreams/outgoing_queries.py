@@ -15,6 +15,7 @@ import contextlib
 import socket
 from collections.abc import Callable
 from functools import partial
+from operator import attrgetter
 from typing import Any, Final
 
 import msgspec
@@ -112,7 +113,7 @@ class OutgoingQueries:
         self._lingering = 0
         self._unanswered: dict[Server | tuple[Server, bytes], int] = {}
         """The number of unanswered transmissions by server, and by server and client."""
-        self._deadlines = Deadlines[Ticket](clock, lambda each: each.flight is None, self._time_out)
+        self._deadlines = Deadlines[Ticket](clock, attrgetter("flight"), self._time_out)
         self.sent = 0
         self.joined = 0
 

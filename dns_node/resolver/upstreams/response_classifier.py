@@ -163,7 +163,7 @@ class _Classifier:
     def result(self) -> ClassifiedResponse:
         """Classify the response."""
         classified, flags = self._meaning(), self.response.flags
-        if isinstance(classified, ErrorResponse | ReferralResponse | UnusableResponse):
+        if isinstance(classified, (ErrorResponse, ReferralResponse, UnusableResponse)):
             return classified
         if not flags & AA and flags & RA and not self.is_forwarder:
             self.defect = "it answers as a resolver, not for the zone"
@@ -172,7 +172,7 @@ class _Classifier:
     def _meaning(self) -> ClassifiedResponse:
         response = self.response
         target = self._follow_aliases()
-        if isinstance(target, UnusableResponse | NameTooLong):
+        if not isinstance(target, bytes):
             return target
         found = () if self.leaves_zone else self._find(target)
         if response.rcode == YXDOMAIN:
@@ -224,7 +224,7 @@ class _Classifier:
         asks_for_aliases = qtype in (CNAME, ANY)
         if not groups or ((name, qtype) in groups and not asks_for_aliases):
             return name
-        has_dname = any(rrtype == DNAME for _, rrtype in groups)
+        has_dname = DNAME in [rrtype for _, rrtype in groups]
         if asks_for_aliases and not (has_dname and self._dname_above(name)):
             return name
         seen = {name}
@@ -374,7 +374,7 @@ class _Classifier:
 
     def _proofs(self) -> tuple[OwnedRRset, ...]:
         """Return the signed NSEC and NSEC3 RRsets of the authority section."""
-        if not any(record.rrtype in (NSEC, NSEC3) for record in self.response.authority):
+        if {NSEC, NSEC3}.isdisjoint([record.rrtype for record in self.response.authority]):
             return ()
         if not self.authority:
             self.authority = self._group_authority()

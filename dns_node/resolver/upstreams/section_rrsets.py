@@ -2,6 +2,8 @@
 
 from collections.abc import Iterable
 
+import msgspec
+
 from dns_node.resolver.question import OwnedRRset
 from dns_node.wire.messages import Record
 from dns_node.wire.names import is_subdomain
@@ -9,17 +11,14 @@ from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import RRSIG
 
 
-class Group:
+class Group(msgspec.Struct, gc=False):
     """The records of one owner and type. *spellings* maps canonical rdata to its original
     mixed-case form, or is None if no rdata has upper-case letters."""
 
-    __slots__ = ("rdatas", "signatures", "spellings", "ttl_s")
-
-    def __init__(self, ttl_s: int) -> None:
-        self.ttl_s = ttl_s
-        self.rdatas: list[bytes] = []
-        self.signatures: list[bytes] = []
-        self.spellings: dict[bytes, bytes] | None = None
+    ttl_s: int
+    rdatas: list[bytes] = []
+    signatures: list[bytes] = []
+    spellings: dict[bytes, bytes] | None = None
 
 
 Groups = dict[tuple[WireName, int], Group]
@@ -33,7 +32,7 @@ def group_records(records: Iterable[Record], zone: WireName, qclass: int) -> Gro
     last: WireName | None = None
     for record in records:
         owner, rrtype, ttl_s = record.owner, record.rrtype, record.ttl_s
-        if owner is not last:
+        if owner != last:
             is_ours = is_subdomain(owner, zone)
             last = owner
         if not is_ours or record.rrclass != qclass or 128 <= rrtype <= 255 or not rrtype:
@@ -81,6 +80,4 @@ def owned_rrset(owner: WireName, rrtype: int, found: Group) -> OwnedRRset:
 
 def sorted_unique(rdatas: list[bytes]) -> tuple[bytes, ...]:
     """Return *rdatas* sorted and without duplicates."""
-    if len(rdatas) < 2:
-        return tuple(rdatas)
-    return tuple(sorted(set(rdatas)))
+    return tuple(rdatas if len(rdatas) < 2 else sorted(set(rdatas)))

@@ -98,7 +98,8 @@ class ChainOfTrust:
         self.state, self.budget, self.now_s = state, budget, now_s
         self._trust = trust
         # The DS in our own zone acts as a trust anchor, unless one is configured for that name.
-        self._cut = trust.cut if trust.cut != state.anchors.closest(trust.cut or ROOT) else None
+        cut = trust.cut
+        self._cut = cut if cut and cut != state.anchors.closest(cut) else None
         self.steps: list[RawLine] = []
         # Within one validation, results with a TTL of 0 are used too.
         self._found: dict[WireName, ZoneStatus] = {}
@@ -215,12 +216,12 @@ class ChainOfTrust:
         if hint is not None and is_subdomain(name, hint) and is_subdomain(hint, start):
             start = hint
         current = yield from self.status_of(start, is_claimed=True)
-        for below in _between(start, name):
-            if current.security is not Security.SECURE:
-                break
+        for below in _between(start, name) if current.security is Security.SECURE else ():
             found = yield from self.status_of(below, above=current)
             if found.is_cut:
                 current = found
+            if current.security is not Security.SECURE:
+                break
         return current
 
     def check(self, owned: OwnedRRset, status: ZoneStatus) -> Validating[Checked]:

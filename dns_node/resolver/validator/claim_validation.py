@@ -2,8 +2,6 @@
 
 from collections.abc import Generator
 
-import msgspec
-
 from dns_node.dns.dnssec.denial import Absence, Proof
 from dns_node.dns.dnssec.records import first_name
 from dns_node.resolver.question import ExtendedError, OwnedRRset, Security
@@ -63,7 +61,7 @@ class ClaimValidation:
         for owned in claim.answer:
             before = answer[-1] if answer else None
             answer.append((yield from self._positive(owned, before)))
-        security = min((owned.security for owned in answer), default=Security.SECURE)
+        security = min([Security.SECURE, *[owned.security for owned in answer]])
         if claim.is_open and claim.authority:
             yield from self._note_insecure_target(_end_of_aliases(claim))
         authority = tuple(self._extra_proofs)
@@ -297,4 +295,4 @@ def _security_of(status: ZoneStatus, proof: Proof | None) -> Security:
 
 
 def _with_security(owned: OwnedRRset, security: Security) -> OwnedRRset:
-    return msgspec.structs.replace(owned, security=security)
+    return OwnedRRset(owned.owner, owned.rrset, security)

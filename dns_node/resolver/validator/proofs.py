@@ -1,6 +1,7 @@
 """Finds the zone that signed a record, and evaluates verified NSEC and NSEC3 records."""
 
 from collections.abc import Iterable
+from functools import lru_cache
 
 import msgspec
 
@@ -14,6 +15,9 @@ from dns_node.resolver.validator.signature import is_expanded, parse_signatures
 from dns_node.wire.names import is_subdomain, parent
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import NSEC, NSEC3, NXNAME, SOA
+
+_parse_nsec3 = lru_cache(maxsize=64)(parse_nsec3)
+"""Cached, because most proofs of a zone repeat the record of its apex."""
 
 
 def signer_of(
@@ -57,7 +61,7 @@ def signer_of_proofs(
 def wildcard_proofs(owned: OwnedRRset, authority: Iterable[OwnedRRset]) -> tuple[OwnedRRset, ...]:
     """Return the RRsets of *authority* that a validator needs with the answer *owned*: its signer's
     NSEC or NSEC3 records if it was expanded from a wildcard, and otherwise none."""
-    signer = signer_of(owned) if is_expanded(owned) else None
+    signer = signer_of(owned) if owned.rrset.signatures and is_expanded(owned) else None
     if signer is None:
         return ()
     proofs = (each for each in authority if each.rrset.rrtype in (NSEC, NSEC3))
@@ -122,7 +126,7 @@ def collect(zone: WireName, checked: Iterable[OwnedRRset], error: int | None = N
             if each.rrset.rrtype == NSEC:
                 nsecs.append(parse_nsec(each.owner, each.rrset.rdatas[0]))
             elif each.owner[0] and parent(each.owner) == zone:
-                nsec3s.append(parse_nsec3(each.owner, each.rrset.rdatas[0]))
+                nsec3s.append(_parse_nsec3(each.owner, each.rrset.rdatas[0]))
             else:
                 continue
         except MalformedRdataError:

@@ -27,7 +27,7 @@ from dns_node.wire.edns_codes import (
     SIGNATURE_EXPIRED_BEFORE_VALID,
     SIGNATURE_NOT_YET_VALID,
 )
-from dns_node.wire.names import is_subdomain, is_wildcard, labels
+from dns_node.wire.names import ancestors, is_subdomain, is_wildcard, labels
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import DNSKEY
 
@@ -187,7 +187,7 @@ def _select_signatures(
     signature refers to a key that is not in *keys*. Without *now_s*, dates are ignored."""
     possible = []
     error, lacks_key = RRSIGS_MISSING, False
-    zone_labels = len(labels(zone))
+    zone_labels = len(ancestors(zone)) - 1
     is_inside = is_subdomain(owned.owner, zone)
     for signature in signatures:
         # Fewer labels than the zone has would make a wildcard above it (RFC 4035 section 5.3.1).
