@@ -5,6 +5,7 @@ octet for the `Trigger`, then a name, or a prefix length and a network address.
 """
 
 import ipaddress
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from enum import IntEnum
 from functools import lru_cache
@@ -392,7 +393,9 @@ def rule_text(apex: WireName, key: RuleKey) -> str:
     if address.version == 4:
         words = str(address).split(".")
     else:
-        before, zeros, after = str(address).partition("::")
+        # Python writes the end of an IPv4-mapped address with dots, which a rule can't have.
+        text = str(address) if address.ipv4_mapped is None else f"::ffff:{key[-4:].hex(':', 2)}"
+        before, zeros, after = re.sub(r"\b0+\B", "", text).partition("::")
         words = [word for word in before.split(":") if word]
         words += ["zz"] * bool(zeros) + [word for word in after.split(":") if word]
     return f"{key[1]}.{'.'.join(reversed(words))}.{_TEXTS[trigger]}.{zone}"
