@@ -312,10 +312,11 @@ class ResolverState:
             server.read_shared()
         return servers
 
-    def unresolved_names(self, delegation: Delegation, now_s: float) -> list[WireName]:
+    def unresolved_names(self, delegation: Delegation, now_s: float) -> tuple[WireName, ...]:
         """Return the name servers of *delegation* that have neither glue nor a current lookup."""
         glue, find = delegation.glue, self.addresses.find
-        return [name for name in delegation.names if name not in glue and not find(name, now_s)]
+        names = [name for name in delegation.names if name not in glue and not find(name, now_s)]
+        return tuple(names)
 
     def note_few_servers(self, delegation: Delegation, known: int, now_s: float) -> None:
         """Remember a zone that has answered, if only a few of its addresses were *known* and more

@@ -51,7 +51,7 @@ class DatagramQuery(msgspec.Struct, eq=False):
     query: bytes
     on_reply: OnReply
     on_failure: OnFailure
-    socket: SocketType | None
+    socket: SocketType | None = None
     near_misses: int = 0
 
     def redirect(self, on_reply: OnReply, on_failure: OnFailure) -> None:
