@@ -3,7 +3,7 @@
 import ipaddress
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from dns_node.resolver.policy.rpz_rules import (
@@ -60,6 +60,7 @@ def test_what_is_no_trigger_is_refused(text):
     st.one_of(st.ip_addresses(v=4), st.ip_addresses(v=6)),
     st.integers(1, 128),
 )
+@example(Trigger.IP, ipaddress.ip_address("::ffff:0.0.2.1"), 128)
 def test_the_text_of_an_address_rule_is_the_name_it_was_read_from(trigger, address, length):
     network = ipaddress.ip_network((address, min(length, address.max_prefixlen)), strict=False)
     key = bytes((trigger, network.prefixlen)) + network.network_address.packed
