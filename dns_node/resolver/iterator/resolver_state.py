@@ -1,8 +1,7 @@
 """The state of one worker's resolver: settings, caches, and what it has learnt about servers."""
 
 import math
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -230,8 +229,9 @@ class ResolverState:
 
     def responsible(self, question: Question, own: OwnData | None) -> Responsible:
         """Return who is responsible for *question*, for which our zones have *own*."""
-        recursive = self._recursive_routes or ()
-        return find_responsible(question, own, self._routes or (), recursive_routes=recursive)
+        return find_responsible(
+            question, own, self._routes, recursive_routes=self._recursive_routes
+        )
 
     def route_key(self, question: Question) -> WireName:
         """Return the key of the route for *question*, or the root if it has none."""
@@ -276,16 +276,11 @@ class ResolverState:
             server_set.conclude(0.0, Finding())
         self.select_upstreams()
 
-    @contextmanager
-    def asking(self, question: Question) -> Iterator[None]:
-        """Keep the native core from asking servers about *question* within the context."""
+    def count_asking(self, question: Question, number: int) -> None:
+        """Add *number* to the resolutions in Python that are asking servers about *question*. While
+        there are any, the native core does not ask."""
         if self.core is not None:
-            self.core.count_asking(question, 1)
-        try:
-            yield
-        finally:
-            if self.core is not None:
-                self.core.count_asking(question, -1)
+            self.core.count_asking(question, number)
 
     def server_at(self, rdata: bytes) -> Server:
         """Return the name server at an address of 4 or 16 octets."""
@@ -300,7 +295,8 @@ class ResolverState:
         glue = delegation.glue
         addresses: dict[bytes, WireName] = {}
         for name in delegation.names:
-            addresses |= dict.fromkeys(glue.get(name, ()), name)
+            for rdata in glue.get(name, ()):
+                addresses[rdata] = name
             # Only the parent zone decides where a name server inside the zone is.
             if name not in glue or not is_subdomain(name, delegation.apex):
                 for found in self.addresses.find(name, now_s).values():
@@ -309,17 +305,18 @@ class ResolverState:
 
     def servers_of(self, delegation: Delegation, now_s: float) -> list[NameServer]:
         """Return the servers of *delegation* whose addresses are known and have not expired."""
-        rdatas = self.addresses_of(delegation, now_s)
-        servers = list(dict.fromkeys((*delegation.servers, *self.servers_at(rdatas))))
+        servers = self.servers_at(self.addresses_of(delegation, now_s))
+        if delegation.servers:
+            servers = list(dict.fromkeys((*delegation.servers, *servers)))
         for server in servers:
             server.read_shared()
         return servers
 
     def unresolved_names(self, delegation: Delegation, now_s: float) -> tuple[WireName, ...]:
         """Return the name servers of *delegation* that have neither glue nor a current lookup."""
-        glue = delegation.glue
-        names = (name for name in delegation.names if name not in glue)
-        return tuple(name for name in names if not self.addresses.find(name, now_s))
+        glue, find = delegation.glue, self.addresses.find
+        names = [name for name in delegation.names if name not in glue and not find(name, now_s)]
+        return tuple(names)
 
     def note_few_servers(self, delegation: Delegation, known: int, now_s: float) -> None:
         """Remember a zone that has answered, if only a few of its addresses were *known* and more

@@ -11,6 +11,7 @@ with ``==``, not with ``is``.
 import math
 import struct
 from collections.abc import Iterable, Iterator, Sequence
+from operator import attrgetter
 from typing import Final
 
 from dns_node.dns.answer.access import Networks
@@ -71,6 +72,8 @@ _SHARED: Final = struct.Struct("<12d")
 FAMILY_FAILURES_MAX: Final = 3
 FAMILY_PAUSE_S: Final = 60.0
 
+_expected_s: Final = attrgetter("expected_s")
+
 
 def _has_private_address(server: Server) -> bool:
     return not server.is_named and _PRIVATE.lists(server.address.partition("%")[0])
@@ -117,6 +120,7 @@ class NameServer:
     """
 
     __slots__ = (
+        "_key",
         "_shared",
         "answered",
         "asked",
@@ -165,15 +169,12 @@ class NameServer:
         self.capabilities = Capabilities()
         self.is_private = _has_private_address(server)
         self.asked = self.answered = self.in_flight = 0
+        self._key = b""
         if shared is not None:
+            is_plain = type(server) is Server and not server.tls_name and "%" not in server.address
+            self._key = (server.endpoint if is_plain else repr(server)).encode()
             # Workers that share a query must expect the same cookie in its reply.
             self.client_cookie = shared.hash(self._key)
-
-    @property
-    def _key(self) -> bytes:
-        server = self.server
-        is_plain = type(server) is Server and not server.tls_name and "%" not in server.address
-        return (server.endpoint if is_plain else repr(server)).encode()
 
     def read_shared(self) -> None:
         """Take over what other workers have learnt about the server's distance and capabilities."""
@@ -201,13 +202,14 @@ class NameServer:
             timeout_s = FIRST_TIMEOUT_S
         else:
             timeout_s = max(TIMEOUT_MIN_S, self.rtt_s + 4 * self.rtt_variation_s)
-        timeout_s = max(timeout_s, 2 * self.line.delay_s)
+        delay_s = self.line.delay_s
+        timeout_s = max(timeout_s, 2 * delay_s)
         # Timeouts of any question count: the same short timeout would fail again.
-        doublings = max(tries, self.timeouts)
-        if is_alone and not doublings:
-            timeout_s = max(timeout_s, ALONE_TIMEOUT_S + self.line.delay_s)
-        timeout_s *= 1 << min(doublings, 4)
-        return min(timeout_s, max(TIMEOUT_MAX_S, 1.5 * self.line.delay_s))
+        if tries or self.timeouts:
+            timeout_s *= 1 << min(max(tries, self.timeouts), 4)
+        elif is_alone:
+            timeout_s = max(timeout_s, ALONE_TIMEOUT_S + delay_s)
+        return min(timeout_s, max(TIMEOUT_MAX_S, 1.5 * delay_s))
 
     @property
     def overdue_s(self) -> float:
@@ -390,7 +392,7 @@ def choose(
     the same server, and can share one query.
     """
     usable = least_tried(candidates, tries, apex, now_s, kind)
-    return min(usable, key=lambda candidate: candidate.expected_s, default=None)
+    return min(usable, key=_expected_s) if usable else None
 
 
 def least_tried(
@@ -434,10 +436,10 @@ def usable_servers(
 ) -> list[NameServer]:
     """Return the *servers* that are not lame, in backoff or in an unreachable address family, the
     nearest first."""
-    usable = (
+    usable = [
         each
         for each in servers
         if each.family.last_until_s <= now_s
         and not (each.is_paused(now_s, kind) or each.is_lame(apex, now_s, kind))
-    )
-    return sorted(usable, key=lambda each: each.expected_s)
+    ]
+    return sorted(usable, key=_expected_s)

@@ -5,7 +5,8 @@ one zone at a time, until it meets a zone whose status is known.  Below a zone t
 DS, everything is insecure.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
+from itertools import takewhile
 
 import msgspec
 
@@ -97,7 +98,8 @@ class ChainOfTrust:
         self.state, self.budget, self.now_s = state, budget, now_s
         self._trust = trust
         # The DS in our own zone acts as a trust anchor, unless one is configured for that name.
-        self._cut = trust.cut if trust.cut != state.anchors.closest(trust.cut or ROOT) else None
+        cut = trust.cut
+        self._cut = cut if cut and cut != state.anchors.closest(cut) else None
         self.steps: list[RawLine] = []
         # Within one validation, results with a TTL of 0 are used too.
         self._found: dict[WireName, ZoneStatus] = {}
@@ -171,7 +173,7 @@ class ChainOfTrust:
     def note_delegation(self, name: WireName, proofs: Proofs) -> bool:
         """Return whether *proofs* show an insecure delegation at or above *name*. If so, cache the
         delegated zone as INSECURE."""
-        names = list(_between(proofs.zone, name))[:NAMES_NOTED_MAX]
+        names = _between(proofs.zone, name)[:NAMES_NOTED_MAX]
         rounds = max((record.iterations + 1 for record in proofs.nsec3s), default=0)
         cost = rounds * len(names) * (len(names) + 3)
         if not proofs.owned or cost > self.budget.limits.nsec3_hashes_max - self.budget.hashes:
@@ -214,12 +216,12 @@ class ChainOfTrust:
         if hint is not None and is_subdomain(name, hint) and is_subdomain(hint, start):
             start = hint
         current = yield from self.status_of(start, is_claimed=True)
-        for below in _between(start, name):
-            if current.security is not Security.SECURE:
-                break
+        for below in _between(start, name) if current.security is Security.SECURE else ():
             found = yield from self.status_of(below, above=current)
             if found.is_cut:
                 current = found
+            if current.security is not Security.SECURE:
+                break
         return current
 
     def check(self, owned: OwnedRRset, status: ZoneStatus) -> Validating[Checked]:
@@ -484,11 +486,6 @@ def _parse_ds_records(rrset: RRset) -> _SignedDsRecords:
     return _SignedDsRecords(tuple(records), rrset.ttl_s)
 
 
-def _between(apex: WireName, name: WireName) -> Iterator[WireName]:
-    """Yield the names below *apex* down to *name*, the highest first."""
-    below = []
-    for each in ancestors(name):
-        if each == apex:
-            break
-        below.append(each)
-    return reversed(below)
+def _between(apex: WireName, name: WireName) -> list[WireName]:
+    """Return the names below *apex* down to *name*, the highest first."""
+    return list(takewhile(apex.__ne__, ancestors(name)))[::-1]
