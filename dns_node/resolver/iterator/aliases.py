@@ -236,9 +236,8 @@ def _find(state: ResolutionState, question: Question) -> Subtask[LookupResult]:
     source = state.responsible(question).source
     if source is Source.OWN_ZONE and (own := find_own_answer(state, question)):
         return own
-    if (
-        source is Source.SHORT_NAMES_ROUTE and question == state.question
-    ):  # Not for an alias target.
+    # The target of an alias never takes this route.
+    if source is Source.SHORT_NAMES_ROUTE and question == state.question:
         if _has_cached_failure(state, question) or not state.may_ask:
             return _NO_ANSWER
         return (yield from short_names.ask_route(state, question)) or _NO_ANSWER

@@ -406,8 +406,9 @@ class Pipeline:
             self.policy_counts.add(tag)
 
     def _count(self, pending: PendingQuestion, verdict: Answered, outcome: Outcome) -> None:
-        apex = self.resolver.zone_asked(pending.question.qname, self._clock.seconds())
-        if apex is not None and is_fruitless(outcome, pending.budget):
+        if is_fruitless(outcome, pending.budget) and (
+            apex := self.resolver.zone_asked(pending.question.qname, self._clock.seconds())
+        ):
             address = pending.recurse.client.address
             now_us = self._answering.clock.monotonic_ns() // 1000
             self.admission.note_fruitless(

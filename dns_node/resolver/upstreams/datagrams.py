@@ -81,9 +81,8 @@ class Datagrams:
         """Send *query* to *server*. Either *on_reply* or *on_failure* is called later, unless the
         query is cancelled with `forget`. Raises OSError if it can't be sent."""
         family, wildcard, level, option = _IPV6 if ":" in server.address else _IPV4
-        made = SocketType(
-            family, _KIND
-        )  # The subclass `socket.socket` is slower to make and close.
+        # The subclass `socket.socket` is slower to make and close.
+        made = SocketType(family, _KIND)
         try:
             with contextlib.suppress(OSError):
                 # Spoofed ICMP messages must not change the path MTU.
