@@ -1,21 +1,17 @@
 """IP addresses as octets, and the network prefixes by which limits group clients."""
 
 import functools
-import socket
-
-_MAPPED = bytes(10) + b"\xff\xff"
+import ipaddress
 
 
 @functools.lru_cache(4096)
 def address_octets(text: str) -> bytes:
     """Return the 4 or 16 octets of a socket address given as text.  An IPv4-mapped IPv6 address is
     converted to IPv4.  Raises ValueError if *text* is not an IP address."""
-    try:
-        if ":" not in text:
-            return socket.inet_pton(socket.AF_INET, text)
-        return socket.inet_pton(socket.AF_INET6, text.partition("%")[0]).removeprefix(_MAPPED)
-    except OSError:
-        raise ValueError(f"{text!r} is not an IP address") from None
+    address = ipaddress.ip_address(text.partition("%")[0])
+    if isinstance(address, ipaddress.IPv6Address) and address.ipv4_mapped is not None:
+        address = address.ipv4_mapped
+    return address.packed
 
 
 @functools.lru_cache(4096)
