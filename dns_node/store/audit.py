@@ -6,7 +6,7 @@ LMDB may crash the process that reads a damaged file, so a node audits in a chil
 """
 
 import struct
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 import msgspec
@@ -89,9 +89,13 @@ class Audit:
         """The table that is being read."""
         self._read_ids: set[int] = set()
 
-    def findings(self) -> Iterator[Finding]:
-        """Yield the faults as they are found."""
+    def findings(self, only_tables: Sequence[str] = ()) -> Iterator[Finding]:
+        """Yield the faults as they are found. With *only_tables*, just read the rows of those."""
         try:
+            if only_tables:
+                for table in only_tables:
+                    _exhaust(self._rows(table))
+                return
             yield from self.zone_findings()
             yield from self._check_digest()
             if self._snapshot.has_checksums:

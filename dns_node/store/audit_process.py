@@ -8,7 +8,7 @@ import resource
 import signal
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import closing
 from functools import partial
 from itertools import islice
@@ -47,7 +47,8 @@ class AuditProcess:
 
     With *copy_to*, the process writes and audits a copy instead; see `copy_store`. If it
     *is_paced*, the audit has a low priority and rests for half of the time, until it finds damage.
-    The process ends with the calling thread.
+    With *only_tables*, it reads just the rows of those tables. The process ends with the
+    calling thread.
     """
 
     def __init__(
@@ -58,16 +59,19 @@ class AuditProcess:
         copy_to: BinaryIO | None = None,
         reserve_octets: int = 0,
         is_paced: bool = False,
+        only_tables: Sequence[str] = (),
     ):
         start = {"path": str(path), "copy_to": copy_to and str(copy_to.name), "is_paced": is_paced}
         descriptors = [copy_to.fileno()] if copy_to else []
-        more = {"descriptors": descriptors, "reserve_octets": reserve_octets}
-        self._start_helper = partial(world.start_helper, __name__, start | more, descriptors)
+        more = {"descriptors": descriptors, "reserve_octets": reserve_octets, "tables": only_tables}
+        with_pipes = partial(world.start_helper, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        start_helper = world.fork_helper if world.may_fork else with_pipes
+        self._start_helper = partial(start_helper, __name__, start | more, descriptors)
         self._start()
 
     def _start(self) -> None:
         try:
-            self._process = self._start_helper(stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+            self._process = self._start_helper()
         except OSError as error:
             raise StoreError(f"no process can be started to read the store: {error}.") from error
 
@@ -111,11 +115,15 @@ def copy_store(
         raise StoreError(f"the copy of the store is damaged: {findings[0].text}.")
 
 
-def audit_directory(data_directory: Path, world: World) -> list[Finding]:
-    """Audit the current store of *data_directory*, if there is one. Raises StoreError."""
+def audit_directory(
+    data_directory: Path, world: World, only_tables: Sequence[str] = ()
+) -> list[Finding]:
+    """Audit the current store of *data_directory*, if there is one, or *only_tables* of it. Raises
+    StoreError."""
     if (current := current_generation(data_directory)) is None:
         return []
-    return AuditProcess(generation_path(data_directory, current), world=world).wait()
+    path = generation_path(data_directory, current)
+    return AuditProcess(path, world=world, only_tables=only_tables).wait()
 
 
 def passes_audit(path: Path) -> bool:
@@ -154,7 +162,9 @@ def _copy(world: World, tables: Tables, start: dict[str, Any]) -> None:
         raise NoRoomError(f"the copy cannot be written: {str(error.strerror).lower()}.") from error
 
 
-def _audit(clock: Clock, tables: Tables, is_paced: bool) -> Iterator[Finding]:
+def _audit(
+    clock: Clock, tables: Tables, is_paced: bool, only_tables: Sequence[str]
+) -> Iterator[Finding]:
     snapshot = LmdbReader.over(lambda: tables)
     began_s = clock.monotonic()
 
@@ -170,7 +180,7 @@ def _audit(clock: Clock, tables: Tables, is_paced: bool) -> Iterator[Finding]:
             began_s = clock.monotonic()
 
     with snapshot:
-        for finding in Audit(snapshot, pause).findings():
+        for finding in Audit(snapshot, pause).findings(only_tables):
             is_paced = False  # The repair waits for the end of the audit.
             yield finding
 
@@ -182,7 +192,7 @@ def _findings(world: World, start: dict[str, Any]) -> Iterator[Finding]:
             _copy(world, tables, start)
             tables.close()
             tables = _open(Path(start["copy_to"]))
-        yield from _audit(world.clock, tables, start["is_paced"])
+        yield from _audit(world.clock, tables, start["is_paced"], start.get("tables", ()))
         with open(os.devnull, "wb") as nowhere:
             _compact(tables, nowhere.fileno())  # This also reads the list of free pages.
         tables.close()

@@ -1,6 +1,6 @@
-"""Starts the children of the supervisor as forks, which share the code that it has imported.
+"""Starts children as forks, which share the code that their parent has imported.
 
-Only a process without threads may call `start_child`.
+Only a process without threads may do that: the supervisor, and some commands.
 """
 
 import gc
@@ -14,8 +14,10 @@ from contextlib import suppress
 from typing import Any, NoReturn
 
 from dns_node.system.launch import START_VARIABLE, module_command, passed_start
+from dns_node.system.memory_file import create_memory_file, read_memory_file
 from dns_node.system.out_of_memory import is_out_of_memory, report
-from dns_node.system.process import die_with, python_path
+from dns_node.system.privileges import act_as, acted_user
+from dns_node.system.process import die_with, helper_parameters, python_path
 
 
 class Child:
@@ -52,6 +54,40 @@ class Child:
     def kill(self) -> None:
         """Send SIGKILL."""
         self.send_signal(signal.SIGKILL)
+
+
+class ForkedHelper:
+    """Runs *module* like `process.start_helper`, and collects its output. Raises OSError."""
+
+    returncode: int
+    """The exit status, once `communicate` has returned."""
+
+    def __init__(self, module: str, start: Mapping[str, Any], descriptors: Iterable[int]):
+        self._outputs = output, errors = create_memory_file("output"), create_memory_file("errors")
+        parameters = helper_parameters(start)
+
+        def prepare() -> Mapping[str, Any]:
+            os.dup2(output, 1)
+            if acted_user():  # `init_helper` returns to that user.
+                act_as(os.getuid(), os.getgid(), [])
+            sys.modules.pop(module, None)  # runpy warns of a module that is already imported.
+            return parameters
+
+        command = module_command(module)
+        self._child = start_child(command, prepare, descriptors, shares_code=True, stderr=errors)
+
+    def communicate(self) -> tuple[bytes, bytes]:
+        """Wait until the helper has ended; return its standard output and error. Call this once."""
+        self._child.wait()
+        assert self._child.returncode is not None
+        self.returncode = self._child.returncode
+        output, errors = self._outputs
+        with open(output, "rb"), open(errors, "rb"):
+            return read_memory_file(output), read_memory_file(errors)
+
+    def kill(self) -> None:
+        """Send SIGKILL."""
+        self._child.kill()
 
 
 def start_child(

@@ -104,7 +104,7 @@ def start_helper(
     environment = {
         name: text for name, text in os.environ.items() if not name.startswith(ADMIN_VARIABLES)
     }
-    value, more = passed_start({**start, "parent": os.getpid(), "user": acted_user()})
+    value, more = passed_start(helper_parameters(start))
     try:
         return HelperProcess(
             module, command,
@@ -115,6 +115,11 @@ def start_helper(
     finally:
         for descriptor in more:
             os.close(descriptor)
+
+
+def helper_parameters(start: Mapping[str, Any]) -> dict[str, Any]:
+    """Return *start* with the parameters that `init_helper` needs in a child of this process."""
+    return {**start, "parent": os.getpid(), "user": acted_user()}
 
 
 def run_helper(module: str, start: Mapping[str, Any]) -> int:

@@ -14,13 +14,14 @@ import socket
 import threading
 import time
 from collections.abc import Callable, Coroutine, Generator, Iterable
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 if TYPE_CHECKING:
     from concurrent.futures import Executor, Future
     from subprocess import Popen
 
-    from dns_node.system.forking import Child
+    from dns_node.system.forking import Child, ForkedHelper
 
 _Result = TypeVar("_Result")
 
@@ -57,8 +58,14 @@ class World:
     """The real world. Libraries that are slow to load are imported only when they are needed."""
 
     clock: Clock = time
-    rng: random.Random = random.SystemRandom()
-    """Unpredictable, and so fit for secrets."""
+    may_fork = False
+    """Whether a helper may be a fork, which needs no time for imports. That is only safe in a
+    command that has no threads, and no secrets that its helpers must not see."""
+
+    @cached_property
+    def rng(self) -> random.Random:
+        """Unpredictable, and so fit for secrets."""
+        return random.SystemRandom()
 
     def install_reactor(self, *, is_monotonic: bool = True) -> Any:
         """Create the reactor of this process. Call this once, before anything needs a reactor.
@@ -151,6 +158,12 @@ class World:
         from dns_node.system.process import start_helper
 
         return start_helper(module, *arguments, **streams)
+
+    def fork_helper(self, module: str, *arguments: Any) -> "ForkedHelper":
+        """Start a helper of a command that `may_fork`; see `forking.ForkedHelper`."""
+        from dns_node.system.forking import ForkedHelper
+
+        return ForkedHelper(module, *arguments)
 
     def start_child(self, command: tuple[str, ...], *arguments: Any, **options: Any) -> "Child":
         """Start a child of the supervisor; see `forking.start_child`."""

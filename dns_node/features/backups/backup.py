@@ -41,6 +41,8 @@ NEEDS_EXPORT = (
     "EXPORT THE CLUSTER KEY AGAIN with `dns-node key export FILE`. It has changed, and no earlier "
     "export can restore the secrets in this backup."
 )
+_KEY_TABLES = "meta", "members", "secrets"
+"""The tables that show which key authenticates a backup, and which nodes have that key."""
 
 
 def back_up(
@@ -71,32 +73,37 @@ def back_up(
     def attempt() -> BackupManifest:
         now_ms = world.clock.time_ns() // 1_000_000
         with acting_as(owner), suppress(StoreError):  # The copy reports these errors.
-            if not is_node and not audit_directory(directory, world):  # Damage may cause a crash.
+            # Reading a damaged table may cause a crash.
+            if not is_node and not audit_directory(directory, world, _KEY_TABLES):
                 with closing(LmdbReader(directory)) as snapshot:
-                    find_key(snapshot)  # Without the key, the store would be copied in vain.
+                    voters_key(snapshot)  # Without the key, the store would be copied in vain.
         return write_backup(
             world, directory, path, node=node, release=__version__, now_ms=now_ms,
             find_key=find_key, owner=owner, reserve_mib=reserve_mib, is_scheduled=is_scheduled,
         )  # fmt: skip
 
-    notices: list[str] = []
-
-    def find_key(snapshot: LmdbSnapshot) -> BackupKey:
+    def voters_key(snapshot: LmdbSnapshot) -> bytes | None:
         if not snapshot.cluster_uuid():
             what = "this node belongs to no cluster yet: there is nothing to back up."
             raise InputError([Problem("", what)])
         with acting_as(owner):
             keys = read_keys(directory)
         keyring = snapshot.keyring()
-        if keyring is not None and keyring.voters in keys:
-            key = keys[keyring.voters]
-            is_exported = keyring.is_ever_exported or is_export_in_history(snapshot)
-            if not keyring.is_exported:
-                notices.append(NEEDS_EXPORT if is_exported else HAS_KEY)
-            return BackupKey(keyring.voters, authentication_key(key), b"" if is_exported else key)
-        if is_unverified:
+        key = None if keyring is None else keys.get(keyring.voters)
+        if key is None and not is_unverified:
+            raise _without_key(snapshot, node)
+        return key
+
+    notices: list[str] = []
+
+    def find_key(snapshot: LmdbSnapshot) -> BackupKey:
+        key, keyring = voters_key(snapshot), snapshot.keyring()
+        if key is None or keyring is None:
             return BackupKey()
-        raise _without_key(snapshot, node)
+        is_exported = keyring.is_ever_exported or is_export_in_history(snapshot)
+        if not keyring.is_exported:
+            notices.append(NEEDS_EXPORT if is_exported else HAS_KEY)
+        return BackupKey(keyring.voters, authentication_key(key), b"" if is_exported else key)
 
     manifest = with_key(world.clock, attempt)
     lines = [f"{file}: {describe(manifest)}", *notices]
