@@ -1,13 +1,14 @@
 """The command line: ``dns-node`` and its subcommands.
 
-Large modules are imported only when they are needed: ``--version``, ``check`` and ``ctl`` start
-without Twisted, LMDB and dnspython.
+Large modules are imported only when they are needed (`cli.short_commands`).
 """
 
+import gc
 import sys
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from dns_node.cli.short_commands import import_lazily, is_short
 from dns_node.system.held_signals import hold_during_start
 
 if TYPE_CHECKING:
@@ -21,14 +22,24 @@ EXIT_UNAVAILABLE = 75
 
 
 def main(words: Sequence[str] | None = None) -> int:
-    """Run one command line (without the program's name); returns the exit status."""
+    """Run one command line (without the program's name); returns the exit status. Without
+    *words*, it is that of this process, which ends afterwards."""
+    is_whole_process = words is None
     if words is None:
         words = sys.argv[1:]
         if not words or words[0].startswith("-"):
             hold_during_start()  # Before the imports, which take time.
+        if is_short(words):
+            import_lazily()
     from dns_node.system.world import World
 
-    return run(World(), list(words))
+    world = World()
+    world.may_fork = is_whole_process and words[:1] in (["backup"], ["restore"])
+    try:
+        return run(world, list(words))
+    finally:
+        if is_whole_process:
+            gc.freeze()  # Python would search all objects for garbage before it exits.
 
 
 def run(world: "World", words: list[str]) -> int:

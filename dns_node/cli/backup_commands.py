@@ -42,10 +42,9 @@ def backup_command(words: list[str], world: World) -> int:
         "--unverified", action="store_true",
         help="back up even without the cluster key; secrets can't be restored then",
     )  # fmt: skip
-    from dns_node.features.backups import backup
-
     _add_key(parser)
     options = parser.parse_args(words)
+    from dns_node.features.backups import backup
 
     match options.file:
         case ["verify", file]:
@@ -72,8 +71,6 @@ def restore_command(words: list[str], world: World) -> int:
         "A backup from after the first `dns-node key export` needs --key.\n"
         "Exit status: 0 done, 78 failed.",
     )
-    from dns_node.features.backups import restore
-
     _add_key(parser)
     parser.add_argument(
         "--unverified", action="store_true",
@@ -95,6 +92,8 @@ def restore_command(words: list[str], world: World) -> int:
         what = "choose --key FILE (from `dns-node key export`) to verify it and restore everything,"
         hint = "or --unverified to restore only zones and the key-value store."
         raise InputError([Problem("restore", what, hint)])
+    from dns_node.features.backups import restore
+
     first_node, keys = _first_node(options), _named_keys(options)
     lines = restore.restore(
         options.file, first_node, options.as_of, keys, world=world,
@@ -120,10 +119,10 @@ def key_command(words: list[str], world: World) -> int:
         help="the exported key; `import` also takes a backup that contains the key",
     )
     add_node_options(parser)
-    from dns_node.cli import key_command as keys
-
     _add_passphrase(parser)
     options = parser.parse_args(words)
+    from dns_node.cli import key_command as keys
+
     launch = prepare(member_arguments(with_running_node(options)))
     node, passed = launch.node, (options.file, options.passphrase_file, launch.settings.user)
     if options.action == "import":
@@ -147,10 +146,10 @@ def recover_command(words: list[str], world: World) -> int:
     add_node_options(parser)
     parser.add_argument("--force-new-cluster", action="store_true", required=True)
     parser.add_argument("--yes", action="store_true", help="start the new cluster")
-    from dns_node.features.backups import restore
-
     _add_serial_gap(parser)
     options = parser.parse_args(words)
+    from dns_node.features.backups import restore
+
     lines, is_done = restore.recover(_first_node(options), options.yes, world=world)
     say_report("\n".join(lines))
     return 0 if is_done else EXIT_NOT_CONFIRMED

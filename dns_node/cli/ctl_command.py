@@ -198,13 +198,18 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _print_help(words: Sequence[str]) -> int:
+    from dns_node.cli.verb_overview import OVERVIEW
+    from dns_node.interfaces.console.plain_reader import terminal_columns
+
+    topic = [word for word in " ".join(words).replace(":", " ").split() if word[0] != "-"]
+    if not topic and max(map(len, OVERVIEW.split("\n"))) <= terminal_columns():
+        say(OVERVIEW)
+        return DONE
     from dns_node.diagnostics.errors import InputError
     from dns_node.interfaces.console.help import COLUMNS
-    from dns_node.interfaces.console.line_reader import terminal_columns
     from dns_node.interfaces.console.verb_table import verb_table
     from dns_node.processes.node.features import FEATURES
 
-    topic = [word for word in " ".join(words).replace(":", " ").split() if word[0] != "-"]
     name = topic[0] if topic else None
     columns = min(terminal_columns(), COLUMNS)
     try:

@@ -3,6 +3,7 @@
 from importlib import import_module
 from typing import Final
 
+from dns_node.cli.short_commands import only_prints
 from dns_node.system.gc_pauses import without_collection
 from dns_node.system.world import World
 
@@ -27,6 +28,10 @@ arguments and the world, and returns the exit status."""
 
 def run_subcommand(world: World, name: str, words: list[str]) -> int:
     """Run the subcommand *name* with the arguments *words*; return the exit status."""
+    if not name and only_prints(words):
+        from dns_node.processes.command_line import node_parser
+
+        node_parser().parse_args(words)  # This exits, without the preparations for a node.
     module, function = COMMANDS[name]
     with without_collection():
         run = getattr(import_module(module), function)

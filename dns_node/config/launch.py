@@ -20,6 +20,7 @@ from dns_node.config.load import (
     parse_settings,
 )
 from dns_node.config.nodes import NodeEntry, NodeSettings, ZoneFile, member_role
+from dns_node.config.option_parser import JOINER_QUERY_LOC, JOINER_RAFT_LOC
 from dns_node.config.own_keys import OverriddenKey, checksum
 from dns_node.config.schema import Settings
 from dns_node.config.secondary_list import SECONDARIES
@@ -29,13 +30,6 @@ from dns_node.config.source_text import read_source
 from dns_node.config.typed_values import ParseContext, Shape
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
-
-JOINER_RAFT_LOC = "127.0.0.1:4324"
-"""The default Raft address of a joining node that no configuration file lists. Its port follows
-those of the three nodes in the sample configuration."""
-
-JOINER_QUERY_LOC = "127.0.0.1:10083"
-"""The default DNS address of a joining node that no configuration file lists."""
 
 EDGE_RAFT_LOC = Address("0.0.0.0", 0)
 """The default Raft address of an edge node. It stands for any port on the source address of the

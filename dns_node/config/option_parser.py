@@ -11,6 +11,13 @@ EXIT_USAGE = 64
 """The command line is invalid (EX_USAGE of sysexits(3)).  ``ctl`` uses 0 to 3 for outcomes, so
 scripts can tell a typing error from an answer."""
 
+JOINER_RAFT_LOC = "127.0.0.1:4324"
+"""The default Raft address of a joining node that no configuration file lists. Its port follows
+those of the three nodes in the sample configuration."""
+
+JOINER_QUERY_LOC = "127.0.0.1:10083"
+"""The default DNS address of a joining node that no configuration file lists."""
+
 SUBCOMMANDS = (
     "subcommands:\n"
     "  dns-node ctl [VERB...]               run console verbs on the running node\n"
@@ -42,12 +49,15 @@ def new_parser(prog: str, description: str) -> argparse.ArgumentParser:
     # Without a width, argparse imports shutil to find one, which slows down every call of `ctl`.
     columns = os.environ.get("COLUMNS", "")
     width = (int(columns) if columns.isdecimal() else 80) - 2
-    return _Parser(
+    parser = _Parser(
         prog=prog,
         description=description,
         allow_abbrev=False,
         formatter_class=lambda prog: argparse.RawDescriptionHelpFormatter(prog, width=width),
     )
+    if sys.version_info >= (3, 14):
+        parser.color = os.isatty(1)  # Colours take a slow import.
+    return parser
 
 
 def add_node_options(parser: argparse.ArgumentParser) -> None:

@@ -15,14 +15,15 @@ from dns_node.cluster.members.join_options import (
 )
 from dns_node.config.address import places
 from dns_node.config.child_arguments import private_parts
-from dns_node.config.launch import (
+from dns_node.config.launch import Launch, prepare
+from dns_node.config.node_options import node_arguments
+from dns_node.config.option_parser import (
     JOINER_QUERY_LOC,
     JOINER_RAFT_LOC,
-    Launch,
-    prepare,
+    SUBCOMMANDS,
+    add_node_options,
+    new_parser,
 )
-from dns_node.config.node_options import node_arguments
-from dns_node.config.option_parser import SUBCOMMANDS, add_node_options, new_parser
 from dns_node.config.worker_count import slot_count, worker_count
 from dns_node.processes.supervisor.private_files import PrivateFiles
 from dns_node.system.launch import SupervisedNode

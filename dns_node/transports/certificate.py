@@ -77,13 +77,14 @@ class Certificate:
 def certificate_warnings(settings: "Settings") -> list[str]:
     """Return a warning if QUIC is configured in *settings*, but can't use the type of the
     certificate's key."""
-    from dns_node.transports.quic_keys import explain_unusable_key
-
     has_quic = any(node.quic_loc or node.http3_loc for node in settings.nodes.values())
     section = "encrypted_dns" if settings.encrypted_dns.certificate else "http"
     path = getattr(settings, section).certificate
-    if has_quic and path and (why := explain_unusable_key(path)):
-        return [f"{section}: {why}"]
+    if has_quic and path:
+        from dns_node.transports.quic_keys import explain_unusable_key  # slow to import
+
+        if why := explain_unusable_key(path):
+            return [f"{section}: {why}"]
     return []
 
 

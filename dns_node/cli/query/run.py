@@ -24,7 +24,6 @@ from dns_node.cli.query.presentation import (
     show_short,
 )
 from dns_node.cli.query.statistics import ReplyStatistics, summary
-from dns_node.cli.query.trace import Tracer
 from dns_node.diagnostics.printable import printable, say
 from dns_node.system.world import World
 
@@ -60,6 +59,8 @@ def run(words: Sequence[str], world: World) -> int:
 
 
 def _trace(options: QueryOptions, world: World) -> int:
+    from dns_node.cli.query.trace import Tracer  # dnspython's resolver is slow to import.
+
     tracer = Tracer(options, world)
     for line in tracer.lines():
         say(printable(line))
