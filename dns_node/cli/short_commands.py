@@ -5,6 +5,7 @@ its names. A node never imports lazily, because its workers share the modules th
 has loaded, and because an upgrade may replace the files while it runs.
 """
 
+import gc
 import sys
 from collections.abc import Sequence
 
@@ -31,6 +32,7 @@ def import_lazily() -> None:
     if sys.version_info >= (3, 15):
         sys.set_lazy_imports_filter(_may_defer)
         sys.set_lazy_imports("all")
+        gc.set_threshold(50_000)  # Imports create many objects, and hardly any garbage.
 
 
 def _may_defer(importer: str | None, imported: str, _names: object) -> bool:
