@@ -9,12 +9,13 @@ import os
 import sys
 from pathlib import Path
 
-from dns_node.cluster.members.key_exchange import read_keys, write_keys
 from dns_node.cluster.members.key_file import (
     FILE_OCTETS_MAX,
     SALT_SIZE_OCTETS,
     compose_key_file,
     open_key_file,
+    read_keys,
+    write_keys,
 )
 from dns_node.cluster.operations.keyring import voters_keys
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS

@@ -1,7 +1,6 @@
 """The list of verbs in ``dns-node ctl --help``.
 
-Composing it takes the declarations of all features, whose imports are slow. A test compares this
-text with the output of HELP.
+Made by `scripts/generate` from the declarations of all features, whose imports are slow.
 """
 
 from typing import Final

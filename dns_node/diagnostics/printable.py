@@ -13,24 +13,12 @@ import re
 import sys
 import textwrap
 from collections.abc import Iterator
+from functools import cache
 from typing import Final, TextIO
 
 _UNSAFE: Final = re.compile("[\0-\x08\n-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]")
 """Control characters except the tab, characters that end a line or change its direction, and lone
 surrogates."""
-
-_ESCAPES: Final = {
-    **{number: f"\\x{number:02x}" for number in range(256)},
-    **{number: f"\\u{number:04x}" for number in (*range(0x2028, 0x206A), *range(0xD800, 0xE000))},
-    ord("\n"): r"\n",
-    ord("\r"): r"\r",
-}
-
-_UNSAFE_ESCAPES: Final = {
-    number: text for number, text in _ESCAPES.items() if _UNSAFE.match(chr(number))
-}
-"""The table for `str.translate`.  It avoids a Python call per character, because an attacker may
-choose the text."""
 
 # Unicode reserves these noncharacters for a program's internal use.
 _COPY_START: Final = "\ufdd0"
@@ -39,6 +27,22 @@ _FIXED_SPACE: Final = "\ufdd2"
 _TO_COPY: Final = re.compile(f"{_COPY_START}([^{_COPY_START}{_COPY_END}]*){_COPY_END}")
 
 _ASCII_PUNCTUATION: Final = {"…": "...", "→": "->", "–": "-", "—": "-", "·": "-", "µ": "u"}
+
+
+@cache
+def _escapes() -> dict[int, str]:
+    """Return the table for `str.translate`.  It avoids a Python call per character, because an
+    attacker may choose the text."""
+    escapes = {
+        **{number: f"\\x{number:02x}" for number in range(256)},
+        **{
+            number: f"\\u{number:04x}"
+            for number in (*range(0x2028, 0x206A), *range(0xD800, 0xE000))
+        },
+        ord("\n"): r"\n",
+        ord("\r"): r"\r",
+    }
+    return {number: text for number, text in escapes.items() if _UNSAFE.match(chr(number))}
 
 
 def _as_escapes(error: UnicodeError) -> tuple[str, int]:
@@ -68,7 +72,7 @@ def tolerate_encoding(stream: TextIO, *, is_json: bool = False) -> None:
 
 def printable(text: str) -> str:
     r"""Return *text* as one line, with control characters escaped (for example as ``\x1b``)."""
-    return text.translate(_UNSAFE_ESCAPES) if _UNSAFE.search(text) else text
+    return text.translate(_escapes()) if _UNSAFE.search(text) else text
 
 
 def printable_lines(text: str) -> str:

@@ -11,6 +11,8 @@ from pathlib import Path
 from dns_node.diagnostics.metrics import COUNTERS, LATENCY_BOUNDS_US, NAMES, STAGE_BOUNDS_US
 from dns_node.dns.answer.additional import TARGET_AT
 from dns_node.dns.zone.entered_values import FIELDS
+from dns_node.interfaces.console.verb_table import verb_table
+from dns_node.processes.node.features import FEATURES
 from dns_node.wire.compression import COMPRESSED_NAMES, RDATA_NAMES
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrtypes import TYPES
@@ -120,6 +122,15 @@ def root_dockerfile() -> Iterator[str]:
     yield from (ROOT / source).read_text().splitlines()
 
 
+def verb_overview() -> Iterator[str]:
+    """Yield the lines of the module with the text of ``ctl --help``."""
+    yield '"""The list of verbs in ``dns-node ctl --help``.'
+    yield ""
+    yield f"{MADE_FROM} the declarations of all features, whose imports are slow."
+    yield from ('"""', "", "from typing import Final", "", 'OVERVIEW: Final = """\\')
+    yield "\n".join(verb_table(FEATURES).help_lines(None)) + '"""'
+
+
 def _whole(compose: Callable[[], Iterable[str]], _: str) -> str:
     return "\n".join(compose()) + "\n"
 
@@ -128,6 +139,7 @@ FILES: dict[str, Callable[[str], str]] = {
     "Dockerfile": partial(_whole, root_dockerfile),
     "deploy/dns-config.sample.json": partial(_whole, sample_configuration),
     "deploy/dns-node.8": partial(_whole, man_page),
+    "dns_node/cli/verb_overview.py": partial(_whole, verb_overview),
     "docs/reference/metrics.md": partial(_whole, metric_list),
     "native/core/src/rrtypes.rs": partial(_whole, record_types_for_rust),
     "native/core/src/counter_table.rs": partial(_whole, counters_for_rust),

@@ -10,10 +10,7 @@ import sys
 import pytest
 
 from dns_node.cli.subcommands import COMMANDS
-from dns_node.cli.verb_overview import OVERVIEW
 from dns_node.features.backups.backup import HAS_KEY
-from dns_node.interfaces.console.verb_table import verb_table
-from dns_node.processes.node.features import FEATURES
 from dns_node.store.lmdb_snapshot import SUSPECT
 from tests.cluster.operations.commands import add, candidates
 from tests.features.backups.places import is_sound, store_in, verify
@@ -80,11 +77,6 @@ def test_a_backup_loads_neither_tls_nor_the_features(tmp_path):
     status, _, modules = run("backup", "--data-dir", node, tmp_path / "b")
     assert status == 0
     assert not modules & {"OpenSSL", "aioquic", "dns", "pysyncobj", "dns_node.service.features"}
-
-
-def test_the_overview_is_that_of_the_verbs():
-    expected = "\n".join(verb_table(FEATURES).help_lines(None))
-    assert expected == OVERVIEW, f"put this text into dns_node/cli/verb_overview.py:\n{expected}"
 
 
 def test_check_knows_the_record_types_that_dnspython_lacks(tmp_path):

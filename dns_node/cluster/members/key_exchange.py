@@ -15,6 +15,7 @@ from pathlib import Path
 
 from twisted.internet.defer import Deferred, DeferredLock, execute
 
+from dns_node.cluster.members.key_file import FILE_NAME, read_keys, write_keys
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
 from dns_node.cluster.operations.keyring import may_have, open_keyring, voters_keys
 from dns_node.cluster.operations.sealing import (
@@ -25,37 +26,14 @@ from dns_node.cluster.operations.sealing import (
     parse_keys,
 )
 from dns_node.store.file_repair import read_from_disk, replace_damaged, single_bit_flips
-from dns_node.store.private_files import save_file
 from dns_node.store.rows import Keyring
 
-FILE_NAME = "cluster.keys"
 ANSWER_S = 5.0
 KEPT_MAX = 16
 """Maximum number of recent keys to keep. A voter also keeps offered keys that are not active,
 because it may learn later than other voters which key was activated."""
 
 _GET, _OFFER, _TAKEN = b"g", b"o", b"y"
-
-
-def read_keys(directory: Path) -> dict[str, bytes]:
-    """Return the keys in *directory* by id, the newest last; {} when there are none.  Raises
-    InputError when they can't be read."""
-    return parse_keys(read_from_disk(directory / FILE_NAME) or b"")
-
-
-def write_keys(directory: Path, keys: Mapping[str, bytes]) -> None:
-    """Write the file with *keys* (mode 0600) durably, after setting a malformed one aside. Raises
-    InputError."""
-    path = directory / FILE_NAME
-    old = read_from_disk(path)
-    if old is None or _is_well_formed(old):
-        save_file(path, compose_keys(keys))
-    else:
-        replace_damaged(path, compose_keys(keys))
-
-
-def _is_well_formed(octets: bytes) -> bool:
-    return octets == compose_keys(parse_keys(octets))
 
 
 def _correct_key(octets: bytes, wanted: str) -> dict[str, bytes] | None:
