@@ -5,13 +5,16 @@ rejected.
 """
 
 import re
+import struct
 from contextlib import suppress
 from typing import Final
 
 from dns_node.dns.zone.chunks import lines_of, search
 from dns_node.dns.zone.record_line import TTL_S_MAX
+from dns_node.wire.names import ROOT, NameParseError, spell_name
 from dns_node.wire.own_types import OBSOLETE
 from dns_node.wire.pasted_text import ANY_QUOTE, straighten_line
+from dns_node.wire.plain_record import TYPED, plain_rdata
 from dns_node.wire.rdata import (
     RdataParseError,
     canonical_rdata,
@@ -35,6 +38,7 @@ _DIGESTS: Final = {
 _AGE: Final = re.compile(r"(\s*)\[AGE:\d+\]", re.IGNORECASE)
 _VENDOR_TYPE: Final = re.compile(r"\s*(?:(?:\d\w*|IN)\s+)*(WINS|WINSR|WINS-R|LUA)\s", re.IGNORECASE)
 _GENERIC: Final = re.compile(r"\\# ([0-9]{1,5}) ([0-9a-f]+)")
+_SIMPLE_SOA: Final = re.compile(r"[ \t]+".join([r"([A-Za-z0-9_.-]+)"] * 2 + [r"([0-9]{1,10})"] * 5))
 _NO_HOST: Final = re.compile(r"[&$^%!{}<>\[\]@]")
 
 
@@ -99,6 +103,8 @@ def read_rdata(rrtype: int, text: str, origin: bytes | None) -> tuple[bytes, str
     *text* is invalid."""
     if rrtype == NS and text != "@" and _NO_HOST.search(text.removesuffix(".@")):
         raise RdataParseError(f"{text[:60]} is not a host name; write the name of your name server")
+    if (simple := _read_simple(rrtype, text, origin or ROOT)) is not None:
+        return simple, ""
     if (plain := replace_at_sign(rrtype, text, origin)) != text:
         rdata, _ = read_rdata(rrtype, plain, origin)
         return rdata, f"the trailing @ in {text[:60]} stands for the origin."
@@ -125,6 +131,19 @@ def read_rdata(rrtype: int, text: str, origin: bytes | None) -> tuple[bytes, str
         what = f"the SOA's mailbox {mailbox} has an @, which is served unchanged"
         return rdata, f"{what}; write {mailbox.replace('@', '.', 1)} (RFC 1035 section 8)."
     return rdata, ""
+
+
+def _read_simple(rrtype: int, text: str, origin: bytes) -> bytes | None:
+    """Parse data that needs no tokenizer, which would take most of the time for a small zone.
+    Return None for any other *text*."""
+    if rrtype in TYPED and TYPED[rrtype].fullmatch(text):
+        return plain_rdata(rrtype, text, origin)
+    if rrtype == SOA and (found := _SIMPLE_SOA.fullmatch(text)):
+        server, mailbox, *numbers = found.groups()
+        with suppress(NameParseError, struct.error):
+            names = spell_name(server, origin) + spell_name(mailbox, origin)
+            return names + struct.pack("!5I", *map(int, numbers))
+    return None
 
 
 def _read_generic(rrtype: int, text: str) -> bytes | None:

@@ -8,6 +8,7 @@ from dns_node.diagnostics.errors import InputError
 from dns_node.dns.zone import master_file
 from dns_node.dns.zone.final_dots import has_names_without_dots
 from dns_node.dns.zone.generate import substitute
+from dns_node.dns.zone.leniency import read_rdata
 from dns_node.dns.zone.master_file import read_master_file
 from dns_node.wire.names import ParseError, name_text, parse_name, reverse_name
 from dns_node.wire.plain_record import plain_rdata, split_plain
@@ -18,6 +19,7 @@ from dns_node.wire.rdata import (
     spell_master_rdata,
     type_text,
 )
+from dns_node.wire.rrtypes import MX, NS, SOA, TXT
 from tests.dns.zone.strategies import EVERYDAY_DATA, HOST_TEXTS
 
 HEAD = (
@@ -145,6 +147,29 @@ def test_the_short_way_reads_data_as_dnspython_does(line):
             parse_master_rdata(plain[2], plain[3], APEX)
         except RdataParseError:
             event("bad")
+
+
+NAMES = st.from_regex(r"[a-zA-Z0-9_.-]{1,9}|a{62,64}", fullmatch=True)
+TIMERS = st.lists(st.integers(0, 2**32 + 9).map(str) | st.just("007"), min_size=5, max_size=5)
+SIMPLE_DATA = st.one_of(
+    st.tuples(st.just(SOA), st.builds(lambda a, b, c: " ".join((a, b, *c)), NAMES, NAMES, TIMERS)),
+    st.tuples(st.just(TXT), st.from_regex(r'"[ !#-\[\]-~]{1,30}"', fullmatch=True)),
+    st.tuples(st.just(MX), st.builds("{} {}".format, st.integers(0, 70_000), NAMES)),
+    st.tuples(st.just(NS), NAMES),
+)
+
+
+@given(SIMPLE_DATA)
+@example((SOA, "ns Admin.example. 4294967295 1 2 3 4294967295"))
+@example((SOA, "ns admin 1 4294967296 2 3 4"))
+def test_simple_data_is_read_as_dnspython_does(record):
+    try:
+        expected = spell_master_rdata(*record, APEX)
+    except RdataParseError:
+        with pytest.raises(RdataParseError):
+            read_rdata(*record, APEX)
+    else:
+        assert read_rdata(*record, APEX) == (expected, "")
 
 
 def test_the_short_way_is_taken_for_everyday_lines():
