@@ -137,19 +137,19 @@ class StoreWriter:
     def _count_flush(self) -> None:
         self.flushes += 1
 
-    def reader(self) -> LmdbReader:
+    def reader(self, kind: type[LmdbReader] = LmdbReader) -> LmdbReader:
         """Return a reader for this process (LMDB may be opened only once per process).  After
         `install`, its next `renew` switches to the new store."""
-        return LmdbReader.over(lambda: self._tables)
+        return kind.over(lambda: self._tables)
 
     @contextmanager
-    def lend(self, world: World) -> Iterator[LmdbReader]:
+    def lend(self, world: World, kind: type[LmdbReader] = LmdbReader) -> Iterator[LmdbReader]:
         """Yield a reader for long work in another thread.  Once the store is being closed, reading
         raises StoreError."""
         with self._lending:
             if self._is_closed:
                 raise StoreError("the store is closed.")
-            reader = self.reader()
+            reader = self.reader(kind)
             returned = self._lent[reader] = world.new_event()
         try:
             yield reader

@@ -10,6 +10,7 @@ from typing import Any, cast
 
 from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone.check import node_octets
+from dns_node.store.layout import compose_name_key
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.rrset import Node, WireName
 
@@ -38,6 +39,7 @@ class _MeteredSnapshot:
         self._snapshot, self._measure = snapshot, measure
         self._nodes: dict[tuple[int, WireName], Node] = {}
         self._octets_left = READ_OCTETS_MAX
+        self._next_zone_id = snapshot.meta().next_zone_id
         self._has_extra = self._has_walked = False
         # Bind the frequently used methods directly; the rest go through `__getattr__`.
         self.meta, self.member, self.setting = snapshot.meta, snapshot.member, snapshot.setting
@@ -51,7 +53,10 @@ class _MeteredSnapshot:
         """Return the RRsets at *owner*, which the caller must not change."""
         node = self._nodes.get((zone_id, owner))
         if node is None:
-            node = self._snapshot.node(zone_id, owner)
+            if zone_id < self._next_zone_id:
+                node = self._snapshot.node(zone_id, owner)
+            else:  # A zone that this command creates has no rows yet.
+                compose_name_key(zone_id, owner)  # An invalid key fails as it does in a read.
             self._spend(ROW_OCTETS if node is None else ROW_OCTETS + node_octets(node))
             if node is not None:
                 self._nodes[zone_id, owner] = node

@@ -46,7 +46,8 @@ class KeepPrivate(LogOperation, frozen=True, tag="private"):
 def inherit_privacy(draft: Draft, zone: DraftZone) -> None:
     """Make the new *zone* private if it lies below a private name, without a public zone in
     between. A private root zone passes nothing on, and a zone that comes back is as it was."""
-    if draft.meta.schema < PRIVACY_SINCE or draft.snapshot.dead_zone(zone.zone_id):
+    has_old_id = zone.zone_id < draft.meta.next_zone_id
+    if draft.meta.schema < PRIVACY_SINCE or (has_old_id and draft.snapshot.dead_zone(zone.zone_id)):
         return
     for name in ancestors(zone.apex):
         other = draft.zones.get(name)

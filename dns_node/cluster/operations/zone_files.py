@@ -430,7 +430,8 @@ def _clear(draft: Draft, zone: DraftZone, named: set[WireName]) -> None:
 
 
 def _add_rrset(node: dict[int, RRset], rrset: RRset) -> None:
-    if add_to(node, rrset, rrset.ttl_s).rdatas == rrset.rdatas:
+    is_sole = len(rrset.rdatas) == 1 and rrset.rrtype not in node
+    if is_sole or add_to(node, rrset, rrset.ttl_s).rdatas == rrset.rdatas:
         node[rrset.rrtype] = rrset
 
 

@@ -103,9 +103,10 @@ def plan_import(
     if base and is_behind and not (mode or is_undone or is_forced) and snapshot.zone(key.origin):
         plan = _plan_old_copy(snapshot, key, base, imports, contents, digest, is_listed)
     plan = plan or _choose_import(
-        snapshot, key, base, contents, digest, mode, is_asked, is_listed, is_undone, may_stage
-    )
-    if plan.operation is None:
+        snapshot, key, known, base, contents, digest, mode, is_asked, is_listed, is_undone,
+        may_stage,
+    )  # fmt: skip
+    if plan.operation is None or plan.operation.mode == "new":
         return plan
     added = contents.rrsets() if plan.is_staged else plan.operation.adds
     if warning := _warn_of_keys(snapshot, key, contents, added):
@@ -192,11 +193,10 @@ def _keeps_signatures(
 
 
 def _choose_import(
-    snapshot: LmdbSnapshot, key: SourceKey, base: SourceHeader | None, contents: ZoneNodes,
-    digest: bytes, mode: str | None, is_asked: bool, is_listed: bool, is_undone: bool,
-    may_stage: bool,
+    snapshot: LmdbSnapshot, key: SourceKey, known: SourceHeader | None, base: SourceHeader | None,
+    contents: ZoneNodes, digest: bytes, mode: str | None, is_asked: bool, is_listed: bool,
+    is_undone: bool, may_stage: bool,
 ) -> ImportPlan:  # fmt: skip
-    known = snapshot.source(key)
     if base and base != known and base.digest != digest:
         base = base if snapshot.meta().schema >= SHARED_BASE_SINCE else known
     zone = snapshot.zone(key.origin)

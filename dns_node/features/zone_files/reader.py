@@ -19,6 +19,7 @@ from dns_node.diagnostics.errors import InputError, NeedsForce, Problem
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.printable import printable
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
+from dns_node.dns.zone.check import DEFAULT_LIMITS
 from dns_node.dns.zone.chunks import encode
 from dns_node.dns.zone.comment_lines import read_comments
 from dns_node.dns.zone.contents import ZoneContents, read_text
@@ -117,6 +118,8 @@ class ZoneFileReader:
         reader.reset()
         self._make_template, self._clock = make_template, clock
         self.limits = FileLimits()
+        self._zone_limits = DEFAULT_LIMITS
+        """The cluster's limits for zone data, as of the batch that is being read."""
         self.held, self._is_for_slow = held, for_slow
         self.is_stopping = False
         self._readings = readings
@@ -162,6 +165,7 @@ class ZoneFileReader:
         end_s = self._clock.monotonic() + TURN_S
         self._reader.renew()
         try:
+            self._zone_limits = zone_limits(self._reader)
             with gc_pauses.without_collection():
                 while files and self.may_read(files[0]):
                     is_over = len(found) >= BATCH_FILES or self._clock.monotonic() > end_s
@@ -258,13 +262,13 @@ class ZoneFileReader:
     def _read_zones(
         self, path: str, origin: str | None, text: str, load: LoadRun, allowance: ReadBudget
     ) -> list[ZoneContents]:
-        native = find_module()
+        native, limits = find_module(), self._zone_limits
         is_from_panel = load.sending is not None and isinstance(load.sending.owner, Panel)
         zones = read_zone_file(
             path,
             parse_name(origin) if origin else None,
             load.zone_dir,
-            limits=replace(zone_limits(self._reader), is_lenient=is_from_panel),
+            limits=replace(limits, is_lenient=True) if is_from_panel else limits,
             make_template=lambda apex: self._make_template(self._reader, apex),
             allowance=allowance,
             text=text,

@@ -46,6 +46,7 @@ from dns_node.service.requests.routed_names import ROUTES, read_routes
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.reader import LmdbReader
 from dns_node.store.recent_history import RecentHistory
+from dns_node.store.shared_reader import SharedReader
 from dns_node.system.threads import run_in_pool
 from dns_node.system.world import World
 from dns_node.wire.rrset import WireName
@@ -190,7 +191,7 @@ class Reports:
 
     async def _in_thread(self, work: Callable[[LmdbReader], _Result]) -> _Result:
         def run() -> _Result:
-            with self._machine().writer.lend(self._world) as snapshot:
+            with self._machine().writer.lend(self._world, SharedReader) as snapshot:
                 return work(snapshot)
 
         return await run_in_pool(self._reactor, run)

@@ -277,7 +277,7 @@ class ZoneContents:
         yield from ((overlay.name, overlay.edited) for overlay in compare_contents(old, new))
 
     def _overlays(self, apex: WireName, zone_id: int) -> dict[str, dict[WireName, Node]]:
-        header = self._header(apex, zone_id)
+        header = self._header(apex, zone_id) if zone_id else None
         overlays = header.overlays if header else ()
         return {overlay.name: dict(self._snapshot.walk(overlay.zone_id)) for overlay in overlays}
 
