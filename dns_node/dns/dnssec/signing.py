@@ -23,7 +23,6 @@ from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.dns.dnssec.keys import RSA_BITS_MAX, RSA_HASHES, ZoneKey
 from dns_node.dns.dnssec.records import key_tag
 from dns_node.dns.dnssec.validity import Lifetime, SigningTime
-from dns_node.native_module import find_module
 from dns_node.wire.codes import IN
 from dns_node.wire.dnssec_codes import (
     ED448,
@@ -63,7 +62,7 @@ KEY_RRTYPES: Final = frozenset((DNSKEY, CDNSKEY, CDS))
 7344 section 4.1)."""
 RSA_BITS: Final = 2048
 EXPONENT: Final = 65_537
-P256_OCTETS, ED25519_OCTETS, ED448_OCTETS = 32, 32, 57
+ED25519_OCTETS, ED448_OCTETS = 32, 57
 ECDSA_CHECKED_EVERY: Final = 64
 """Interval at which new ECDSA signatures are verified, starting with each key's first.  Sampling is
 enough to detect a wrong key, and verifying takes twice as long as signing.  RSA and EdDSA
@@ -330,19 +329,14 @@ def _signing_function(key: Any, algorithm: int) -> Callable[[bytes], bytes]:
         # If the DNSKEY is not an RSA key, `LoadedKey.sign` reports the mismatch.
         digest = RSA_HASHES.get(algorithm, hashes.SHA256())
         return partial(key.sign, padding=padding.PKCS1v15(), algorithm=digest)
-    if isinstance(key.curve, ec.SECP384R1):
-        return partial(_sign_with_ecdsa, key, _ECDSA[P384])
-    if (native := find_module()) is None:
-        return partial(_sign_with_ecdsa, key, _ECDSA[P256])
-    private = key.private_numbers().private_value.to_bytes(P256_OCTETS, "big")
-    public = key.public_key().public_bytes(Encoding.X962, PublicFormat.UncompressedPoint)
-    make: Callable[[bytes], bytes] = native.EcdsaKey(private, public).sign
-    return make
+    curve = P384 if isinstance(key.curve, ec.SECP384R1) else P256
+    return partial(_sign_with_ecdsa, key, _ECDSA[curve], key.curve.key_size // 8)
 
 
-def _sign_with_ecdsa(key: ec.EllipticCurvePrivateKey, scheme: ec.ECDSA, data: bytes) -> bytes:
+def _sign_with_ecdsa(
+    key: ec.EllipticCurvePrivateKey, scheme: ec.ECDSA, size_octets: int, data: bytes
+) -> bytes:
     r, s = decode_dss_signature(key.sign(data, scheme))
-    size_octets = key.curve.key_size // 8
     return r.to_bytes(size_octets, "big") + s.to_bytes(size_octets, "big")
 
 

@@ -21,9 +21,10 @@ from hashlib import sha256
 
 from msgspec.structs import replace
 
+from dns_node.wire.codes import IN
 from dns_node.wire.names import NAME_OCTETS_MAX
 from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.rrtypes import DNAME, NS, NSEC3, SOA
+from dns_node.wire.rrtypes import DNAME, NS, NSEC3, RRSIG, SOA
 
 DIGEST_MODULUS = 1 << 256
 
@@ -43,6 +44,8 @@ FLAG_SPELLED = 32
 _NODE = struct.Struct("!BxHI")
 _RRSET = struct.Struct("!HIHHI")
 _FIRST_RRSET, _RRSET_HEAD = _NODE.size, _RRSET.size
+_FIELDS = struct.Struct("!HHI")
+"""The type, class and TTL of a record on the wire."""
 _U16 = struct.Struct("!H")
 _LENGTHS = [bytes((octets,)) for octets in range(256)]
 _U32 = struct.Struct("!I")
@@ -104,7 +107,10 @@ def compose_node(owner: WireName, node: Node) -> bytes:
 
 def _compose_rrset(rrset: RRset) -> bytes:
     rdatas, signatures = rrset.rdatas, rrset.signatures
-    body = b"".join([_U16.pack(len(rdata)) + rdata for rdata in rdatas + signatures])
+    if len(rdatas) == 1 and not signatures:
+        body = _U16.pack(len(rdatas[0])) + rdatas[0]
+    else:
+        body = b"".join([_U16.pack(len(rdata)) + rdata for rdata in rdatas + signatures])
     return _RRSET.pack(rrset.rrtype, rrset.ttl_s, len(rdatas), len(signatures), len(body)) + body
 
 
@@ -162,6 +168,26 @@ def parse_rdatas(value: bytes, skipped: Container[int] = ()) -> list[tuple[int, 
             found.append((rrtype, value[start + 2 : end]))
             start, count = end, count - 1
     return found
+
+
+def canonical_records(owner: WireName, value: bytes) -> bytes:
+    """Return the records in a row of table `names` at *owner*, in canonical form and order: on the
+    wire without compression, by type, then by data (RFC 4034 sections 6.2 and 6.3)."""
+    before: list[bytes] = []
+    signatures: list[bytes] = []
+    after: list[bytes] = []
+    at = _FIRST_RRSET
+    for _ in range(value[2] << 8 | value[3]):
+        rrtype, ttl_s, count, signature_count, _ = _RRSET.unpack_from(value, at)
+        at += _RRSET_HEAD
+        records, head = before if rrtype < RRSIG else after, owner + _FIELDS.pack(rrtype, IN, ttl_s)
+        for number in range(count + signature_count):
+            if number == count:
+                # RRSIG rdata starts with the covered type, so type order is also rdata order.
+                records, head = signatures, owner + _FIELDS.pack(RRSIG, IN, ttl_s)
+            start, at = at, at + 2 + (value[at] << 8 | value[at + 1])
+            records.append(head + value[start:at])
+    return b"".join(before + signatures + after)
 
 
 def parse_sole_type(value: bytes) -> int | None:

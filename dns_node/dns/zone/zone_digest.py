@@ -1,14 +1,15 @@
 """Computes and verifies whole-zone digests (ZONEMD, RFC 8976)."""
 
 import hashlib
+import struct
 from collections.abc import Iterable
 from typing import Final
 
 import msgspec
 
-from dns_node.wire.codes import IN
+from dns_node.dns.zone.node_row import canonical_records, compose_node, parse_node
 from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.rrtypes import RRSIG, SOA, ZONEMD
+from dns_node.wire.rrtypes import SOA, ZONEMD
 from dns_node.wire.soa import soa_serial
 
 SIMPLE: Final = 1
@@ -58,41 +59,29 @@ def make_digest_rrset(soa: RRset, digest: bytes) -> RRset:
 def compute_digest(apex: WireName, rows: Rows, algorithm: int = SHA384) -> bytes:
     """Return the digest of the zone at *apex* with all of *rows*, in canonical order of the owners,
     by one of `HASHES` (section 3.3).  ZONEMD records of the apex may be among them."""
-    hasher = HASHES[algorithm]()
-    parts: list[bytes] = []
-    size = 0
-    for owner, node in rows:
-        if owner == apex:
-            node = {rrtype: rrset for rrtype, rrset in node.items() if rrtype != ZONEMD}
-        octets = compose_records(owner, node)
-        parts.append(octets)
-        size += len(octets)
-        if size >= _HASHED_AT_ONCE:
-            hasher.update(b"".join(parts))
-            parts, size = [], 0
-    hasher.update(b"".join(parts))
+    composed = ((owner, compose_node(owner, node)) for owner, node in rows if node)
+    return digest_stored(apex, composed, algorithm)
+
+
+def digest_stored(
+    apex: WireName, rows: Iterable[tuple[WireName, bytes]], algorithm: int = SHA384
+) -> bytes:
+    """Like `compute_digest`, for owners with their encoded *rows* (`node_row`)."""
+    hasher, pending = HASHES[algorithm](), bytearray()
+    for owner, row in rows:
+        pending += _apex_records(apex, row) if owner == apex else canonical_records(owner, row)
+        if len(pending) >= _HASHED_AT_ONCE:
+            hasher.update(pending)
+            pending.clear()
+    hasher.update(pending)
     return hasher.digest()
 
 
-def compose_records(owner: WireName, node: Node) -> bytes:
-    """Return the records of *node* as they are hashed: on the wire without compression, by type,
-    then by data (RFC 4034 section 6.3, RFC 8976 section 3.3.2)."""
-    before: list[bytes] = []
-    signatures: list[bytes] = []
-    after: list[bytes] = []
-    for rrtype in sorted(node):
-        rrset = node[rrtype]
-        fields = owner, (rrtype << 48 | IN << 32 | rrset.ttl_s).to_bytes(8, "big")
-        start = b"".join(fields)
-        parts = before if rrtype < RRSIG else after
-        for rdata in rrset.rdatas:
-            parts += (start, len(rdata).to_bytes(2, "big"), rdata)
-        if rrset.signatures:
-            # RRSIG rdata starts with the covered type, so type order is also rdata order.
-            start = owner + (RRSIG << 48 | IN << 32 | rrset.ttl_s).to_bytes(8, "big")
-            for rdata in rrset.signatures:
-                signatures += (start, len(rdata).to_bytes(2, "big"), rdata)
-    return b"".join((*before, *signatures, *after))
+def _apex_records(apex: WireName, row: bytes) -> bytes:
+    """Return the records of the apex that the digest covers (section 3.3.1)."""
+    node = parse_node(row)
+    node.pop(ZONEMD, None)
+    return canonical_records(apex, compose_node(apex, node)) if node else b""
 
 
 def check_zone_digest(apex: WireName, apex_node: Node, rows: Rows) -> str:
@@ -117,6 +106,9 @@ def check_zone_digest(apex: WireName, apex_node: Node, rows: Rows) -> str:
     if not possible:
         return problem
     listed = list(rows) if len(possible) > 1 else rows
-    if any(record.digest == compute_digest(apex, listed, record.algorithm) for record in possible):
-        return ""
+    try:
+        if any(each.digest == compute_digest(apex, listed, each.algorithm) for each in possible):
+            return ""
+    except struct.error:  # The zone has not been validated, as with a feed.
+        return "it has an RRset that is too large"
     return "the digest in its ZONEMD record does not match its records"

@@ -1,7 +1,6 @@
 """Finds the zone files for a load, and determines which are unchanged and already loaded."""
 
 import os
-import re
 from collections import deque
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -17,13 +16,11 @@ from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.printable import printable
 from dns_node.features.zone_files.load_run import LoadRun
 from dns_node.features.zone_files.readings import FileReadings, Stamp, origins_text
-from dns_node.native_module import find_module
 from dns_node.store.reader import LmdbReader
 from dns_node.system.file_patterns import FileSearch, Omission, is_copy, is_pattern
 from dns_node.system.systemd_service import describe_file_error
 from dns_node.system.world import Clock
 
-SCAN_BATCH: Final = 2000
 SORTED_AT_ONCE: Final = 10_000
 
 LARGE_OCTETS: Final = 1 << 20
@@ -36,7 +33,6 @@ same timestamp."""
 ROWS_AT_ONCE: Final = 50_000
 """Number of rows scanned per call of `note_loaded`, which takes about a tenth of a second."""
 _SKIPPED_SHOWN_MAX: Final = 10
-_WILDCARDS: Final = re.compile(rb"[]*?[]")
 
 Status = tuple[int, int, int, int] | None
 """A file's inode, size, mtime and ctime, or None if `stat` fails."""
@@ -219,14 +215,6 @@ def _expand(name: str, search: FileSearch, load: LoadRun) -> Iterator[tuple[str,
 def _scan_directory(folder: str, pattern: str) -> Iterator[tuple[str, Status]]:
     """Yield the name and `Status` of the files in *folder* that match *pattern*, and possibly of
     others. Raises OSError if the folder can't be read."""
-    if (native := find_module()) is not None:
-        os.scandir(folder).close()  # The native module takes an unreadable folder for an empty one.
-        # In Python, each system call releases the GIL and then has to wait for it.
-        parts = _WILDCARDS.split(os.fsencode(pattern))
-        files = native.FolderFiles(folder, parts[0], parts[-1])
-        while some := files.next(SCAN_BATCH):
-            yield from some
-        return
     with os.scandir(folder) as entries:
         for entry in entries:
             yield entry.name, _stat(entry)

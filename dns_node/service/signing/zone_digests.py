@@ -4,14 +4,14 @@ It covers all records, so each change of the zone reads the whole zone.
 """
 
 from collections.abc import Mapping
+from itertools import chain
 from typing import Final
 
 from dns_node.dns.dnssec.signing import Signer
+from dns_node.dns.zone.node_row import parse_owner_key
 from dns_node.dns.zone.nsec_chain import spell_owner_like
-from dns_node.dns.zone.zone_digest import HASHES, SHA384, compute_digest, make_digest_rrset
-from dns_node.native_module import find_module
-from dns_node.store.changed_zone import changed_rows, walk_changed
-from dns_node.store.layout import compose_name_key
+from dns_node.dns.zone.zone_digest import digest_stored, make_digest_rrset
+from dns_node.store.changed_zone import changed_rows
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import SOA, ZONEMD
@@ -30,13 +30,8 @@ def digest_changed(
 ) -> bytes:
     """Return the SHA-384 digest of the zone stored under *zone_id*, with *changed* nodes
     applied."""
-    compose = getattr(find_module(), "compose_digested", None)
-    if compose is None:
-        return compute_digest(apex, walk_changed(snapshot, zone_id, changed))
-    hasher, key = HASHES[SHA384](), compose_name_key(zone_id, apex)
-    for rows in changed_rows(snapshot, zone_id, changed):
-        hasher.update(compose(key, rows))
-    return hasher.digest()
+    rows = chain.from_iterable(changed_rows(snapshot, zone_id, changed))
+    return digest_stored(apex, ((parse_owner_key(key[4:]), row) for key, row in rows))
 
 
 def add_digest(

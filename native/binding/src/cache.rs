@@ -1,6 +1,6 @@
 //! The class `Cache`: the message cache of a core.
 
-use dns_node_core::cached_reply::{CachedReply, ClientQuery};
+use dns_node_core::cached_reply::CachedReply;
 use dns_node_core::turn::Replies;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
@@ -38,31 +38,6 @@ impl Cache {
     /// How often the replies with each tag were used since the last call; the index is the tag.
     fn take_uses(&self, python: Python<'_>) -> Vec<u64> {
         self.with(python, |replies| replies.cache.tag_uses.iter_mut().map(std::mem::take).collect())
-    }
-
-    /// The extended error of the reply under *key*. This does not count as a use.
-    fn error_of(&self, python: Python<'_>, key: KeyParts<'_>) -> Option<u16> {
-        self.with(python, |replies| replies.cache.error_of(&native_key(&key)))
-    }
-
-    /// (reply without OPT's options composed by the caller, whether it is due, its error) or None.
-    #[allow(clippy::too_many_arguments)]
-    fn reply<'py>(
-        &self,
-        python: Python<'py>,
-        key: KeyParts<'_>,
-        message_id: u16,
-        flags: u16,
-        question: &[u8],
-        opt: &[u8],
-        size_octets_max: usize,
-        now_s: f64,
-    ) -> Option<(Bound<'py, PyBytes>, bool, Option<u16>)> {
-        let query = ClientQuery { message_id, flags, question, is_do: key.3 };
-        let core = &mut *self.core.borrow_mut(python);
-        let found = core.server.replies.cache.find(&native_key(&key), now_s)?;
-        let size = found.compose(&query, opt, size_octets_max, &mut core.out);
-        Some((PyBytes::new(python, &core.out[..size]), found.is_due, found.error()))
     }
 
     fn flush_name(&self, python: Python<'_>, qname: &[u8]) -> usize {

@@ -4,14 +4,11 @@
 mod cache;
 mod clock;
 mod core;
-mod digest;
 mod doh;
 mod domain_sets;
-mod folder;
 mod parts;
 mod records;
 mod resolver;
-mod signing;
 mod staged;
 mod told;
 mod transfer;
@@ -43,12 +40,9 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     }));
     module.add("SOURCES", env!("DNS_NODE_SOURCES"))?;
     module.add_class::<cache::Cache>()?;
-    module.add_class::<folder::FolderFiles>()?;
     module.add_class::<records::ZoneRecords>()?;
-    module.add_class::<signing::EcdsaKey>()?;
     module.add_class::<transfer::ZoneTransfer>()?;
     module.add_function(wrap_pyfunction!(clock::replace_clock, module)?)?;
-    module.add_function(wrap_pyfunction!(digest::compose_digested, module)?)?;
     module.add_function(wrap_pyfunction!(doh::read_doh_requests, module)?)?;
     module.add_function(wrap_pyfunction!(doh::compose_doh_responses, module)?)?;
     module.add_function(wrap_pyfunction!(staged::are_sound, module)?)?;

@@ -30,7 +30,6 @@ pub mod devices;
 pub mod dns64;
 pub mod doh;
 pub mod domain_sets;
-pub mod ecdsa;
 pub mod edns;
 pub mod exchange;
 pub mod find;
@@ -80,7 +79,6 @@ pub mod tree;
 pub mod turn;
 pub mod views;
 pub mod witness;
-pub mod zone_digest;
 pub mod zone_file;
 pub mod zone_transfer;
 

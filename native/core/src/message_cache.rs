@@ -182,11 +182,6 @@ impl MessageCache {
         Some(&self.entry(self.valid_slot_of(key)?).reply).filter(|reply| !reply.is_over(now_s))
     }
 
-    /// Return the extended error of the last reply under *key*, live or expired.
-    pub fn error_of(&self, key: &Key) -> Option<u16> {
-        self.entry(self.slot_of(key)?).reply.error
-    }
-
     /// Forget all replies about *qname*; return how many there were.
     pub fn flush_name(&mut self, qname: &[u8]) -> usize {
         let mut slots = Vec::new();

@@ -17,7 +17,7 @@ from dns_node.dns.zone.zone_digest import (
 )
 from dns_node.wire.names import canonical_key
 from dns_node.wire.rrset import RRset
-from dns_node.wire.rrtypes import SOA, ZONEMD
+from dns_node.wire.rrtypes import SOA, ZONEMD, A
 from tests.dns.zone.strategies import EVERYDAY_DATA
 
 VECTORS = sorted(Path(__file__).with_name("records").glob("rfc8976-*.zone"))
@@ -84,6 +84,12 @@ def test_rfc8976_4_unknown_schemes_and_hashes_say_nothing(simple):
     apex, rows = simple
     unknown = SERIAL + b"\1\xf0" + bytes(48), SERIAL + b"\xf0\1" + bytes(48)
     assert evaluate(apex, with_digests(rows, *unknown)) == ""
+
+
+def test_an_rrset_that_no_zone_can_hold_fails_verification(simple):
+    apex, rows = simple
+    huge = RRset(A, 60, tuple(number.to_bytes(4) for number in range(1 << 16)))
+    assert evaluate(apex, [*rows, (b"\1z" + apex, {A: huge})]) != ""
 
 
 def test_a_zone_without_digests_is_not_read(simple):
