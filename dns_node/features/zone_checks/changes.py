@@ -37,9 +37,6 @@ from dns_node.wire.rrtypes import CNAME, DNAME, NS, TXT
 ZONES_MAX: Final = 20
 RRSETS_MAX: Final = 2000
 """Maximum numbers of zones, and of changed RRsets in each, that are examined for one change."""
-BULK_RECORDS: Final = 1000
-"""A change is a bulk load if it creates more than `ZONES_MAX` zones, or zones with more than this
-many records in total."""
 SEARCHED_MAX: Final = 250
 SEARCHED_THOROUGHLY_MAX: Final = 20_000
 """Maximum number of a zone's first names that are searched for references to the changed names."""
@@ -50,8 +47,9 @@ PATTERNS_MAX: Final = 50
 def find_new_mistakes(change: RecordChange) -> Iterator[NewMistake]:
     """Yield the mistakes that *change* causes in its zones, and in the views that it edits."""
     zones = change.history.zones
-    if _is_bulk_load(change):
-        zones = tuple(zone for zone in zones if zone.zone_id_before)
+    existing = tuple(zone for zone in zones if zone.zone_id_before)
+    if len(zones) - len(existing) > ZONES_MAX and change.effects is None:
+        zones = existing  # A bulk load, and not a dry run.
     for zone in zones[:ZONES_MAX]:
         header = change.snapshot.zone(zone.apex)
         is_foreign = header is not None and (is_secondary(header) or not has_host_names(header))
@@ -67,15 +65,6 @@ def find_new_mistakes(change: RecordChange) -> Iterator[NewMistake]:
                     view_name = view.name if view else ""
                     pointing = rrset if each.part == "targets" or rrset[1] == NS else None
                     yield NewMistake(zone.apex, each.text, each.hint, view_name, pointing)
-
-
-def _is_bulk_load(change: RecordChange) -> bool:
-    """Return whether *change* has created too much to examine. A dry run is always examined."""
-    created = [zone.apex for zone in change.history.zones if not zone.zone_id_before]
-    if not created or change.effects is not None:
-        return False
-    headers = filter(None, map(change.snapshot.zone, created))
-    return len(created) > ZONES_MAX or sum(each.records for each in headers) > BULK_RECORDS
 
 
 def _find_in_zone(

@@ -2,7 +2,7 @@
 
 import pytest
 
-from dns_node.features.zone_checks.changes import BULK_RECORDS, SEARCHED_MAX, ZONES_MAX
+from dns_node.features.zone_checks.changes import SEARCHED_MAX, ZONES_MAX
 from tests.features.zone_files.test_dialogs import DialogCase
 from tests.interfaces.fake_node import ask
 from tests.interfaces.http.conftest import Client
@@ -118,14 +118,6 @@ class LoadTest(DialogCase):
 
     async def warns(self, line):
         return "CNAME record of broken" in " ".join((await self.ask(line)).lines)
-
-    async def test_a_large_new_zone_is_examined_only_in_a_dry_run(self):
-        hosts = "".join(f"host{number} A 192.0.2.9\n" for number in range(BULK_RECORDS))
-        self.write("example.zone", HEAD + RECORDS + hosts)
-        assert await self.warns("LOAD example.zone dry-run")
-        assert not await self.warns("LOAD example.zone")
-        self.write("example.zone", HEAD + RECORDS + hosts + "broken2 CNAME nothing\n")
-        assert await self.warns("LOAD example.zone")
 
     async def test_a_few_new_zones_are_examined_and_many_are_not(self):
         for name, count in ("few", ZONES_MAX), ("many", ZONES_MAX + 1):
