@@ -14,9 +14,8 @@ from dns_node.cluster.members.key_file import (
     SALT_SIZE_OCTETS,
     compose_key_file,
     open_key_file,
-    read_keys,
-    write_keys,
 )
+from dns_node.cluster.members.local_keys import read_keys, write_keys
 from dns_node.cluster.operations.keyring import voters_keys
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS
 from dns_node.config.secret_input import STANDARD_INPUT, SecretSpec, read_secret

@@ -39,7 +39,7 @@ from dns_node.diagnostics.metrics import Counters
 from dns_node.diagnostics.printable import say
 from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.dns.answer.access import ANYONE
-from dns_node.dns.answer.respond import AnswerSettings
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader
 from dns_node.native_module import find_module
 from dns_node.resolver.from_config import wire_name

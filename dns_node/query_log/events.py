@@ -7,7 +7,7 @@ from typing import Generic, Protocol, TypeVar
 
 import msgspec
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.system.process import set_title
 from dns_node.system.world import World
 from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, RA, RD, SERVFAIL, YXDOMAIN

@@ -16,19 +16,14 @@ from dns_node.config.protection import RateLimit
 from dns_node.config.stored_views import view_names
 from dns_node.diagnostics.errors import WireError
 from dns_node.diagnostics.metrics import INDEX, Counters, UncountedShare
+from dns_node.dns.answer.client import Client
 from dns_node.dns.answer.cookies import NO_SECRETS
+from dns_node.dns.answer.decisions import Drop, Recurse, Relay, Reply, Signed
 from dns_node.dns.answer.neighbours import Neighbours
 from dns_node.dns.answer.padding import pad
 from dns_node.dns.answer.query import parse
 from dns_node.dns.answer.rate_limit import Accounts, RateLimiter, Verdict
 from dns_node.dns.answer.respond import (
-    AnswerSettings,
-    Client,
-    Drop,
-    Recurse,
-    Relay,
-    Reply,
-    Signed,
     begin_lookups,
     find_view_name,
     identify,
@@ -37,6 +32,7 @@ from dns_node.dns.answer.respond import (
     respond_limited,
     respond_servfail,
 )
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.dns.answer.shared_block import SharedBlock, changes_s, secrets_at
 from dns_node.dns.answer.visibility import HasPrivacy, stored_privacy
 from dns_node.dns.zone.snapshot import ZoneSnapshot

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from functools import lru_cache, partial
 from typing import Any, Final, Protocol
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 
 BATCH_SIZE_MAX: Final = 64
 """Maximum number of datagrams that Python reads per wake-up, so that other sockets are not

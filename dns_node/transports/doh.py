@@ -11,7 +11,7 @@ import msgspec
 
 from dns_node.config.devices_section import parse_id
 from dns_node.dns.answer.access import Networks
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.transports.answering import Answering
 from dns_node.transports.clients import (
     Fields,

@@ -7,8 +7,10 @@ import msgspec
 from msgspec.structs import replace
 
 from dns_node.diagnostics.metrics import INDEX, Counters
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse, Shape
+from dns_node.dns.answer.exchange import Exchange
 from dns_node.dns.answer.rate_limit import Accounts, Kind
-from dns_node.dns.answer.respond import Client, Exchange, Recurse, Shape
 from dns_node.dns.answer.round_robin import find_addresses
 from dns_node.dns.answer.sections import Sections
 from dns_node.dns.zone.snapshot import ZoneSnapshot

@@ -8,7 +8,7 @@ from aioquic.h3.connection import ErrorCode, H3Connection
 from aioquic.h3.exceptions import InvalidConnectionStateError
 from aioquic.quic import events
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.transports.doh import (
     NOT_DNS,
     HttpRequest,

@@ -6,7 +6,7 @@ from typing import Final
 import msgspec
 
 from dns_node.diagnostics.metrics import INDEX
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.native_module import find_module
 from dns_node.transports.answering import Send
 from dns_node.transports.clients import Problem

@@ -15,7 +15,7 @@ import msgspec
 from dns_node.config.devices_section import Devices
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.diagnostics.errors import StoreError
-from dns_node.dns.answer.respond import AnswerSettings
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.query_log.ignored_queries import ClientSet, Ignored
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.lmdb_snapshot import TABLES, LmdbSnapshot

@@ -11,7 +11,7 @@ from aioquic.quic import events
 from aioquic.quic.packet import QuicErrorCode, QuicFrameType
 
 from dns_node.diagnostics.metrics import INDEX
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.transports.answering import Send
 from dns_node.transports.connection_limits import Place
 from dns_node.transports.datagram_batch import Ancillary, Peer

@@ -1,15 +1,15 @@
 """Relays requests from a worker to the exchange process, which handles the node's zone transfers
 and updates and holds the TSIG keys.
 
-That process either answers a request (`answer.respond.Relay`), or verifies the request and signs
-the worker's reply (`answer.respond.Signed`).
+That process either answers a request (`answer.decisions.Relay`), or verifies the request and signs
+the worker's reply (`answer.decisions.Signed`).
 """
 
 from collections import Counter
 from collections.abc import Callable
 from typing import Final, Protocol
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.transports.framing import take_message
 from dns_node.wire.netblock import netblock
 

@@ -4,7 +4,7 @@ does the same for the native core."""
 from typing import Final
 
 from dns_node.diagnostics.metrics import INDEX, Counters
-from dns_node.dns.answer.respond import Reply
+from dns_node.dns.answer.decisions import Reply
 from dns_node.wire.codes import NOERROR, NXDOMAIN, REFUSED
 
 _OTHER_RCODES: Final = INDEX["other_rcodes"]

@@ -16,7 +16,7 @@ from typing import Final
 
 import msgspec
 
-from dns_node.dns.answer.respond import Shape
+from dns_node.dns.answer.decisions import Shape
 from dns_node.dns.answer.round_robin import Addresses
 from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName

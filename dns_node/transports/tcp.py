@@ -10,7 +10,8 @@ from twisted.internet.protocol import Factory, Protocol
 from zope.interface import implementer
 
 from dns_node.diagnostics.metrics import INDEX
-from dns_node.dns.answer.respond import Client, Relay
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Relay
 from dns_node.transports.answering import Answering, ClientSocket, Remainder, Tickets
 from dns_node.transports.connection_limits import ConnectionLimits, Place
 from dns_node.transports.framing import frame, take_message

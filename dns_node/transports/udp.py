@@ -9,7 +9,8 @@ from twisted.internet.interfaces import IReadDescriptor
 from zope.interface import implementer
 
 from dns_node.diagnostics.metrics import INDEX, Counters
-from dns_node.dns.answer.respond import Client, Recurse
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse
 from dns_node.transports.answering import Answering
 from dns_node.transports.clients import NO_PROXIES, Problem
 from dns_node.transports.datagram_batch import (

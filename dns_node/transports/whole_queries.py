@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Final, TypeVar
 
 from dns_node.diagnostics.metrics import INDEX
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.transports.answering import Answering, Local, Send
 from dns_node.transports.framing import frame, take_message
 

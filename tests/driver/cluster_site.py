@@ -11,7 +11,8 @@ from typing import NamedTuple
 
 import dns.message
 
-from dns_node.cluster.members.key_file import compose_key_file, read_keys
+from dns_node.cluster.members.key_file import compose_key_file
+from dns_node.cluster.members.local_keys import read_keys
 from dns_node.diagnostics.errors import StoreError
 from dns_node.store.shared_store import SharedStore
 from tests.driver.names import ADMIN

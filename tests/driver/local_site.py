@@ -18,7 +18,8 @@ from dns_node.config.child_arguments import settings_for_workers
 from dns_node.config.launch import with_shared
 from dns_node.config.shared_settings import LIVE
 from dns_node.diagnostics.metrics import Counters
-from dns_node.dns.answer.respond import Client, answer_settings
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.features.accounts.tsig_keys import open_key, tsig_accounts
 from dns_node.features.kerberos.negotiation import Negotiator
 from dns_node.features.transfers.forwarded_updates import ForwardedUpdates

@@ -10,7 +10,7 @@ import h2.connection
 import h2.events
 import pytest
 
-from dns_node.cluster.members.key_file import read_keys
+from dns_node.cluster.members.local_keys import read_keys
 from dns_node.features.backups.backup import verify
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.http_client import Http, connect_tls

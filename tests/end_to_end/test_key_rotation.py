@@ -13,7 +13,7 @@ import dns.tsig
 import dns.update
 import pytest
 
-from dns_node.cluster.members.key_file import read_keys
+from dns_node.cluster.members.local_keys import read_keys
 from dns_node.cluster.operations.keyring import open_keyring
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.store.rows import Keyring

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from dns_node.cluster.members.key_file import read_keys
+from dns_node.cluster.members.local_keys import read_keys
 from dns_node.cluster.operations.keyring import open_keyring
 from dns_node.cluster.operations.sealing import unseal
 from tests.end_to_end.conftest import ClusterOf

@@ -9,7 +9,7 @@ import dns.edns
 import dns.message
 import pytest
 
-from dns_node.cluster.members.key_file import read_keys
+from dns_node.cluster.members.local_keys import read_keys
 from tests.end_to_end.cluster import Cluster
 from tests.end_to_end.conftest import ClusterOf
 from tests.end_to_end.dns_client import exchange

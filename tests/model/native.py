@@ -9,7 +9,8 @@ from pathlib import Path
 import msgspec
 
 from dns_node.config.worker_settings import Access
-from dns_node.dns.answer.respond import AnswerSettings, Client
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.store.generation import current_generation, generation_path
 from tests.dns.answer.dict_view import DictView
 from tests.transports.worker_process import fill

@@ -6,7 +6,9 @@ import dns.message
 import pytest
 from msgspec.structs import replace
 
-from dns_node.dns.answer.respond import Client, Recurse, respond
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse
+from dns_node.dns.answer.respond import respond
 from dns_node.dns.zone.owner import Secondary, compose_owner
 from dns_node.wire.names import parse_name
 from dns_node.wire.private_domains import UNDELEGATED_DOMAINS

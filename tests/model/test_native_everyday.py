@@ -4,7 +4,8 @@ import dns.edns
 import dns.message
 import pytest
 
-from dns_node.dns.answer.respond import AnswerSettings, respond
+from dns_node.dns.answer.respond import respond
+from dns_node.dns.answer.settings import AnswerSettings
 from tests.dns.answer.ask import SETTINGS, TCP, UDP
 from tests.dns.answer.dict_view import view_of
 from tests.dns.answer.example_zones import EXAMPLE, HOSTED, OTHER

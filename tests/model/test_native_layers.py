@@ -11,7 +11,10 @@ from hypothesis import strategies as st
 
 from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, WorkerSettings
-from dns_node.dns.answer.respond import Client, Recurse, answer_settings, respond
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse
+from dns_node.dns.answer.respond import respond
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.dns.zone.overlay import NO_NAME
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.wire.codes import SERVFAIL

@@ -17,15 +17,11 @@ from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, Identity, WorkerSettings
 from dns_node.dns.answer.access import Networks
 from dns_node.dns.answer.block_layout import block_size_octets, compose_head
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Drop, Recurse
 from dns_node.dns.answer.rate_limit import RateLimiter, Verdict
-from dns_node.dns.answer.respond import (
-    AnswerSettings,
-    Client,
-    Drop,
-    Recurse,
-    respond,
-    respond_limited,
-)
+from dns_node.dns.answer.respond import respond, respond_limited
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.dns.answer.shared_block import SharedBlock, TimedSecret, secrets_at
 from dns_node.dns.answer.views import Views
 from dns_node.store.generation import current_generation, generation_path

@@ -9,9 +9,11 @@ import msgspec
 import pytest
 
 from dns_node.diagnostics.errors import WireError
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse
 from dns_node.dns.answer.query import Query
-from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse
 from dns_node.dns.answer.sections import Sections
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.resolver.pipeline.client_reply import compose_reply
 from dns_node.resolver.question import Outcome, OwnedRRset, Question, Security
 from dns_node.resolver.upstreams import response_kinds as kinds

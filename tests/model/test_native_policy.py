@@ -7,7 +7,7 @@ from random import Random
 import pytest
 from msgspec.structs import replace
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.resolver.feeds.generated_zones import bedtime_zone, safe_search_zone
 from dns_node.resolver.feeds.policy_tables import open_table
 from dns_node.resolver.pipeline.native_policy import native_policy

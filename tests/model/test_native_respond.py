@@ -13,9 +13,12 @@ from hypothesis import strategies as st
 
 from dns_node.config.worker_settings import Identity, WorkerSettings
 from dns_node.dns.answer.access import Networks
+from dns_node.dns.answer.client import Client
 from dns_node.dns.answer.cookies import CookieSecrets
+from dns_node.dns.answer.decisions import Drop, Recurse
 from dns_node.dns.answer.padding import pad
-from dns_node.dns.answer.respond import AnswerSettings, Client, Drop, Recurse, respond
+from dns_node.dns.answer.respond import respond
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.codes import SERVFAIL

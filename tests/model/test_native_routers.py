@@ -15,8 +15,10 @@ import pytest
 from dns_node.config.devices_section import hash_id
 from dns_node.config.worker_settings import Access, Logging, WorkerSettings
 from dns_node.diagnostics.metrics import Counters
+from dns_node.dns.answer.client import Client
 from dns_node.dns.answer.neighbours import Neighbours
-from dns_node.dns.answer.respond import Client, answer_settings, identify
+from dns_node.dns.answer.respond import identify
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.query_log.events import Lines
 from dns_node.query_log.lines import line_of
 from dns_node.transports.answering import Answering

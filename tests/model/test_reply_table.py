@@ -9,8 +9,11 @@ import pytest
 
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.diagnostics.metrics import Counters
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Drop, Reply
 from dns_node.dns.answer.padding import pad
-from dns_node.dns.answer.respond import Client, Drop, Reply, answer_settings, respond
+from dns_node.dns.answer.respond import respond
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.dns.answer.shared_block import TimedSecret
 from dns_node.transports.answering import Answering
 from dns_node.transports.reply_counts import count_reply

@@ -7,7 +7,8 @@ import dns.rrset
 from dns_node.cli.resolver_process import NoZones
 from dns_node.diagnostics.metrics import Counters
 from dns_node.dns.answer.access import ANYONE
-from dns_node.dns.answer.respond import AnswerSettings, Client
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.resolver.cache.invalidations import Invalidations
 from dns_node.resolver.cache.message_cache import PREFETCH, MessageKey, TableMessages
 from dns_node.resolver.cache.native_message_cache import NativeMessageCache

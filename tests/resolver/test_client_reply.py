@@ -15,11 +15,13 @@ from msgspec.structs import replace
 
 from dns_node.config.worker_settings import Identity, WorkerSettings
 from dns_node.dns.answer.access import ANYONE
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse
 from dns_node.dns.answer.edns import reply_size_octets_max
 from dns_node.dns.answer.query import parse
-from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse
 from dns_node.dns.answer.round_robin import rotate_addresses
 from dns_node.dns.answer.sections import ANSWER, Sections
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.resolver.pipeline.client_reply import ClientReply, compose_reply
 from dns_node.resolver.question import ExtendedError, Outcome, OwnedRRset, Security
 from dns_node.wire import transport

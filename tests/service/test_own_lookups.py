@@ -13,7 +13,7 @@ from twisted.internet.testing import MemoryReactorClock
 from dns_node.config.worker_settings import Access, WorkerSettings
 from dns_node.control.worker_requests import FlushCache, ListUpstreams, ManageAnchors
 from dns_node.diagnostics.metrics import Counters
-from dns_node.dns.answer.respond import answer_settings
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.resolver.pipeline.control_requests import answer_request
 from dns_node.resolver.pipeline.worker_resolver import Resolving
 from dns_node.service.own_lookups import find_parent_servers, is_private, look_up

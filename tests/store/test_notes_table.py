@@ -9,7 +9,7 @@ from contextlib import closing
 
 import pytest
 
-from dns_node.cluster.members.key_file import write_keys
+from dns_node.cluster.members.local_keys import write_keys
 from dns_node.cluster.operations.comments import find_comment
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.members import RaiseSchema

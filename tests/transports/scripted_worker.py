@@ -11,8 +11,8 @@ from typing import Any
 from twisted.internet import reactor
 
 from dns_node.diagnostics.metrics import Counters
+from dns_node.dns.answer.decisions import Relay, Reply
 from dns_node.dns.answer.query import parse
-from dns_node.dns.answer.respond import Relay, Reply
 from dns_node.transports import answering, relaying
 from dns_node.transports.framing import frame
 from dns_node.transports.tcp import TcpFactory

@@ -6,7 +6,7 @@ import dns.update
 import pytest
 
 from dns_node.diagnostics.metrics import Counters
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.transports.answering import Answering
 from dns_node.transports.framing import frame
 from tests.worlds import WORLD

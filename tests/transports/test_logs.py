@@ -11,7 +11,7 @@ import dns.message
 import dns.query
 import pytest
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.query_log import dnstap
 from dns_node.query_log.events import RING_SIZE_MAX, Event, EventRing
 from dns_node.query_log.lines import QueryLog, line_of

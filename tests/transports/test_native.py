@@ -14,7 +14,9 @@ import pytest
 
 from dns_node.config.worker_settings import Access, WorkerSettings
 from dns_node.diagnostics.metrics import LATENCY_BOUNDS_US, Counters, latency_quantile_us
-from dns_node.dns.answer.respond import Client, answer_settings, respond
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.respond import respond
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.store import generation
 from dns_node.store.reader import LmdbReader
 from dns_node.transports.answering import Answering

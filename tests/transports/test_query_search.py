@@ -12,7 +12,7 @@ import pytest
 from twisted.internet.task import Clock
 
 from dns_node.config.worker_settings import Logging
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.processes.worker.query_sample import PARSED_MAX, QuerySample
 from dns_node.query_log import query_search
 from dns_node.query_log.events import Event

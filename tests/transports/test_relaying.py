@@ -1,6 +1,6 @@
 """Who may wait for the process that answers transfers and updates."""
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.transports.relaying import FORGEABLE_MAX, PER_NETWORK_MAX, WAITING_MAX, Relaying
 from dns_node.wire.transport import TCP, UDP
 

@@ -5,7 +5,7 @@ import socket
 from twisted.internet.task import Clock
 
 from dns_node.diagnostics.metrics import Counters
-from dns_node.dns.answer.respond import AnswerSettings
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.transports.answering import Answering
 from dns_node.transports.datagram_batch import BATCH_SIZE_MAX
 from dns_node.transports.udp import UdpReader

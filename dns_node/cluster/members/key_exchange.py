@@ -15,7 +15,7 @@ from pathlib import Path
 
 from twisted.internet.defer import Deferred, DeferredLock, execute
 
-from dns_node.cluster.members.key_file import FILE_NAME, read_keys, write_keys
+from dns_node.cluster.members.local_keys import FILE_NAME, read_keys, write_keys
 from dns_node.cluster.members.side_channel import ChannelClosedError, SideChannel
 from dns_node.cluster.operations.keyring import may_have, open_keyring, voters_keys
 from dns_node.cluster.operations.sealing import (

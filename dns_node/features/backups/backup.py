@@ -10,7 +10,7 @@ from pathlib import Path
 from dns_node import __version__
 from dns_node.cluster.members.identity import FILE_NAME as IDENTITY
 from dns_node.cluster.members.identity import open_identity
-from dns_node.cluster.members.key_file import read_keys
+from dns_node.cluster.members.local_keys import read_keys
 from dns_node.cluster.operations.schema_steps import is_export_in_history
 from dns_node.cluster.operations.sealing import authentication_key
 from dns_node.diagnostics.errors import InputError, Problem, StoreError

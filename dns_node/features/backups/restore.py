@@ -22,7 +22,7 @@ from dns_node.cluster.members.identity import (
     replace_identity,
 )
 from dns_node.cluster.members.key_exchange import StoredKeys
-from dns_node.cluster.members.key_file import read_keys
+from dns_node.cluster.members.local_keys import read_keys
 from dns_node.cluster.members.new_cluster_keys import new_cluster_uuid
 from dns_node.cluster.members.node_key import NodeKey, new_key, open_key, read_key, repair_key
 from dns_node.cluster.replication import write_ahead

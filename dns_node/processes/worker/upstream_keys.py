@@ -3,7 +3,7 @@
 from contextlib import suppress
 from pathlib import Path
 
-from dns_node.cluster.members.key_file import read_keys
+from dns_node.cluster.members.local_keys import read_keys
 from dns_node.config.upstream import parse_resolver
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.resolver.question import UrlServer

@@ -46,7 +46,7 @@ from dns_node.diagnostics import logs
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, INDEX, Counters
 from dns_node.dns.answer.designation import OWNER
-from dns_node.dns.answer.respond import answer_settings
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.dns.answer.shared_block import SharedBlock
 from dns_node.features.transfers.processes.expired_zones import ExpiredZones
 from dns_node.features.transfers.processes.link import ExchangeLink

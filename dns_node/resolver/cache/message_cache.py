@@ -14,8 +14,8 @@ from typing import Final, Protocol
 
 import msgspec
 
+from dns_node.dns.answer.decisions import shape_of
 from dns_node.dns.answer.query import Query
-from dns_node.dns.answer.respond import shape_of
 from dns_node.dns.answer.round_robin import find_addresses
 from dns_node.resolver.cache.invalidations import Invalidations, Table
 from dns_node.transports.reply_table import KEY_PREFIX, Entry, ReplyTable

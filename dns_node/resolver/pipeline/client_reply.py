@@ -16,10 +16,12 @@ from typing import Final
 
 import msgspec
 
+from dns_node.dns.answer.decisions import Recurse, Reply
 from dns_node.dns.answer.edns import compose_opt
+from dns_node.dns.answer.exchange import IDENTITY_SIZE_OCTETS_MAX
 from dns_node.dns.answer.query import Query
-from dns_node.dns.answer.respond import IDENTITY_SIZE_OCTETS_MAX, AnswerSettings, Recurse, Reply
 from dns_node.dns.answer.sections import ADDITIONAL, ANSWER, AUTHORITY, ReplyWriter, Sections
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.resolver.cache.message_cache import MessageKey
 from dns_node.resolver.question import Outcome, Security
 from dns_node.wire.codes import (

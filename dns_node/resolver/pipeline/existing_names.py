@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from dns_node.control.worker_requests import CheckExistence
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.resolver.pipeline.own_queries import is_private_name
 from dns_node.resolver.pipeline.pipeline import Pipeline
 from dns_node.resolver.pipeline.shared_questions import SharedQuestion

@@ -17,8 +17,10 @@ from dns_node.config.views_section import all_block_lists
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.control.worker_requests import Explain
 from dns_node.diagnostics.messages import Kind, Message
-from dns_node.dns.answer.respond import AnswerSettings, Recurse, Reply, respond
+from dns_node.dns.answer.decisions import Recurse, Reply
+from dns_node.dns.answer.respond import respond
 from dns_node.dns.answer.sections import ANSWER
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.resolver.feeds.generated_zones import SAFE_SEARCH, describe_zone
 from dns_node.resolver.feeds.layers import Layers, pause_keeps_own_rules

@@ -9,10 +9,11 @@ import msgspec
 from dns_node.config.devices_section import Sender, parse_reference
 from dns_node.diagnostics.messages import Message
 from dns_node.dns.answer.access import ANYONE, NOBODY
+from dns_node.dns.answer.client import Client
 from dns_node.dns.answer.closest_zone import closest_zone, is_public_copy
 from dns_node.dns.answer.internal_zones import is_internal
 from dns_node.dns.answer.neighbours import NO_NEIGHBOURS
-from dns_node.dns.answer.respond import AnswerSettings, Client
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.dns.answer.views import Views
 from dns_node.dns.zone.differences import hidden_types, own_records
 from dns_node.dns.zone.pool_choices import POOL, POOLS, Choice, parse_choices, parse_members

@@ -13,7 +13,8 @@ from msgspec.structs import replace
 
 from dns_node.control.worker_requests import AnswerQuery, FindHostName
 from dns_node.dns.answer.access import ANYONE
-from dns_node.dns.answer.respond import DROP, Decision, Recurse, Reply, respond
+from dns_node.dns.answer.decisions import DROP, Decision, Recurse, Reply
+from dns_node.dns.answer.respond import respond
 from dns_node.dns.answer.visibility import stored_privacy
 from dns_node.resolver.pipeline.explain_views import simulate_client_in
 from dns_node.wire.codes import NOERROR, NXDOMAIN, RD, REFUSED

@@ -1,6 +1,6 @@
 """A client's question that is being resolved."""
 
-from dns_node.dns.answer.respond import Recurse
+from dns_node.dns.answer.decisions import Recurse
 from dns_node.query_log.events import Source
 from dns_node.resolver.budget import Budget
 from dns_node.resolver.iterator.handover import Handover

@@ -10,8 +10,10 @@ from typing import Any, Final
 import msgspec
 
 from dns_node.diagnostics.metrics import INDEX, Counters
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse, Reply
 from dns_node.dns.answer.pool_answer import ANYBODY, PoolClient
-from dns_node.dns.answer.respond import Client, Recurse, Reply, respond_limited, respond_servfail
+from dns_node.dns.answer.respond import respond_limited, respond_servfail
 from dns_node.dns.answer.round_robin import rotate_addresses
 from dns_node.dns.answer.sections import Sections
 from dns_node.query_log.events import Source

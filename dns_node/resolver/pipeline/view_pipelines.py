@@ -9,7 +9,9 @@ from collections.abc import Callable, Iterator, Mapping
 
 from msgspec.structs import replace
 
-from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.resolver.cache.message_cache import TableMessages
 from dns_node.resolver.iterator.resolver import Resolver
 from dns_node.resolver.pipeline.device_pipelines import DevicePipelines

@@ -2,7 +2,7 @@
 
 import msgspec
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.resolver.own_zones import OwnZones, no_zones
 from dns_node.resolver.policy.rpz_rules import ActionKind
 from dns_node.resolver.question import Outcome, Question, Security

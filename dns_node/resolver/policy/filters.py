@@ -18,7 +18,7 @@ from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import CNAME
 
 if TYPE_CHECKING:  # Slow to load, and reading lists does not need it.
-    from dns_node.dns.answer.respond import Client
+    from dns_node.dns.answer.client import Client
 
 NODATA: Final = Action(ActionKind.NODATA, TTL_S)
 

@@ -5,7 +5,10 @@ import dns.message
 import dns.rcode
 
 from dns_node.config.worker_settings import Identity, WorkerSettings
-from dns_node.dns.answer.respond import AnswerSettings, Client, Drop, respond
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Drop
+from dns_node.dns.answer.respond import respond
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.wire import transport
 from tests.model.native import twin
 

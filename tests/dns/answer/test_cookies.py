@@ -10,8 +10,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dns_node.dns.answer.access import Networks
+from dns_node.dns.answer.client import Client
 from dns_node.dns.answer.cookies import CookieSecrets, answer_cookie, make_server_cookie
-from dns_node.dns.answer.respond import Client, Reply, respond, respond_limited, respond_servfail
+from dns_node.dns.answer.decisions import Reply
+from dns_node.dns.answer.respond import respond, respond_limited, respond_servfail
 from dns_node.wire.codes import BADCOOKIE, BADVERS, FORMERR, NOERROR
 from dns_node.wire.netblock import address_octets
 from tests.dns.answer.ask import SETTINGS, TCP, UDP

@@ -4,8 +4,10 @@ import dns.message
 import dns.rdatatype
 
 from dns_node.dns.answer.access import ANYONE
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse, Reply
 from dns_node.dns.answer.designation import build_designation
-from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse, Reply
+from dns_node.dns.answer.settings import AnswerSettings
 from tests.dns.answer.test_recurse import INSIDE, OUTSIDE, SETTINGS, ask, header
 
 TLS, HTTPS = [("192.0.2.1", 853), ("2001:db8::1", 853)], [("0.0.0.0", 443)]

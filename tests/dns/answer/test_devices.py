@@ -13,7 +13,9 @@ from dns_node.config.shared_settings import LIVE, read_shared
 from dns_node.config.unserved_clients import find_unmatched_devices
 from dns_node.config.worker_settings import Access, WorkerSettings
 from dns_node.diagnostics.errors import InputError
-from dns_node.dns.answer.respond import Client, answer_settings, identify
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.respond import identify
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.store.item_edits import complete_edits, renames
 from dns_node.transports.server_name import join_records, parse_server_name
 from dns_node.wire.router_options import parse_client_address, parse_client_mac

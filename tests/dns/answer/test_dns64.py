@@ -9,8 +9,11 @@ import msgspec
 import pytest
 
 from dns_node.config.worker_settings import WorkerSettings
-from dns_node.dns.answer.respond import Client, Recurse, answer_settings, respond
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse
+from dns_node.dns.answer.respond import respond
 from dns_node.dns.answer.sections import ANSWER
+from dns_node.dns.answer.settings import answer_settings
 from tests.dns.answer.ask import is_aa, lines
 from tests.dns.answer.dict_view import view_of, wire
 from tests.dns.answer.test_dnssec import signed

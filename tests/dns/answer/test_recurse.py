@@ -5,8 +5,11 @@ import dns.message
 import pytest
 
 from dns_node.dns.answer.access import Networks
-from dns_node.dns.answer.respond import AnswerSettings, Client, Recurse, Reply, respond
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse, Reply
+from dns_node.dns.answer.respond import respond
 from dns_node.dns.answer.sections import ANSWER
+from dns_node.dns.answer.settings import AnswerSettings
 from tests.dns.answer.dict_view import view_of, wire
 from tests.dns.answer.example_zones import EXAMPLE, HOSTED, OTHER
 from tests.model.native import twin

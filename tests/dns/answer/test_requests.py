@@ -13,8 +13,10 @@ from hypothesis import strategies as st
 
 from dns_node.diagnostics.errors import WireError
 from dns_node.dns.answer.access import Networks
+from dns_node.dns.answer.client import Client
 from dns_node.dns.answer.query import parse
-from dns_node.dns.answer.respond import AnswerSettings, Client, respond_servfail
+from dns_node.dns.answer.respond import respond_servfail
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.wire.codes import FORMERR, NOTAUTH, NOTIMP, REFUSED
 from dns_node.wire.names import parse_name
 from tests.dns.answer.ask import SETTINGS, TCP, UDP, ask, ask_octets, rcode

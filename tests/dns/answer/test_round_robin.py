@@ -7,8 +7,9 @@ import dns.rrset
 import pytest
 
 from dns_node.config.worker_settings import WorkerSettings
-from dns_node.dns.answer.respond import AnswerSettings, Client
+from dns_node.dns.answer.client import Client
 from dns_node.dns.answer.round_robin import rotate_addresses
+from dns_node.dns.answer.settings import AnswerSettings
 from tests.dns.answer.ask import ask, lines
 from tests.dns.answer.dict_view import DictView, zone_from_text
 

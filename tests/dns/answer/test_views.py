@@ -15,7 +15,10 @@ from hypothesis import strategies as st
 from dns_node.cluster.operations.overlays import InView
 from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, WorkerSettings
-from dns_node.dns.answer.respond import Client, Recurse, answer_settings, find_view_name, respond
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.decisions import Recurse
+from dns_node.dns.answer.respond import find_view_name, respond
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.dns.answer.views import Views
 from dns_node.store.generation import current_generation, generation_path
 from dns_node.wire.names import parse_name

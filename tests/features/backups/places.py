@@ -6,7 +6,8 @@ from hashlib import sha256
 from msgspec.structs import replace
 
 from dns_node.cluster.members.identity import NodeIdentity, replace_identity
-from dns_node.cluster.members.key_file import compose_key_file, write_keys
+from dns_node.cluster.members.key_file import compose_key_file
+from dns_node.cluster.members.local_keys import write_keys
 from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.operations.members import FormCluster
 from dns_node.cluster.operations.sealing import authentication_key

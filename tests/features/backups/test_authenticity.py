@@ -12,7 +12,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.cluster.members.key_file import read_keys, write_keys
+from dns_node.cluster.members.local_keys import read_keys, write_keys
 from dns_node.cluster.operations.key_values import PutKey
 from dns_node.cluster.operations.keyring import open_keyring
 from dns_node.cluster.operations.members import PutMember, PutToken

@@ -11,7 +11,7 @@ from unittest.mock import Mock
 import pytest
 from twisted.internet.defer import ensureDeferred
 
-from dns_node.cluster.members.key_file import read_keys
+from dns_node.cluster.members.local_keys import read_keys
 from dns_node.config.cached_settings import FILE_NAME, compose_cached_settings
 from dns_node.diagnostics.errors import DamageError, InputError
 from dns_node.dns.answer.visibility import effective_visibility

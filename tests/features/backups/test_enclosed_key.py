@@ -3,7 +3,7 @@
 import pytest
 
 from dns_node.cli.key_command import import_keys
-from dns_node.cluster.members.key_file import read_keys, write_keys
+from dns_node.cluster.members.local_keys import read_keys, write_keys
 from dns_node.cluster.operations.keyring import renew_keyring
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.sealing import seal, unseal

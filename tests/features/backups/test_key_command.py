@@ -5,7 +5,7 @@ import os
 import pytest
 
 from dns_node.cli.key_command import export, import_keys, read_exported
-from dns_node.cluster.members.key_file import read_keys, write_keys
+from dns_node.cluster.members.local_keys import read_keys, write_keys
 from dns_node.cluster.operations.keyring import open_keyring, renew_keyring
 from dns_node.diagnostics.errors import InputError
 from tests.cluster.operations.keyrings import first_keyring, fresh

@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from dns_node.cluster.members.key_file import read_keys, write_keys
+from dns_node.cluster.members.local_keys import read_keys, write_keys
 from dns_node.cluster.operations.command import Rejected
 from dns_node.cluster.operations.keyring import open_keyring
 from dns_node.cluster.operations.members import DropMember

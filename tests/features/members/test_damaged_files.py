@@ -11,7 +11,7 @@ from twisted.internet.defer import Deferred, ensureDeferred
 
 from dns_node.cluster.members.identity import NodeIdentity, find_node, open_identity, record_cluster
 from dns_node.cluster.members.key_exchange import KeyExchange
-from dns_node.cluster.members.key_file import read_keys
+from dns_node.cluster.members.local_keys import read_keys
 from dns_node.cluster.members.node_key import open_key
 from dns_node.cluster.operations.members import FormCluster
 from dns_node.cluster.operations.sealing import seal

@@ -9,7 +9,7 @@ import pytest
 from twisted.internet.task import Clock
 
 from dns_node.config.views_section import ViewSection
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.dns.zone.pool import Pool, PoolMember, compose_pool
 from dns_node.dns.zone.pool_checks import PoolCheck
 from dns_node.features.pools.addresses import addresses_at, find_unproven_addresses, put_pool

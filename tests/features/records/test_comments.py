@@ -9,6 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from dns_node.dns.answer import respond
+from dns_node.dns.answer.client import Client as Asker
 from dns_node.features.transfers.processes.current_views import CurrentViews
 from dns_node.features.transfers.processes.messages import RelayedRequest
 from dns_node.features.transfers.processes.outgoing import OutgoingTransfers
@@ -62,9 +63,7 @@ def served(node, folder, name, rrtype):
     query = dns.message.make_query(name, rrtype, id=1)
     if not rrtype.endswith("XFR"):
         with node.store.snapshot() as snapshot:
-            return respond.respond(
-                query.to_wire(), snapshot, respond.Client("192.0.2.9", 53), 0
-            ).octets
+            return respond.respond(query.to_wire(), snapshot, Asker("192.0.2.9", 53), 0).octets
     if rrtype == "IXFR":
         query.authority = [dns.rrset.from_text(f"{name}.", 0, "IN", "SOA", ". . 1 1 1 1 1")]
     transfers = OutgoingTransfers(node.store, str(folder), CurrentViews(folder), world=WORLD)

@@ -6,7 +6,7 @@ from ipaddress import ip_address
 
 import pytest
 
-from dns_node.cluster.members.key_file import write_keys
+from dns_node.cluster.members.local_keys import write_keys
 from dns_node.cluster.operations.records import Add, Remove
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.dns.zone.apex import template

@@ -7,7 +7,7 @@ import os
 import pytest
 
 from dns_node.cluster.members.key_exchange import KEPT_MAX, KeyExchange
-from dns_node.cluster.members.key_file import read_keys
+from dns_node.cluster.members.local_keys import read_keys
 from dns_node.cluster.members.side_channel import ChannelClosedError
 from dns_node.cluster.operations.command import compose_command
 from dns_node.cluster.operations.join_tokens import token_key

@@ -19,7 +19,7 @@ from dns_node.config.shared_settings import LIVE, find_unreadable
 from dns_node.config.worker_settings import WorkerSettings
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.metrics import Counters
-from dns_node.dns.answer.respond import answer_settings
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.integrations.directadmin.client import PanelClient
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.resolver.pipeline.worker_resolver import Resolving

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.cluster.members.key_file import write_keys
+from dns_node.cluster.members.local_keys import write_keys
 from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.cluster.operations.records import Remove
 from dns_node.cluster.operations.zones import DropZone

@@ -22,7 +22,9 @@ import pytest
 from dns_node.config.private_zones import PRIVACY
 from dns_node.config.shared_settings import in_force
 from dns_node.config.worker_settings import Access, WorkerSettings
-from dns_node.dns.answer.respond import Client, answer_settings, respond
+from dns_node.dns.answer.client import Client
+from dns_node.dns.answer.respond import respond
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.features.aliases.refresh import AliasRefresher
 from dns_node.features.transfers.catalog_zone import CatalogUpdater
 from dns_node.features.transfers.processes.clients import KeysAndRules

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.integrations.importing.model.differences import Gap, gap_of
 from dns_node.integrations.importing.source import open_configuration
 from tests.integrations.importing.resolver_files import gravity, teleporter_6

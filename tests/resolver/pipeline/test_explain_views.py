@@ -5,7 +5,7 @@ from contextlib import closing
 import pytest
 
 from dns_node.cluster.operations.overlays import Hide, InView
-from dns_node.dns.answer.respond import AnswerSettings
+from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.dns.answer.views import Place, Views
 from dns_node.resolver.pipeline.explain_views import (
     record_lines,

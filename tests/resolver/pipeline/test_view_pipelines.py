@@ -13,7 +13,7 @@ from dns_node.config.views_section import ViewSection
 from dns_node.config.worker_settings import Access, WorkerSettings
 from dns_node.control.worker_requests import ManageAnchors
 from dns_node.diagnostics.metrics import Counters
-from dns_node.dns.answer.respond import answer_settings
+from dns_node.dns.answer.settings import answer_settings
 from dns_node.resolver.feeds.policy_settings import feed_zones
 from dns_node.resolver.pipeline.control_requests import answer_request
 from dns_node.resolver.pipeline.worker_resolver import Resolving

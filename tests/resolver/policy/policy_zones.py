@@ -2,7 +2,7 @@
 
 import io
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.resolver.policy.decision import Answered, PolicyRequest, Resolve, ZoneServers
 from dns_node.resolver.policy.list_text import read_pieces
 from dns_node.resolver.policy.name_lists import ListRules, make_soa

@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.resolver.policy.decision import Answered, PolicyRequest, Resolve, ZoneServers
 from dns_node.resolver.policy.policy import Policy, PolicySettings
 from dns_node.resolver.policy.rebinding import PRIVATE

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.resolver.policy.decision import PolicyRequest
 from dns_node.resolver.policy.name_lists import compose_list, make_soa
 from dns_node.resolver.policy.rpz_match import PolicyZone, matches_of_question

@@ -1,6 +1,6 @@
 """The actions of response policy zones: what becomes of the answer."""
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.resolver.question import Outcome, Security
 from dns_node.wire.transport import TCP
 from tests.resolver.policy.outcomes import lines, positive

@@ -2,7 +2,7 @@
 
 import pytest
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from tests.resolver.policy.outcomes import negative, positive
 from tests.resolver.policy.policy_zones import (
     BAD,

@@ -9,7 +9,7 @@ from typing import Any, Final
 import msgspec
 from twisted.internet.protocol import Factory, Protocol
 
-from dns_node.dns.answer.respond import Client
+from dns_node.dns.answer.client import Client
 from dns_node.features.transfers.processes.messages import (
     CATCH_UP_SOCKET,
     END,
