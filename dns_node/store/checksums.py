@@ -5,10 +5,11 @@ repeats the keys, it also reveals a row that has vanished or moved. Readers that
 as the query path, never touch its pages.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+import struct
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import chain, islice, repeat, takewhile
-from operator import eq, itemgetter
+from itertools import chain, islice, takewhile
+from operator import eq
 from typing import Any, Final
 from zlib import crc32
 
@@ -26,7 +27,7 @@ BAD_PAGE: Final = (
 
 _MISMATCH: Final = "a row does not match its checksum"
 
-_BATCH_ROWS: Final = 64
+_BATCH_ROWS: Final = 128
 _BATCH_OCTETS: Final = 64 << 10
 
 Row = tuple[bytes, bytes]
@@ -38,19 +39,21 @@ def checksum_of(value: bytes) -> bytes:
 
 
 def _count_sound(
-    keys: list[bytes], values: list[Any], sums: list[Row], found_keys: Iterator[bytes]
+    keys: list[bytes], values: list[Any], sums: Sequence[bytes], found_keys: Iterator[bytes]
 ) -> int:
     """Return how many rows precede the first damaged one. *keys* are those of the checksums *sums*,
     and *values* were looked up by them. *found_keys* yields the keys that the table really has."""
     present = values[: values.index(None)] if None in values else values
-    computed = list(map(int.to_bytes, map(crc32, present), repeat(4)))
-    sound = _common_length(computed, list(map(itemgetter(1), sums)))
-    return _common_length(list(islice(found_keys, sound)), keys)
+    sound = len(present)
+    if struct.pack(f"!{sound}I", *map(crc32, present)) != b"".join(sums):
+        sound = _common_length(list(map(checksum_of, present)), list(sums))
+    found = list(islice(found_keys, sound))
+    return sound if found == keys else _common_length(found, keys)
 
 
 def _common_length(one: list[bytes], other: list[bytes]) -> int:
     """Return the length of the common prefix of two lists."""
-    return len(one) if one == other else sum(takewhile(bool, map(eq, one, other)))
+    return sum(takewhile(bool, map(eq, one, other)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +125,8 @@ class VerifiedCursor:
     """
 
     def __init__(self, transaction: Any, checksums: Checksums, table: Any):
-        self._get, self._table, self._report = transaction.get, table, checksums.report
+        # Unlike a transaction, a cursor finds a key on its current page without a new descent.
+        self._get, self._report = transaction.cursor(table).get, checksums.report
         self._rows, self._sums = transaction.cursor(table), transaction.cursor(checksums.table)
         self._tag = checksums.tags[table]
         self._key = self._value = b""
@@ -171,7 +175,7 @@ class VerifiedCursor:
             for tagged, stored in self._sums.iterprev():
                 if tagged[:1] != self._tag or not (key := tagged[1:]):
                     break
-                value = self._get(key, None, self._table)
+                value = self._get(key)
                 is_sound = value is not None and crc32(value).to_bytes(4) == stored
                 if not is_sound or next(found_keys, b"") != key:
                     raise self._report(_MISMATCH, key)
@@ -181,46 +185,46 @@ class VerifiedCursor:
         except BAD_PAGE as error:
             raise self._report(str(error), key) from error
 
-    def scan(self, start: bytes, prefix: bytes) -> Iterator[Row]:
+    def scan(self, start: bytes, prefix: bytes, expected: int = 0) -> Iterator[Row]:
         """Yield the rows from *start* on, as long as their keys have *prefix*. A damaged value
-        beyond them is no error."""
-        return chain.from_iterable(self._batches(start, prefix))
+        beyond them is no error. The *expected* number of rows is read in one batch."""
+        size = expected + 1 if expected < _BATCH_ROWS else _BATCH_ROWS
+        return chain.from_iterable(self._batches(start, prefix, size))
 
-    def _batches(self, start: bytes, prefix: bytes) -> Iterator[Iterable[Row]]:
+    def _batches(self, start: bytes, prefix: bytes, size: int) -> Iterator[Iterable[Row]]:
         """Yield the rows of `scan` in growing batches, which take no Python call for each row."""
-        size, key, tagged = 1, b"", self._tag + prefix
+        key, tagged = b"", self._tag + prefix
         try:
             sums = iter(self._sums if self._sums.set_range(self._tag + start) else ())
-            found_keys = self._keys(start)
+            found_keys = chain.from_iterable(self._seek_keys(start))
             while batch := list(islice(sums, size)):
-                end = len(batch)
-                while end and not batch[end - 1][0].startswith(tagged):
+                listed, stored = zip(*batch, strict=True)
+                end = count = len(listed)
+                while end and not listed[end - 1].startswith(tagged):
                     end -= 1
                 # The cursor also steps onto the row after the end, so that is looked up too.
-                keys = [each[1:] or b"\0" for each, _ in batch[: end + 1]]
+                keys = [each[1:] or b"\0" for each in listed[: end + 1]]
                 key = keys[0]
-                values = list(map(self._get, keys, repeat(None), repeat(self._table)))[:end]
-                sound = _count_sound(keys[:end], values, batch, found_keys)
-                yield zip(keys[:sound], values, strict=False)
-                if sound < end:
-                    raise self._report(_MISMATCH, keys[sound])
-                if end < len(batch):
+                values = list(map(self._get, keys))[:end]
+                if end:
+                    sound = _count_sound(keys[:end], values, stored[:end], found_keys)
+                    yield zip(keys[:sound], values, strict=False)
+                    if sound < end:
+                        raise self._report(_MISMATCH, keys[sound])
+                if end < count:
                     break
-                is_small = sum(map(len, values)) < _BATCH_OCTETS
-                size = min(4 * size, _BATCH_ROWS) if is_small else 1
+                fitting = size * _BATCH_OCTETS // (sum(map(len, values)) or 1)
+                size = min(4 * size, _BATCH_ROWS, fitting or 1)
             if (key := next(found_keys, b"")) and key.startswith(prefix):
                 raise self._report(_MISMATCH, key)
         except BAD_PAGE as error:
             raise self._report(str(error), key) from error
 
-    def _keys(self, start: bytes) -> Iterator[bytes]:
-        """Return the keys of the table from *start* on. The cursor moves when they are read."""
-
-        def seek() -> Iterator[Iterator[bytes]]:
-            if self._rows.set_range(start) if start else self._rows.first():
-                yield self._rows.iternext(values=False)
-
-        return chain.from_iterable(seek())
+    def _seek_keys(self, start: bytes) -> Iterator[Iterator[bytes]]:
+        """Yield one iterator over the keys of the table from *start* on. This is a generator, so
+        that the cursor moves only when the keys are read."""
+        if self._rows.set_range(start) if start else self._rows.first():
+            yield self._rows.iternext(values=False)
 
     def putmulti(self, rows: list[Row]) -> None:
         """Write *rows* into the table."""
@@ -232,7 +236,7 @@ class VerifiedCursor:
         try:
             tagged, stored = self._sums.item() if move_sums() else (b"", b"")
             if tagged[:1] == self._tag and (key := tagged[1:]):
-                value = self._get(key, None, self._table)
+                value = self._get(key)
                 if value is None or checksum_of(value) != stored:
                     raise self._report(_MISMATCH, key)
             found = self._rows.key() if move_rows() else b""

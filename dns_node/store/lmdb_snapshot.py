@@ -7,7 +7,7 @@ environment.
 import heapq
 import threading
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import lru_cache
 from itertools import chain, islice, takewhile
@@ -93,6 +93,16 @@ def _texts(found: Iterator[tuple[bytes, bytes]], prefix: bytes) -> Iterator[tupl
         if not key.startswith(prefix):
             return
         yield key[1:].decode(), value.decode()
+
+
+def _scan(
+    cursor: Any, start: bytes, prefix: bytes, expected: int = 0
+) -> Iterator[tuple[bytes, bytes]]:
+    """Yield the rows of *cursor* from *start* on, as long as their keys have *prefix*."""
+    if isinstance(cursor, VerifiedCursor):
+        return cursor.scan(start, prefix, expected)
+    is_there = cursor.set_range(start) if start else cursor.first()
+    return takewhile(lambda row: row[0].startswith(prefix), cursor if is_there else ())
 
 
 def _open_error(path: Path, file: Path, error: Exception) -> StoreError:
@@ -371,6 +381,13 @@ class LmdbSnapshot:
         for key, value in self.rows_of("names", start, prefix):
             yield key[4:], value
 
+    def rows_of_zones(self, headers: Iterable[ZoneHeader]) -> Iterator[tuple[bytes, bytes]]:
+        """Yield (key, value) of every row of the zones with *headers*. They share a cursor, and a
+        small zone is read in one step."""
+        cursor = self._cursor(self._tables.names)
+        prefixes = [(each.zone_id.to_bytes(4), each.names) for each in headers]
+        return chain.from_iterable(_scan(cursor, key, key, names) for key, names in prefixes)
+
     def stored_row(self, zone_id: int, key: bytes) -> bytes | None:
         """Return the row with the owner key *key* as it is stored, None if there is none."""
         return self._get(layout.zone_id_prefix(zone_id) + key, self._tables.names)
@@ -385,11 +402,7 @@ class LmdbSnapshot:
     def _from(
         self, table: Any, start: bytes = b"", prefix: bytes = b""
     ) -> Iterator[tuple[bytes, bytes]]:
-        cursor = self._cursor(table)
-        if isinstance(cursor, VerifiedCursor):
-            return cursor.scan(start, prefix)
-        is_there = cursor.set_range(start) if start else cursor.first()
-        return takewhile(lambda row: row[0].startswith(prefix), cursor if is_there else ())
+        return _scan(self._cursor(table), start, prefix)
 
     def _before(self, table: Any, end: bytes) -> Iterator[tuple[bytes, bytes]]:
         """Yield (key, value) from the last row before *end* (b'': the last of all) backwards."""
