@@ -10,12 +10,17 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from dns_node.wire.names import end_of_name, name_text
-from dns_node.wire.rrtypes import AAAA, CNAME, MX, NS, PTR, SRV, TXT, A
+from dns_node.wire.rrtypes import AAAA, CNAME, MX, NS, PTR, SOA, SRV, TXT, A
 
 _GROUPS: Final = struct.Struct("!8H")
+_SOA_NUMBERS: Final = struct.Struct("!5I")
 _SRV_NUMBERS: Final = struct.Struct("!3H")
 _ZERO_RUN: Final = re.compile(r"(?::0){2,}:?")
-_WITHOUT_ESCAPES: Final = re.compile(rb"[ !#-\[\]-~]*")
+_WITHOUT_ESCAPES: Final = re.compile(r"[ !#-\[\]-~]*")
+_ESCAPES: Final = {
+    **{octet: f"\\{octet:03}" for octet in (*range(32), *range(127, 256))},
+    **{ord(character): f"\\{character}" for character in '"\\'},
+}
 
 
 def _ipv4_text(rdata: bytes) -> str | None:
@@ -26,7 +31,7 @@ def _ipv6_text(rdata: bytes) -> str | None:
     """Return the address without its first longest run of zeros (RFC 5952 section 4.2)."""
     if len(rdata) != _GROUPS.size or not rdata[0]:
         return None
-    text = "{:x}:{:x}:{:x}:{:x}:{:x}:{:x}:{:x}:{:x}".format(*_GROUPS.unpack(rdata))
+    text = "%x:%x:%x:%x:%x:%x:%x:%x" % _GROUPS.unpack(rdata)  # noqa: UP031  # Twice as fast.
     runs = _ZERO_RUN.findall(text)
     return text.replace(max(runs, key=len), "::", 1) if runs else text
 
@@ -45,11 +50,24 @@ def _srv_text(rdata: bytes) -> str | None:
     return target and "{} {} {} {}".format(*_SRV_NUMBERS.unpack_from(rdata), target)
 
 
+def _soa_text(rdata: bytes) -> str | None:
+    names, end = rdata[: -_SOA_NUMBERS.size], end_of_name(rdata)
+    server, mailbox = _target_text(names[:end]), _target_text(names[end:])
+    if not server or not mailbox:
+        return None
+    return "{} {} {} {} {} {} {}".format(
+        server, mailbox, *_SOA_NUMBERS.unpack_from(rdata, len(names))
+    )
+
+
 def _txt_text(rdata: bytes) -> str | None:
-    is_one_string = rdata and rdata[0] == len(rdata) - 1
-    if is_one_string and _WITHOUT_ESCAPES.fullmatch(rdata, 1):
-        return f'"{rdata[1:].decode()}"'
-    return None
+    strings, end = [], 0
+    while end < len(rdata):
+        start = end + 1
+        end = start + rdata[end]
+        text = rdata[start:end].decode("latin-1")
+        strings.append(text if _WITHOUT_ESCAPES.fullmatch(text) else text.translate(_ESCAPES))
+    return '"' + '" "'.join(strings) + '"' if 0 < end == len(rdata) else None
 
 
 PLAIN_TEXTS: Final[Mapping[int, Callable[[bytes], str | None]]] = {
@@ -59,6 +77,7 @@ PLAIN_TEXTS: Final[Mapping[int, Callable[[bytes], str | None]]] = {
     MX: _mx_text,
     NS: _target_text,
     PTR: _target_text,
+    SOA: _soa_text,
     SRV: _srv_text,
     TXT: _txt_text,
 }

@@ -64,6 +64,7 @@ def _nsec3_text(rdata: bytes) -> str | None:
     return f"{algorithm} {flags} {iterations} {salt} {next_hash}{types}"
 
 
+@lru_cache(maxsize=256)
 def _types_text(bit_maps: bytes) -> str | None:
     """Return the types in *bit_maps* (RFC 4034 section 4.1.2), each preceded by a space."""
     types: list[int] = []
@@ -87,6 +88,7 @@ def _mnemonic(rrtype: int) -> str:
     return dns.rdatatype.to_text(dns.rdatatype.RdataType.make(rrtype))
 
 
+@lru_cache(maxsize=256)
 def _time_text(unix_s: int) -> str:
     return datetime.fromtimestamp(unix_s, UTC).strftime("%Y%m%d%H%M%S")
 

@@ -12,6 +12,7 @@ from dns_node.wire.rrtypes import AAAA
 labels = st.binary(min_size=1, max_size=3) | st.sampled_from([b"www", b"Ab", b"@", b'"', b"a b"])
 strings = st.lists(labels, max_size=3).map(lambda x: b"".join(bytes([len(y)]) + y for y in x))
 targets = st.builds(lambda n, name: b"\1" * n + name + b"\0", st.sampled_from([0, 2, 6]), strings)
+soas = st.builds(lambda one, two: one + two + bytes(range(20)), targets, targets)
 
 
 def check(rrtype, rdata):
@@ -19,7 +20,7 @@ def check(rrtype, rdata):
         assert text == dns.rdata.from_wire(1, rrtype, rdata, 0, len(rdata)).to_text()
 
 
-@given(st.binary(max_size=17) | strings | targets)
+@given(st.binary(max_size=17) | strings | targets | soas)
 @example(b'\1"')
 @example(b"\xc0\0\2\1")
 def test_any_octets_get_the_text_of_dnspython_or_none(rdata):
