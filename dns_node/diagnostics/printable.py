@@ -68,7 +68,8 @@ def tolerate_encoding(stream: TextIO, *, is_json: bool = False) -> None:
 
 def printable(text: str) -> str:
     r"""Return *text* as one line, with control characters escaped (for example as ``\x1b``)."""
-    return text.translate(_UNSAFE_ESCAPES) if _UNSAFE.search(text) else text
+    is_safe = text.isprintable() or not _UNSAFE.search(text)
+    return text if is_safe else text.translate(_UNSAFE_ESCAPES)
 
 
 def printable_lines(text: str) -> str:

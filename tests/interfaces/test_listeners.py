@@ -119,6 +119,14 @@ class ControlInterfaceTest(InterfaceTest):
             done = await in_thread(run_ctl, str(self.folder), [verb], Unread(), err, world=WORLD)
             assert (done, err.getvalue()) == (status, "")
 
+    async def test_a_long_reply_is_printed_line_for_line(self) -> None:
+        names = [f"h{n:03}" for n in range(250)]
+        lines = ["BEGIN", *(f"ADD: {name}.long.example A 192.0.2.1" for name in names), "COMMIT"]
+        assert (await in_thread(ctl, self.folder, "-", lines=lines))[0] == 0
+        status, out, _ = await in_thread(ctl, self.folder, "EXPORT", "long.example")
+        found = [line.split(" ")[0] for line in out.splitlines() if line.endswith("192.0.2.1")]
+        assert (status, found) == (0, names)
+
     async def test_exit_status_says_done_or_refused_or_unknown(self) -> None:
         status, out, _ = await in_thread(
             ctl, self.folder, "ADD:", "www.a.example", "A", "192.0.2.1"

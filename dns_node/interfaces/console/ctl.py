@@ -20,6 +20,7 @@ The protocol is one JSON object per line. Requests:
 
 The node replies with ``{"text": …}`` for each output line, then ``{"exit": 0|1|2}``, which includes
 ``"transaction": true`` while a transaction is open, with ``"failed": true`` once it has failed.
+In a long reply for a script, one text may have several lines.
 If requested, ``{"progress": …}`` is sent every few seconds until then.
 
 This module imports nothing heavy, so that it starts quickly.

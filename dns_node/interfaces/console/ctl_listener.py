@@ -32,7 +32,7 @@ from dns_node.interfaces.console.layout import Terminal
 from dns_node.interfaces.console.node_selection import DATA_DIR_VARIABLE
 from dns_node.interfaces.console.session import LINES_AT_ONCE, Session
 from dns_node.service.actions.progress import SHOWN_EVERY_S
-from dns_node.service.actions.replies import REFUSED, STALE, VerbReply, reply_to
+from dns_node.service.actions.replies import DONE, REFUSED, STALE, VerbReply, reply_to
 from dns_node.service.features import Features
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Done
@@ -140,7 +140,8 @@ class ControlProtocol(LineOnlyReceiver):
             if session.talk.reading and session.talk.terminal is None:
                 self._send_notice(f"# {session.talk.reading}")
             session.talk.reading = ""
-            await self._send_in_chunks(reply)
+            is_bulk = reply.exit_status == DONE and session.talk.terminal is None
+            await self._send_in_chunks(reply, may_join_lines=is_bulk)
 
     async def _fetch_files(self, name: str, octets_max: int) -> SentFiles:
         """Ask the client for the files *name*. A transfer that breaks off yields no files."""
@@ -170,16 +171,18 @@ class ControlProtocol(LineOnlyReceiver):
         finally:
             telling.stop()
 
-    async def _send_in_chunks(self, reply: VerbReply) -> None:
+    async def _send_in_chunks(self, reply: VerbReply, *, may_join_lines: bool = False) -> None:
         """Send *reply* like `_answer`, but in chunks, so that a long reply does not block the
-        reactor."""
+        reactor. With *may_join_lines*, each chunk but the last is one message, which the client
+        prints many times as fast."""
         if reply.is_stale:
             self._send_notice(STALE)
         slices, last = Slices(self._interface.reactor), reply.lines[-LINES_AT_ONCE:]
         for start in range(0, len(reply.lines) - len(last), LINES_AT_ONCE):
             await slices.rest()
             end = min(start + LINES_AT_ONCE, len(reply.lines) - len(last))
-            self.transport.write(_compose_lines(reply.lines[start:end]))
+            lines = reply.lines[start:end]
+            self.transport.write(_compose_lines(["\n".join(lines)] if may_join_lines else lines))
         self._answer(msgspec.structs.replace(reply, lines=last))
 
     def _send_notice(self, text: str) -> None:
