@@ -48,7 +48,7 @@ def find_holder(
 
 def rrsets_of(node: Node) -> Iterator[RRset]:
     """Yield the RRsets of *node*, a SOA first, each followed by its RRSIG records."""
-    for rrtype in sorted(node, key=lambda number: (number != SOA, number)):
+    for rrtype in sorted(node, key=lambda each: (each != SOA, each)) if len(node) > 1 else node:
         rrset = node[rrtype]
         yield rrset
         if rrset.signatures:

@@ -181,11 +181,6 @@ def parse_zone(value: bytes) -> ZoneHeader:
     )
 
 
-def has_overlays(value: bytes) -> bool:
-    """Return whether an encoded zone header has overlays, without parsing the other fields."""
-    return value[38:40] != b"\0\0"
-
-
 def parse_zone_records(value: bytes) -> int:
     """Return the record count from an encoded zone header, without parsing the other fields."""
     return int.from_bytes(value[18:26])

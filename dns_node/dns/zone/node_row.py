@@ -18,6 +18,7 @@ import struct
 from collections.abc import Container, Mapping
 from functools import lru_cache
 from hashlib import sha256
+from operator import itemgetter
 
 from msgspec.structs import replace
 
@@ -164,9 +165,13 @@ def parse_rdatas(value: bytes, skipped: Container[int] = ()) -> list[tuple[int, 
     return found
 
 
-def parse_sole_type(value: bytes) -> int | None:
-    """Return the type of the only RRset in a row of table `names`; None if it has several."""
-    return value[8] << 8 | value[9] if value[3] == 1 and not value[2] else None
+def sole_type_mark(rrtype: int) -> tuple[int, ...]:
+    """Return the `type_mark` of the rows whose only RRset has *rrtype*."""
+    return 0, 1, *rrtype.to_bytes(2)
+
+
+type_mark = itemgetter(2, 3, _FIRST_RRSET, _FIRST_RRSET + 1)
+"""Return the octets of a row that hold its number of RRsets and its first type."""
 
 
 def _parse_spelling(rrset: RRset, value: bytes, at: int) -> tuple[RRset, int]:

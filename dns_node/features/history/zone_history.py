@@ -17,18 +17,15 @@ from dns_node.cluster.operations.undo_views import find_later_names, rename_note
 from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.comment_lines import comment_lines
 from dns_node.dns.zone.node_row import owner_key
-from dns_node.dns.zone.nsec_chain import without_signing
-from dns_node.dns.zone.overlay import OverlayReader
-from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.zone_text import portable_text
+from dns_node.dns.zone.zone_text import LineFormat
 from dns_node.features.backups.as_of import parse_moment, unix_ms
 from dns_node.features.history.wording import overlay_lines
 from dns_node.features.records.actions import find_view_sections
 from dns_node.features.records.edits import records_of
 from dns_node.features.records.export_remarks import remark_on_export
+from dns_node.features.records.row_text import ZoneFileFormat, format_rows, seen_rows
 from dns_node.features.records.zone_records import ZoneRecords, check_reading, open_zone
 from dns_node.features.transfers.deletion import restore_entry
 from dns_node.service.actions.action import Access, action
@@ -38,9 +35,8 @@ from dns_node.service.actions.messages import Changed, ChangeOptions, Limit, Vie
 from dns_node.service.actions.paging import compose_place, place_of, read_name, read_place
 from dns_node.service.actions.results import make
 from dns_node.service.actions.rights import to_read_zone
-from dns_node.service.reading import rrsets_of
 from dns_node.service.requests.request import BringBack, Edits
-from dns_node.service.slices import Slices, find_smallest
+from dns_node.service.slices import Slices, find_smallest, in_slices
 from dns_node.store.past_view import PastView, compare_contents
 from dns_node.store.past_zone import PastZone, search_deleted_zones, search_rows
 from dns_node.store.reader import LmdbReader
@@ -157,23 +153,15 @@ async def export_zone(call: Call[FileQuery]) -> Text | Stream:
         zone = await _find_past(call, snapshot, apex, revision)
         if not zone.zone_id:
             raise _missing(apex, snapshot, revision)
-        is_plain = call.query.view is None and call.query.at is None
-        header = snapshot.zone(apex) if is_plain else None
-        present = header and ZoneRecords(snapshot, apex, header)
         if zone.has_lost_signatures and is_signed(zone.node(apex)):
             file.write(b"; The DNSSEC records of this version are not kept any more.\n")
-        for owner, node in _find_nodes(call, snapshot, apex, zone, revision):
+        for part in await _format_records(call, snapshot, apex, zone, revision):
             await slices.rest()
-            for rrset in rrsets_of(node):
-                comment = present.comment_on(owner, rrset.rrtype) if present else ""
-                lines = comment_lines(owner, rrset.rrtype, comment)
-                file.write(
-                    "\n".join([*lines, *rrset_lines(owner, rrset, portable_text), ""]).encode()
-                )
+            file.write(part.encode())
         if call.query.at is None and (current := snapshot.zone(apex)):
             records = ZoneRecords(snapshot, apex, current, call.query.view or "")
-            for line in remark_on_export(snapshot, call.api.settings, records):
-                await slices.rest()
+            remarks = remark_on_export(snapshot, call.api.settings, records)
+            async for line in in_slices(remarks, call.api.reactor):
                 file.write(f"{line}\n".encode())
     size_octets = file.tell()
     file.seek(0)
@@ -183,22 +171,21 @@ async def export_zone(call: Call[FileQuery]) -> Text | Stream:
         return Text(file.read(), FILE_TYPE)
 
 
-def _find_nodes(
+async def _format_records(
     call: Call[FileQuery], snapshot: LmdbReader, apex: WireName, zone: PastZone, revision: int
-) -> Iterator[tuple[WireName, Node]]:
-    """Return (owner name, RRsets) for each name of *zone*. If the request names a view, return the
-    zone as that view sees it."""
-    if call.query.view is None:
-        if zone.has_lost_signatures and is_signed(zone.node(apex)):
-            return ((owner, without_signing(node)) for owner, node in zone.nodes())
-        return zone.nodes()
-    if revision < snapshot.revision():
-        return _in_view(call, snapshot, zone)[0].nodes()
-    seen = OverlayReader(snapshot, call.query.view)
-    header, seen_header = snapshot.zone(apex), seen.zone(apex)
-    assert header is not None and seen_header is not None
-    open_zone(snapshot, find_view_sections(call, snapshot), apex, header, call.query.view)
-    return seen.walk(seen_header.zone_id)
+) -> Iterator[str]:
+    """Return the records of *zone* as parts of a zone file. If the request names a view, return
+    the zone as that view sees it."""
+    view_name, header = call.query.view or "", snapshot.zone(apex)
+    if header is None or revision < snapshot.revision():
+        is_unsigned = not view_name and zone.has_lost_signatures and is_signed(zone.node(apex))
+        text = ZoneFileFormat(LineFormat(), has_signing=not is_unsigned)
+        nodes = (_in_view(call, snapshot, zone)[0] if view_name else zone).nodes()
+        return ("".join(text.pieces(owner, node)) for owner, node in nodes)
+    records = open_zone(snapshot, find_view_sections(call, snapshot), apex, header, view_name)
+    text = ZoneFileFormat(LineFormat(), records.comment_on if call.query.at is None else None)
+    noted = {name async for name in in_slices(records.noted_names(), call.api.reactor)}
+    return format_rows(seen_rows(snapshot, header, view_name), text, noted)
 
 
 def _in_view(

@@ -1,6 +1,6 @@
 """API actions that list and search records."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Annotated, Protocol
 
@@ -13,7 +13,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import parse_owner_key
 from dns_node.features.records.display import add_display
 from dns_node.features.records.edits import records_of
-from dns_node.features.records.search import RowFilter, ZoneFilter, is_type
+from dns_node.features.records.search import RowFilter, is_type, select_zones
 from dns_node.features.records.zone_records import (
     BASE,
     HIDDEN,
@@ -44,10 +44,6 @@ from dns_node.wire.spelling import without_spelling
 
 LOOKED_AT_MAX = 20_000
 """Maximum number of names examined per search request; the next page continues from there."""
-
-_ROWS_PER_REST = 64
-"""Number of non-matching rows that a search skips before it checks whether to yield to the reactor.
-Skipping a row is cheap."""
 
 _Start = tuple[ZoneRecords, WireName | None]
 """A zone to search, and the name after which to begin (None: all of it)."""
@@ -139,9 +135,8 @@ async def search_records(call: Call[RecordQuery]) -> RecordSets:
     after = read_parameter("after", _parse_place, call.query.after)
     with call.api.store.snapshot() as snapshot:
         wanted = _row_filter(call.query)
-        selection = ZoneFilter(snapshot, wanted)
-        zones = _readable_zones(call, snapshot, selection, after)
-        found, last = await _search(call, zones, wanted, selection.note_match)
+        zones = _readable_zones(call, snapshot, wanted, after)
+        found, last = await _search(call, zones, wanted)
     return RecordSets(found, last and f"{name_text(last[1])}@{name_text(last[0])}")
 
 
@@ -161,7 +156,7 @@ def _parse_place(text: str) -> tuple[WireName, WireName]:
 def _readable_zones(
     call: Call[RecordQuery],
     snapshot: LmdbReader,
-    selection: ZoneFilter,
+    wanted: RowFilter,
     after: tuple[WireName, WireName] | None,
 ) -> Iterator[_Start | None]:
     """Yield the zones to search, starting at the (zone, name) cursor *after*. For a zone that the
@@ -178,7 +173,7 @@ def _readable_zones(
     following = (
         search_view_zones(snapshot, first)
         if is_only
-        else selection.zones(shown.may_read_zone, first)
+        else select_zones(snapshot, wanted, shown.may_read_zone, first)
     )
     for zone in chain(begun, following):
         if zone is None or zone[0] in hidden or not shown.may_read_zone(zone[0]):
@@ -191,10 +186,7 @@ def _readable_zones(
 
 
 async def _search(
-    call: Call[RecordQuery],
-    zones: Iterable[_Start | None],
-    wanted: RowFilter,
-    note_match: Callable[[], None] = lambda: None,
+    call: Call[RecordQuery], zones: Iterable[_Start | None], wanted: RowFilter
 ) -> tuple[list[RecordSet], tuple[WireName, WireName] | None]:
     """Return a page of the matching records in *zones*, and the (zone, name) at which the page
     ends, or None on the last page."""
@@ -206,16 +198,18 @@ async def _search(
         if start is None:
             continue
         zone, after = start
-        for key, marked in zone.search(wanted, after):
-            if marked or not looked_at % _ROWS_PER_REST:
-                await slices.rest()
+        for keys, marked in zone.search(wanted, after):
+            await slices.rest()
+            if not keys:
+                continue
+            del keys[LOOKED_AT_MAX - looked_at :]
+            key = keys[-1]
             if marked:
-                note_match()
                 rrsets = list(_match(zone, parse_owner_key(key), marked, query, wanted.rrtype))
                 if found and len(found) + len(rrsets) > query.limit:
                     return found, (last[0], parse_owner_key(last[1]))
                 found += rrsets
-            last, looked_at = (zone.apex, key), looked_at + 1
+            last, looked_at = (zone.apex, key), looked_at + len(keys)
             if looked_at == LOOKED_AT_MAX:
                 return found, (zone.apex, parse_owner_key(key))
     return found, None

@@ -23,11 +23,12 @@ from dns_node.store.setting_entries import access_name
 
 def remark_on_export(
     snapshot: StoreSnapshot, settings: Settings, zone: ZoneRecords
-) -> Iterator[str]:
+) -> Iterator[str | None]:
     """Yield a comment for everything that is stored about *zone*, and that loading its records
-    does not bring back."""
-    for owner, rrset in zone.disabled_rrsets():
-        for line in rrset_lines(owner, rrset):
+    does not bring back. Yield None now and then, so that the caller can pause."""
+    for found in zone.disabled_rrsets():
+        yield None
+        for line in rrset_lines(*found) if found else ():
             yield f"; disabled, not loaded with this file: {line}"
     yield from remark_on_overlays(zone.header, has_view_names=not zone.view_name)
     for what, is_stored in _find_other_data(snapshot, settings, zone).items():

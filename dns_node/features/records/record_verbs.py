@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import chain
 from typing import Annotated, Final
 
 from dns_node.config.local_names import LOCAL_NAMES
@@ -10,13 +9,12 @@ from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import comment_lines
-from dns_node.dns.zone.nsec_chain import without_signing
-from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.record_line import rrset_lines
-from dns_node.dns.zone.zone_text import zone_file_lines
+from dns_node.dns.zone.zone_text import ColumnFormat
 from dns_node.features.records.actions import describe_records
 from dns_node.features.records.edits import records_of
 from dns_node.features.records.export_remarks import remark_on_export, remark_on_overlays
+from dns_node.features.records.row_text import ZoneFileFormat, format_rows, seen_rows
 from dns_node.features.records.zone_records import (
     BASE,
     HIDDEN,
@@ -44,15 +42,14 @@ from dns_node.service.actions.options import bad_line
 from dns_node.service.actions.replies import DONE, REFUSED, Detail, Verbatim, VerbReply
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.known_views import check_view, find_sections
-from dns_node.service.reading import rrsets_of
 from dns_node.service.signing.zone_signing import is_ours
-from dns_node.service.slices import Slices
+from dns_node.service.slices import Slices, in_slices
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.names import name_text, reverse_name
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import WireName
-from dns_node.wire.rrtypes import ANY, AXFR, DS
+from dns_node.wire.rrtypes import ANY, AXFR, DS, SOA
 
 SHOWN_OCTETS_MAX = 512 * 1024
 """Approximate limit on the output of SHOW for one name. Does not apply if a type is given."""
@@ -242,11 +239,10 @@ async def export(call: Call[ExportZone]) -> VerbReply:
     """Print one zone as a zone file."""
     value = call.query
     with call.api.store.snapshot() as snapshot:
-        seen = OverlayReader(snapshot, value.view_name)
-        header, seen_header = snapshot.zone(value.apex), seen.zone(value.apex)
+        header = snapshot.zone(value.apex)
         if what := awaited_message(snapshot, call.api.settings, value.apex):
             return VerbReply((str(what),), REFUSED)
-        if header is None or seen_header is None:
+        if header is None:
             name = name_text(value.apex)
             near = suggest_zone(snapshot, name)
             hint = f" {near}" if near else "; ZONE list shows the zones"
@@ -255,15 +251,15 @@ async def export(call: Call[ExportZone]) -> VerbReply:
             sections = find_sections(snapshot, call.api.settings)
             open_zone(snapshot, sections, value.apex, header, value.view_name)
         is_signed_here = is_ours(snapshot, value.apex, header, call.api.store.keys())
-        rrsets = (
-            (owner, rrset)
-            for owner, node in seen.walk(seen_header.zone_id)
-            for rrset in rrsets_of(without_signing(node) if is_signed_here else node)
-        )
-        lines, slices = [], Slices(call.api.reactor)
-        zone = ZoneRecords(snapshot, value.apex, header, value.view_name)
-        records = zone_file_lines(value.apex, rrsets, zone.comment_on)
-        for line in chain(records, remark_on_export(snapshot, call.api.settings, zone)):
-            await slices.rest()
+        zone, reactor = ZoneRecords(snapshot, value.apex, header, value.view_name), call.api.reactor
+        soa = next(zone.select(value.apex, SOA), None)
+        columns = ColumnFormat((soa and soa[1].rrset.spelled_owner) or value.apex)
+        text = ZoneFileFormat(columns, zone.comment_on, has_signing=not is_signed_here)
+        noted = {name async for name in in_slices(zone.noted_names(), reactor)}
+        lines = [Verbatim(columns.first_line)]
+        parts = format_rows(seen_rows(snapshot, header, value.view_name), text, noted)
+        async for part in in_slices(parts, reactor):
+            lines += map(Verbatim, part.split("\n")[:-1])
+        async for line in in_slices(remark_on_export(snapshot, call.api.settings, zone), reactor):
             lines.append(Verbatim(line))
     return VerbReply(tuple(lines))

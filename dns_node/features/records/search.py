@@ -5,23 +5,21 @@ tests the raw octets and formats only the rows that may match. The prefilter can
 positives, but never false negatives.
 """
 
+import fnmatch
 import re
 from base64 import b64encode
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
-from itertools import islice
-from operator import itemgetter
-from socket import inet_ntoa
+from itertools import compress, count, islice
 from typing import Final
 
 from dns_node.cluster.operations.note_keys import parse_key
 from dns_node.dns.zone.differences import HIDDEN
-from dns_node.dns.zone.node_row import parse_rdatas, parse_sole_type
+from dns_node.dns.zone.node_row import parse_rdatas, sole_type_mark, type_mark
 from dns_node.dns.zone.snapshot import ZoneHeader
-from dns_node.store.layout import compose_zone_key, has_overlays, parse_zone, parse_zone_key
+from dns_node.store.layout import compose_zone_key, parse_zone, parse_zone_key
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import NOTE_PREFIX
-from dns_node.store.zone_totals import count_zones
 from dns_node.wire import rrtypes
 from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import parse_type, rdata_text, type_text
@@ -29,17 +27,25 @@ from dns_node.wire.rrset import WireName
 
 _DataTest = Callable[[bytes], object]
 _Row = tuple[bytes, bytes]
+_Zone = tuple[WireName, ZoneHeader]
 
-_BATCH_ROWS: Final = 64
-_MISSES_MIN: Final = 32
-_ZONES_PER_MISS: Final = 400
-"""A search scans all rows once it has read this fraction of the zones in a row without a match."""
+_FIRST_ROWS: Final = 64
+_BATCH_ROWS: Final = 256
+_FIRST_ZONES: Final = 8
+"""Number of zones that a search reads without a filter, because they often fill its first page."""
+_NOTES_PER_ZONE: Final = 64
+"""Number of notes that can be scanned in the time that it takes to read a small zone."""
+_GROUP_NAMES: Final = 1000
+"""Zones are scanned in groups with about this many names."""
+_SCANNED_NAMES_MAX: Final = 5000
+"""A larger zone is read without a scan, because reading it takes hardly longer."""
 _NAMES_AND_STRINGS: Final = (
     rrtypes.NS, rrtypes.CNAME, rrtypes.PTR, rrtypes.DNAME, rrtypes.ALIAS, rrtypes.TXT, rrtypes.SPF,
 )  # fmt: skip
 _NUMBERS_BEFORE_NAME: Final = {rrtypes.MX: 1, rrtypes.SRV: 3}
 """Number of 16-bit integers that precede the name in the rdata, by type."""
 _HEXADECIMAL: Final = (rrtypes.DS, rrtypes.CDS, rrtypes.TLSA, rrtypes.SMIMEA, rrtypes.SSHFP)
+_DECIMALS: Final = tuple(map(str, range(256)))
 _A_LABEL_IN_KEY: Final = re.compile(rb"xn--([^\0]+)")
 _A_LABEL_IN_DATA: Final = re.compile(rb"([\5-\77])xn--")
 _has_a_label: Final = re.compile(b"xn--").search
@@ -59,22 +65,25 @@ class RowFilter:
         self.rrtype = rrtype
         self.words: Sequence[str] = search.lower().split()
         """The words of the search in lower case."""
+        self.is_selective = bool(name or self._words or self._content or rrtype is not None)
         self.looks_at_data = bool(self._words or self._content)
         # JSON has escapes for quotes and backslashes.
         parts = [max(re.split(r'["\\]', word), key=len) for word in self.words]
         self.is_in_note = re.compile("|".join(map(re.escape, ['"disabled"', *parts]))).search
         """Tests whether the JSON of a note, in lower case, has a word or disabled records."""
 
-    def scan(self, rows: Iterator[_Row]) -> Iterator[tuple[list[_Row], set[bytes]]]:
-        """Yield the (owner key, row) pairs *rows* in batches, each with the keys of the rows that
+    def scan(self, rows: Iterator[_Row]) -> Iterator[tuple[list[_Row], dict[bytes, bytes]]]:
+        """Yield the (owner key, row) pairs *rows* in batches, each with those of its rows that
         `may_match`. The batches grow, because some callers need only the first rows."""
         words = [word for word, is_only_type in self._words if not is_only_type] + self._content
-        size = _BATCH_ROWS if words else 1
+        size = _FIRST_ROWS if words else 1
         while batch := list(islice(rows, size)):
             left = batch
             for word in words:
                 left = left and word.narrow(left)
-            yield batch, {key for key, row in left if self.may_match(key, row)}
+            if self.is_selective:
+                left = [each for each in left if self.may_match(*each)]
+            yield batch, dict(left)
             size = min(2 * size, _BATCH_ROWS)
 
     def may_match(self, key: bytes, row: bytes) -> bool:
@@ -93,61 +102,64 @@ class RowFilter:
         return self.rrtype is None or _has_type(row, self.rrtype)
 
 
-class ZoneFilter:
-    """Selects the zones of *snapshot* in which *wanted* may match.
+def select_zones(
+    snapshot: LmdbSnapshot,
+    wanted: RowFilter,
+    may_read: Callable[[WireName], bool],
+    after: WireName | None = None,
+) -> Iterator[_Zone | None]:
+    """Yield the readable zones following *after* in which *wanted* may match, in canonical order,
+    and None now and then, so that the caller can pause.
 
-    Reading a zone takes much longer than scanning its rows, but a scan must cover all zones. So
-    the zones are read one by one for as long as the caller reports matches with `note_match`.
+    Reading a small zone takes much longer than scanning its rows. But a zone can be ruled out only
+    after all notes have been scanned. So zones are read one by one while that scan advances at the
+    same pace, and a search that ends early does not pay for all notes.
     """
-
-    def __init__(self, snapshot: LmdbSnapshot, wanted: RowFilter):
-        self._snapshot, self._wanted = snapshot, wanted
-        self._misses = 0
-
-    def note_match(self) -> None:
-        """Note that the current zone has a match."""
-        self._misses = 0
-
-    def zones(
-        self, may_read: Callable[[WireName], bool], after: WireName | None = None
-    ) -> Iterator[tuple[WireName, ZoneHeader] | None]:
-        """Yield the zones following *after* that may match, in canonical order, and None now and
-        then, so that the caller can pause."""
-        misses_max = _MISSES_MIN + count_zones(self._snapshot).zones // _ZONES_PER_MISS
-        rows = self._snapshot.rows_of("zones", compose_zone_key(after) + b"\0" if after else b"")
-        for key, value in rows:
-            apex = parse_zone_key(key)
-            is_readable = may_read(apex)
-            self._misses += is_readable
-            yield (apex, parse_zone(value)) if is_readable else None
-            if self._misses > misses_max:
-                yield from self._scan(rows, may_read)
-
-    def _scan(
-        self, zones: Iterator[_Row], may_read: Callable[[WireName], bool]
-    ) -> Iterator[tuple[WireName, ZoneHeader] | None]:
-        """Yield those of the stored *zones* that have overlays, or a row or note that may match."""
-        ids, noted = set[bytes](), set[bytes]()
-        names = filter(itemgetter(1), self._snapshot.rows_of("names"))
-        for _, matching in self._wanted.scan(names):
-            ids.update(key[:4] for key in matching)
-            yield None
-        notes = self._snapshot.values(NOTE_PREFIX)
-        while some := list(islice(notes, _BATCH_ROWS)):
-            subjects = (parse_key(key) for key, text in some if self._may_match_note(key, text))
+    notes, noted = snapshot.values(NOTE_PREFIX), set[bytes]()
+    zones = snapshot.rows_of("zones", compose_zone_key(after) + b"\0" if after else b"")
+    for number, (key, value) in enumerate(zones, 1):
+        apex = parse_zone_key(key)
+        yield (apex, parse_zone(value)) if may_read(apex) else None
+        if wanted.is_selective and number >= _FIRST_ZONES:
+            some = list(islice(notes, _NOTES_PER_ZONE))
+            subjects = (parse_key(note[0]) for note in some if _may_match_note(wanted, *note))
             noted.update(compose_zone_key(subject[0]) for subject in subjects if subject)
+            if len(some) < _NOTES_PER_ZONE:
+                break
+    for group in _groups(zones):
+        unscanned = {
+            key
+            for key, header in group.items()
+            if key in noted or header.overlays or header.names > _SCANNED_NAMES_MAX
+        }
+        scanned = [header for key, header in group.items() if key not in unscanned]
+        ids = set[int]()
+        for _, matching in wanted.scan(snapshot.rows_of_zones(scanned)):
+            ids.update(int.from_bytes(key[:4]) for key in matching)
             yield None
-        while batch := list(islice(zones, _BATCH_ROWS)):
-            for key, value in batch:
-                if value[:4] in ids or key in noted or has_overlays(value):
-                    apex = parse_zone_key(key)
-                    yield (apex, parse_zone(value)) if may_read(apex) else None
-            yield None
+        for key, header in group.items():
+            if key in unscanned or header.zone_id in ids:
+                apex = parse_zone_key(key)
+                yield (apex, header) if may_read(apex) else None
 
-    def _may_match_note(self, key: str, value: str) -> object:
-        if ".." in key or '"derived"' in value:  # The key of a view, or a generated comment.
-            return True
-        return key.count(" ") == 3 and self._wanted.is_in_note(f"{key} {value}".lower())
+
+def _groups(zones: Iterable[_Row]) -> Iterator[dict[bytes, ZoneHeader]]:
+    """Yield the headers of the stored *zones* by their keys, in groups to scan together."""
+    group: dict[bytes, ZoneHeader] = {}
+    names = 0
+    for key, value in zones:
+        group[key] = header = parse_zone(value)
+        names += header.names
+        if names >= _GROUP_NAMES:
+            yield group
+            group, names = {}, 0
+    yield group
+
+
+def _may_match_note(wanted: RowFilter, key: str, value: str) -> object:
+    if ".." in key or '"derived"' in value:  # The key of a view, or a generated comment.
+        return True
+    return key.count(" ") == 3 and wanted.is_in_note(f"{key} {value}".lower())
 
 
 @lru_cache(maxsize=64)
@@ -177,6 +189,7 @@ class _Word:
         labels = text.split(".")
         self.is_in_key: _DataTest = _anything
         self._is_in_octets: _DataTest = _anything
+        self._address = _address_pattern(text)
         if "\\" in text or not any(labels):
             pass  # Words with escapes are not worth prefiltering.
         elif text.isascii():
@@ -191,18 +204,25 @@ class _Word:
         if self.rrtype is not None:
             self._tests[self.rrtype] = _anything
         self._skipped = frozenset(rrtype for rrtype, test in self._tests.items() if test is None)
+        self._skipped_marks = frozenset(map(sole_type_mark, self._skipped))
 
-    def narrow(self, rows: list[_Row]) -> list[_Row]:
-        """Return *rows* without those that one test of all their octets can rule out."""
-        keys, octets = map(b"".join, zip(*rows, strict=True))
-        if self.is_in_key(keys) or self._is_in_octets(octets.lower()):
-            return rows
-        return [each for each in rows if parse_sole_type(each[1]) not in self._skipped]
+    def narrow(self, batch: list[_Row]) -> list[_Row]:
+        """Return *batch* without the rows that tests of all their octets at once can rule out."""
+        keys, rows = zip(*batch, strict=True)
+        octets, skipped = b"".join(rows), self._skipped_marks
+        found = {at for at, mark in enumerate(map(type_mark, rows)) if mark not in skipped}
+        if self.is_in_key(b"".join(keys)):
+            found.update(compress(count(), map(self.is_in_key, keys)))
+        if self._is_in_octets(octets.lower()):
+            found.update(compress(count(), map(self._is_in_octets, map(bytes.lower, rows))))
+        if self._address and self._address.search(octets):
+            found.update(compress(count(), map(self._address.search, rows)))
+        return [batch[at] for at in sorted(found)]
 
     def is_in_row(self, row: bytes) -> object:
         """Return a true value if the word may occur in the record types or data of the stored
         *row*."""
-        if self._is_in_octets(row.lower()):
+        if self._is_in_octets(row.lower()) or (self._address and self._address.search(row)):
             return True
         for rrtype, rdata in parse_rdatas(row, self._skipped):
             if (self._tests.get(rrtype) or _anything)(rdata):
@@ -212,6 +232,20 @@ class _Word:
 
 def _anything(octets: bytes) -> bool:
     return True
+
+
+def _address_pattern(word: str) -> re.Pattern[bytes] | None:
+    """Return a pattern for the rows in which *word* may be a part of an address in dotted notation,
+    or None if no such address can contain it."""
+    if not re.fullmatch(r"[0-9]*(?:\.[0-9]*){0,3}", word):
+        return None
+    texts = f"*{word}*".split(".")
+    octets = [bytes(map(int, fnmatch.filter(_DECIMALS, text))) for text in texts]
+    if not all(octets):
+        return None
+    # A short pattern would match nearly every row, unless it must follow the length of the rdata.
+    start = rb"\0(?:\x04|\x10\0{10}..).{0,%d}" % (4 - len(octets)) if len(octets) < 3 else b""
+    return re.compile(start + b"".join(b"[%s]" % re.escape(each) for each in octets), re.DOTALL)
 
 
 def _key_pattern(labels: Sequence[bytes]) -> bytes:
@@ -266,18 +300,16 @@ def _decode(punycode: bytes) -> str:
 
 def _data_tests(word: str) -> dict[int, _DataTest | None]:
     """Return, by type, a test for the parts of a record's text that do not appear literally in its
-    rdata, such as numbers. None means that *word* cannot occur there. Types without an entry may
-    match any word."""
+    rdata, such as numbers, apart from those that `_address_pattern` covers. None means that *word*
+    cannot occur there. Types without an entry may match any word."""
     is_number = word.isascii() and word.isdecimal()
     in_escape = (lambda rdata: not rdata.isascii()) if _END_OF_ESCAPE.match(word) else None
     tests: dict[int, _DataTest | None] = dict.fromkeys(_NAMES_AND_STRINGS, in_escape)
     tests[rrtypes.SOA] = tests[rrtypes.CAA] = _anything if is_number else in_escape
-    for rrtype, count in _NUMBERS_BEFORE_NAME.items():
-        tests[rrtype] = _numbers_test(word, count) if is_number else None
+    for rrtype, numbers in _NUMBERS_BEFORE_NAME.items():
+        tests[rrtype] = _numbers_test(word, numbers) if is_number else None
     tests |= dict.fromkeys((rrtypes.A, rrtypes.AAAA, *_HEXADECIMAL))
-    if re.fullmatch(r"[0-9.]+", word):
-        tests[rrtypes.A] = lambda rdata: len(rdata) != 4 or word in inet_ntoa(rdata)
-    if re.fullmatch(r"[0-9a-f.:]+", word):
+    if re.fullmatch(r"[0-9a-f]+|[0-9a-f.]*:[0-9a-f.:]*", word):
         # The text form omits zeros, and has dots only after a long run of zeros.
         groups = re.compile(re.sub(":+", "[0:]*", re.escape(word))).search
         zeros = bytes(10)
@@ -297,8 +329,8 @@ def _data_tests(word: str) -> dict[int, _DataTest | None]:
     return tests
 
 
-def _numbers_test(word: str, count: int) -> _DataTest:
-    starts = range(0, 2 * count, 2)
+def _numbers_test(word: str, numbers: int) -> _DataTest:
+    starts = range(0, 2 * numbers, 2)
     return lambda rdata: any(word in str(int.from_bytes(rdata[at : at + 2])) for at in starts)
 
 

@@ -2,7 +2,7 @@
 hidden."""
 
 import heapq
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import chain, groupby
 from operator import itemgetter
@@ -89,6 +89,11 @@ class ZoneRecords:
             return ""
         return find_comment(self._snapshot, self.apex, owner, rrtype)
 
+    def noted_names(self) -> Iterator[str]:
+        """Yield the text of each name for which `comment_on` may have a comment."""
+        notes = () if self.view_name else stored_record_notes(self._snapshot, self.apex)
+        return (key.split(" ")[2] for key, _ in notes)
+
     def disabled_records_of(self, owner: WireName, marked: Marked) -> list[str]:
         """Return the data of the disabled records that belong to *marked*."""
         if not self._has_notes or marked.state == HIDDEN:
@@ -98,12 +103,13 @@ class ZoneRecords:
         is_inherited = self.view_name and marked.state == BASE
         return disabled_texts(note, rrset.rrtype, None if is_inherited else rrset)
 
-    def disabled_rrsets(self) -> Iterator[tuple[WireName, RRset]]:
-        """Yield (owner, RRset of disabled records) for each RRset that has any.  For a view, only
-        its own are included."""
+    def disabled_rrsets(self) -> Iterator[tuple[WireName, RRset] | None]:
+        """Yield (owner, RRset of disabled records) for each RRset that has any, and None for each
+        other note, so that the caller can pause.  For a view, only its own are included."""
         rows = self._overlay if self.view_name else self.header
         for (owner, rrtype), note in search_record_notes(self._snapshot, self.apex, self.view_name):
             if not note.disabled:
+                yield None
                 continue
             served = self._node(rows.zone_id, owner).get(rrtype) if rows else None
             if found := disabled_records(note, rrtype, served):
@@ -122,11 +128,15 @@ class ZoneRecords:
                 by_type[rrtype] = Marked(RRset(rrtype, note.ttl_s, ()), state)
         return [by_type[rrtype] for rrtype in sorted(by_type)]
 
-    def _noted_keys(self, wanted: RowFilter, after: WireName | None) -> list[bytes]:
+    def _noted_keys(
+        self, wanted: RowFilter, after: WireName | None
+    ) -> Generator[tuple[list[bytes], None], None, list[bytes]]:
         """Return the sorted owner keys of the names following *after* whose notes may match a
-        search: those with disabled records, or with a *wanted* word in a comment."""
+        search: those with disabled records, or with a *wanted* word in a comment. Meanwhile, yield
+        empty results of `search`."""
         found, start = set(), None if after is None else owner_key(after)
         for key, value in stored_record_notes(self._snapshot, self.apex, self.view_name):
+            yield [], None
             mark = shown_comment(key, value) if wanted.words and '"derived"' in value else ""
             subject = parse_key(key) if wanted.is_in_note(f"{value} {mark}".lower()) else None
             if subject and subject[1] and is_subdomain(subject[1], self.apex):
@@ -153,12 +163,13 @@ class ZoneRecords:
 
     def search(
         self, wanted: RowFilter, after: WireName | None = None
-    ) -> Iterator[tuple[bytes, list[Marked] | None]]:
-        """Yield (owner key, RRsets) for the names following *after*, in canonical order.  The
-        RRsets are None for a name that certainly does not match *wanted*."""
+    ) -> Iterator[tuple[list[bytes], list[Marked] | None]]:
+        """Yield the names following *after* in canonical order: ([owner key], RRsets) for a name
+        that may match *wanted*, and (owner keys, None) for names that certainly don't. That
+        list may be empty, so that the caller can pause."""
         overlay = self._overlay
         needs_notes = self._has_disabled or wanted.looks_at_data
-        keys = self._noted_keys(wanted, after) if needs_notes else []
+        keys = (yield from self._noted_keys(wanted, after)) if needs_notes else []
         noted = ((key, b"") for key in keys)
         zone_ids = [] if overlay is None else [overlay.zone_id]
         base: Iterator[tuple[bytes, bytes]] = iter(())
@@ -169,10 +180,17 @@ class ZoneRecords:
         # These are usually few.  Merging them with the base zone by hand takes half the time.
         groups = groupby(others, key=itemgetter(0))
         other, rows = next(groups, _END)
-        for batch, matching in chain(wanted.scan(base), [([(_LAST_KEY, b"")], set[bytes]())]):
+        for batch, matching in chain(wanted.scan(base), [([(_LAST_KEY, b"")], {})]):
+            passed: list[bytes] = []
             for key, row in batch:
+                if key < other and key not in matching:
+                    passed.append(key)
+                    continue
+                if passed:
+                    yield passed, None
+                    passed = []
                 while other < key:
-                    yield other, self._at_key(other) if self._may_match(wanted, rows) else None
+                    yield [other], self._at_key(other) if self._may_match(wanted, rows) else None
                     other, rows = next(groups, _END)
                 if not row:
                     return
@@ -180,7 +198,9 @@ class ZoneRecords:
                 if other == key:
                     is_match = is_match or self._may_match(wanted, rows)
                     other, rows = next(groups, _END)
-                yield key, self._at_key(key) if is_match else None
+                yield [key], self._at_key(key) if is_match else None
+            if passed:
+                yield passed, None
 
     def _may_match(self, wanted: RowFilter, rows: Iterable[tuple[bytes, bytes]]) -> bool:
         """Return whether *wanted* may match any of the view's *rows* for a name, or the base zone's
@@ -199,8 +219,9 @@ class ZoneRecords:
         return self.at(parse_owner_key(key))
 
     def _walk(self) -> Iterator[tuple[WireName, list[Marked]]]:
-        for key, marked in self.search(RowFilter()):
-            yield parse_owner_key(key), marked or []
+        for keys, marked in self.search(RowFilter()):
+            if marked:
+                yield parse_owner_key(keys[0]), marked
 
     def select(self, owner: WireName, rrtype: int | None) -> Iterator[tuple[WireName, Marked]]:
         """Yield the RRsets of *rrtype* at *owner* (None: all types; AXFR: the whole zone).  The SOA

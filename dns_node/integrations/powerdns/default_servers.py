@@ -4,7 +4,7 @@ In PowerDNS such a zone has no NS records, and declarative clients return to tha
 them. Here the zone then gets the default name servers again, and its document omits them.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from msgspec.structs import replace
 
@@ -50,13 +50,20 @@ def search_shown_rrsets(
     call: Call, snapshot: LmdbReader, variant: Variant, name: str = ""
 ) -> Iterator[Found | None]:
     """Yield the results of `search_rrsets` that belong in the zone's document."""
+    return filter(shown_filter(snapshot, variant), search_rrsets(call, snapshot, variant, name))
+
+
+def shown_filter(snapshot: LmdbReader, variant: Variant) -> Callable[[Found | None], bool]:
+    """Return a test that fails only for the RRset that the zone's document omits."""
     omitted = read_zone_note(snapshot, variant.apex, variant.view_name).omitted_servers
-    for found in search_rrsets(call, snapshot, variant, name):
-        if found and omitted:
-            owner, rrtype, rrset, _ = found
-            if (owner, rrtype) == (variant.apex, NS) and rrset and _names(rrset) == omitted:
-                continue
-        yield found
+
+    def is_shown(found: Found | None) -> bool:
+        if not omitted or found is None:
+            return True
+        owner, rrtype, rrset, _ = found
+        return not ((owner, rrtype) == (variant.apex, NS) and rrset and _names(rrset) == omitted)
+
+    return is_shown
 
 
 def _names(rrset: RRset) -> tuple[str, ...]:

@@ -1,10 +1,8 @@
 """Looks up zones, variants and editable records in the store for the PowerDNS API."""
 
-import heapq
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from itertools import chain, groupby
-from operator import itemgetter
+from itertools import chain, islice
 from typing import Final, NamedTuple, NoReturn
 
 import msgspec
@@ -14,11 +12,12 @@ from dns_node.cluster.operations.note_keys import split_variant
 from dns_node.cluster.operations.note_values import RecordNote
 from dns_node.cluster.operations.record_notes import search_record_notes
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.node_row import owner_key, parse_node, parse_owner_key
+from dns_node.dns.zone.node_row import owner_key, parse_owner_key
 from dns_node.dns.zone.nsec_chain import without_signing
-from dns_node.dns.zone.overlay import OverlayReader, seen_node
+from dns_node.dns.zone.overlay import OverlayReader
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.records.row_text import parse_seen, seen_rows
 from dns_node.features.records.search import RowFilter
 from dns_node.features.transfers.processes.current_views import views_in_force
 from dns_node.features.transfers.secondary_listing import AWAITED
@@ -31,7 +30,8 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.requests.request import Actor
 from dns_node.service.signing.zone_signing import is_ours
 from dns_node.store.reader import LmdbReader
-from dns_node.wire.names import ParseError, name_text, parse_name
+from dns_node.store.rows import NOTE_PREFIX
+from dns_node.wire.names import ROOT, ParseError, name_text, parse_name
 from dns_node.wire.rdata import rdata_text
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import AAAA, ALIAS, SOA, A
@@ -42,6 +42,7 @@ None where only a note exists."""
 
 _NO_NOTE: Final = RecordNote()
 _EVERYTHING: Final = RowFilter()
+_NOTES_PER_ZONE: Final = 8
 
 
 class AnyQuery(msgspec.Struct):
@@ -55,15 +56,6 @@ class Variant(NamedTuple):
     apex: WireName
     header: ZoneHeader
     view_name: str = ""
-
-    def rows(self, snapshot: LmdbReader) -> Iterator[tuple[bytes, bytes]]:
-        """Yield the variant's stored (owner key, row) pairs in canonical order. They include the
-        rows that hide a name (see `seen_node`)."""
-        base = snapshot.rows_after(self.header.zone_id, None)
-        if (overlay := self.header.overlay(self.view_name)) is None:
-            return base
-        both = heapq.merge(snapshot.rows_after(overlay.published_id, None), base, key=itemgetter(0))
-        return (next(same) for _, same in groupby(both, itemgetter(0)))
 
     def node(self, snapshot: LmdbReader, owner: WireName) -> Node:
         """Return the variant's RRsets at *owner*."""
@@ -106,10 +98,12 @@ def find_variant(call: Call, snapshot: LmdbReader, text: str | None = None) -> V
     return Variant(apex, header, view_name)
 
 
-def find_variant_names(snapshot: LmdbReader, apex: WireName, header: ZoneHeader) -> list[str]:
+def find_variant_names(
+    snapshot: LmdbReader, apex: WireName, header: ZoneHeader, *, may_have_notes: bool = True
+) -> list[str]:
     """Return the views that have a variant of the zone at *apex*, in order."""
-    overlays = {overlay.name for overlay in header.overlays} - {POOLS}
-    return sorted(overlays.union(search_noted_variants(snapshot, apex)))
+    names = [overlay.name for overlay in header.overlays if overlay.name != POOLS]
+    return sorted({*names, *search_noted_variants(snapshot, apex)} if may_have_notes else names)
 
 
 def search_variants(
@@ -126,11 +120,20 @@ def search_variants(
     awaited = (
         (apex, AWAITED) if apex and is_awaited(call, snapshot, apex) else None for apex in listed
     )
+    keys, may_have_notes = (key for key, _ in snapshot.values(NOTE_PREFIX)), True
+    has_view_notes = False
     for zone in chain(zones, awaited):
         if zone is None:
             yield None
-        else:
-            yield from (Variant(*zone, name) for name in ("", *find_variant_names(snapshot, *zone)))
+            continue
+        # Few stores have notes about views. A scan at the pace of the zones rules them out, which
+        # saves a lookup for each later zone.
+        if may_have_notes and not has_view_notes:
+            some = list(islice(keys, _NOTES_PER_ZONE))
+            has_view_notes, may_have_notes = ".." in " ".join(some), bool(some)
+        yield Variant(*zone)
+        for name in find_variant_names(snapshot, *zone, may_have_notes=may_have_notes):
+            yield Variant(*zone, name)
 
 
 def check_view(call: Call, snapshot: LmdbReader, view_name: str) -> None:
@@ -179,6 +182,71 @@ def _parse_exactly(text: str) -> WireName | None:
     return name if name_text(name) == text else None
 
 
+class VisibleRecords:
+    """The RRsets of *variant* that the account may see, with their notes. Run `read_notes` first.
+
+    An account also sees the records that it may only update, without their comments. Clients
+    replace whole RRsets, so they would delete the records that were hidden from them.
+    """
+
+    def __init__(self, call: Call, snapshot: LmdbReader, variant: Variant):
+        self._call, self._snapshot, self._variant = call, snapshot, variant
+        self._may_read = call.read_filter().may_read_zone(variant.apex)
+        self._is_signed = is_ours(snapshot, variant.apex, variant.header, call.api.store.keys())
+        self._notes: dict[tuple[WireName, int], RecordNote] = {}
+        self._noted_names: set[str] = set()
+
+    def read_notes(self, only: WireName | None = None) -> Iterator[tuple[WireName, RecordNote]]:
+        """Read the notes of all names, or *only* of one, and yield each with its owner."""
+        (apex, _, view_name), shown = self._variant, self._call.read_filter()
+        for (owner, rrtype), note in search_record_notes(self._snapshot, apex, view_name, only):
+            self._notes[owner, rrtype] = note
+            self._noted_names.add(name_text(owner))
+            if not self._may_read and not shown.may_read(apex, owner, rrtype):
+                self._notes[owner, rrtype] = msgspec.structs.replace(note, comments=())
+            yield owner, note
+
+    def special_names(self) -> Container[str]:
+        """Return the text of the names at which `at` may differ from `at_any_name`."""
+        return (
+            self._noted_names | {name_text(self._variant.apex)} if self._may_read else _AllNames()
+        )
+
+    def _may_see(self, owner: WireName, rrtype: int) -> bool:
+        return self._may_read or self._call.may(
+            Need("update", plain(self._variant.apex), plain(owner), rrtype)
+        )
+
+    def at_any_name(self, node: Node) -> Iterator[Found]:
+        """Yield the editable RRsets of *node*, with the root as their owner, and without notes."""
+        for rrtype, rrset in sorted(edited_records(node, is_signed_here=self._is_signed).items()):
+            yield ROOT, rrtype, rrset, _NO_NOTE
+
+    def at(self, owner: WireName, node: Node) -> Iterator[Found]:
+        """Yield the visible RRsets of the *node* at *owner*."""
+        _, header, view_name = self._variant
+        for _, rrtype, rrset, _ in self.at_any_name(node):
+            note = self._notes.pop((owner, rrtype), _NO_NOTE)
+            if not self._may_see(owner, rrtype):
+                continue
+            if rrset and rrtype == SOA and header.is_suspended and not view_name:
+                disabled = (rdata_text(SOA, rrset.written_rdatas[0]),)
+                yield owner, SOA, None, RecordNote(note.comments, disabled, ttl_s=rrset.ttl_s)
+            else:
+                yield owner, rrtype, rrset, note
+
+    def remaining_notes(self) -> Iterator[Found | None]:
+        """Yield the notes that `at` has not returned, and None for each that is empty or hidden."""
+        for (owner, rrtype), note in self._notes.items():
+            is_shown = (note.comments or note.disabled) and self._may_see(owner, rrtype)
+            yield (owner, rrtype, None, note) if is_shown else None
+
+
+class _AllNames:
+    def __contains__(self, name: object) -> bool:
+        return True
+
+
 def search_rrsets(
     call: Call,
     snapshot: LmdbReader,
@@ -186,54 +254,27 @@ def search_rrsets(
     name: str = "",
     wanted: RowFilter = _EVERYTHING,
 ) -> Iterator[Found | None]:
-    """Yield the RRsets of *variant* that the account may see, and None now and then, so that the
-    caller can pause. With *name*, yield only the RRsets whose owner has exactly that text. Those
-    that certainly lack one of the words of *wanted* may be left out.
-
-    An account also sees the records that it may only update, without their comments. Clients
-    replace whole RRsets, so they would delete the records that were hidden from them.
-    """
-    apex, header, view_name = variant
+    """Yield the `VisibleRecords` of *variant*, and None now and then, so that the caller can pause.
+    With *name*, yield only the RRsets whose owner has exactly that text. Those that certainly lack
+    one of the words of *wanted* may be left out."""
     only = _parse_exactly(name) if name else None
     if name and only is None:
         return
-    zone, shown = plain(apex), call.read_filter()
-    may_read = shown.may_read_zone(apex)
-    notes, noted_keys = {}, set()
-    for (owner, rrtype), note in search_record_notes(snapshot, apex, view_name, only):
+    records, noted_keys = VisibleRecords(call, snapshot, variant), set()
+    for owner, note in records.read_notes(only):
         yield None
-        notes[owner, rrtype] = note
-        if not may_read and not shown.may_read(apex, owner, rrtype):
-            notes[owner, rrtype] = msgspec.structs.replace(note, comments=())
         if not wanted.words or _has_words(owner, note, wanted.words):
             noted_keys.add(owner_key(owner))
-
-    def may_see(owner: WireName, rrtype: int) -> bool:
-        return may_read or call.may(Need("update", zone, plain(owner), rrtype))
-
-    signed = is_ours(snapshot, apex, header, call.api.store.keys())
-
-    def rrsets_at(owner: WireName, node: Node) -> Iterator[Found]:
-        for rrtype, rrset in sorted(edited_records(node, is_signed_here=signed).items()):
-            note = notes.pop((owner, rrtype), _NO_NOTE)
-            if not may_see(owner, rrtype):
-                continue
-            if rrtype == SOA and header.is_suspended and not view_name:
-                disabled = (rdata_text(SOA, rrset.written_rdatas[0]),)
-                yield owner, SOA, None, RecordNote(note.comments, disabled, ttl_s=rrset.ttl_s)
-            else:
-                yield owner, rrtype, rrset, note
-
     if only is not None:
-        yield from rrsets_at(only, variant.node(snapshot, only))
-    for batch, matching in wanted.scan(variant.rows(snapshot)) if only is None else ():
+        yield from records.at(only, variant.node(snapshot, only))
+    rows = seen_rows(snapshot, variant.header, variant.view_name) if only is None else iter(())
+    for batch, matching in wanted.scan(rows):
         yield None
-        for key, row in batch:
+        for key, row in batch if noted_keys else matching.items():
             if key in matching or key in noted_keys:
-                yield from rrsets_at(parse_owner_key(key), seen_node(None, parse_node(row)) or {})
-    for (owner, rrtype), note in notes.items():
-        is_left = (note.comments or note.disabled) and owner_key(owner) in noted_keys
-        yield (owner, rrtype, None, note) if is_left and may_see(owner, rrtype) else None
+                yield from records.at(parse_owner_key(key), parse_seen(row))
+    for found in records.remaining_notes():
+        yield found if found and owner_key(found[0]) in noted_keys else None
 
 
 def _has_words(owner: WireName, note: RecordNote, words: Sequence[str]) -> bool:

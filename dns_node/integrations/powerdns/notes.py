@@ -5,6 +5,7 @@ state. Comments and disabled records are shared with the other interfaces (`reco
 """
 
 from collections.abc import Iterator
+from functools import lru_cache
 from typing import Literal
 
 import msgspec
@@ -40,7 +41,13 @@ class ZoneNote(msgspec.Struct, frozen=True, omit_defaults=True):
 
 def read_zone_note(snapshot: LmdbReader, apex: WireName, view_name: str = "") -> ZoneNote:
     """Return the stored PowerDNS attributes of a zone or its variant, or else the defaults."""
-    return parse_note(snapshot.value(zone_key(apex, view_name)), ZoneNote)
+    return _parse_zone_note(snapshot.value(zone_key(apex, view_name)))
+
+
+@lru_cache(maxsize=16)
+def _parse_zone_note(value: str | None) -> ZoneNote:
+    """Cached, because most zones have the same note."""
+    return parse_note(value, ZoneNote)
 
 
 def search_noted_variants(snapshot: LmdbReader, apex: WireName) -> Iterator[str]:

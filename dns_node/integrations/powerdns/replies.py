@@ -35,11 +35,15 @@ _PLAIN_ERRORS: Final = {
 _CHALLENGE: Final = ("WWW-Authenticate", 'X-API-Key realm="PowerDNS"')
 _NOT_IN_ID: Final = re.compile(r"[^A-Za-z0-9.-]")
 _ESCAPED: Final = re.compile(r"=(?=[0-9A-Fa-f]{2})")
+_encode: Final = msgspec.json.Encoder(order="sorted").encode
 
 
 def compose(value: Any) -> str:
     """Serialize *value* as JSON with sorted keys."""
-    return json.dumps(value, sort_keys=True, ensure_ascii=False)
+    try:
+        return msgspec.json.format(_encode(value), indent=0).decode()
+    except UnicodeEncodeError:  # An error message may quote a lone surrogate from the request.
+        return json.dumps(value, sort_keys=True, ensure_ascii=False)
 
 
 def reply(value: Any, status: int = 200) -> HttpReply:

@@ -11,7 +11,7 @@ from msgspec import Meta, Struct
 from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.note_keys import variant_text
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.features.records.search import RowFilter, ZoneFilter
+from dns_node.features.records.search import RowFilter, select_zones
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.description import build_description
 from dns_node.integrations.powerdns.lookup import (
@@ -161,8 +161,7 @@ def _search(
     """Yield the search results, and None now and then, so that the caller can yield to the
     reactor."""
     kind, wanted = call.query.object_type, prefilter(call.query.q)
-    selection = ZoneFilter(snapshot, wanted)
-    zones = selection.zones(lambda apex: call.may(Need("read", plain(apex))))
+    zones = select_zones(snapshot, wanted, lambda apex: call.may(Need("read", plain(apex))))
     for variant in search_variants(call, snapshot, zones, partial(_matches, pattern)):
         yield None
         if variant is None or not call.may(Need("read", plain(variant.apex))):
@@ -170,7 +169,6 @@ def _search(
         shown = variant_text(variant.apex, variant.view_name)
         zone = {"name": shown, "zone_id": replies.compose_id(shown)}
         if kind in ("all", "zone") and _matches(pattern, zone["name"]):
-            selection.note_match()
             yield {**zone, "object_type": "zone"}
         for found in (
             search_rrsets(call, snapshot, variant, wanted=wanted) if kind != "zone" else ()
@@ -178,7 +176,6 @@ def _search(
             yield None
             for each in _search_rrset(replies.describe_rrset(*found), pattern) if found else ():
                 if kind in ("all", each["object_type"]):
-                    selection.note_match()
                     yield {**each, "zone": shown, "zone_id": zone["zone_id"]}
 
 

@@ -33,6 +33,12 @@ from dns_node.features.transfers.secondary_zones import SecondaryZones, describe
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.integrations.powerdns import replies
 from dns_node.integrations.powerdns.access_metadata import master_key_edits
+from dns_node.integrations.powerdns.bulk_text import (
+    SEPARATOR,
+    array_item,
+    document_parts,
+    zone_file_parts,
+)
 from dns_node.integrations.powerdns.changes import (
     REASON,
     answered,
@@ -44,14 +50,18 @@ from dns_node.integrations.powerdns.changes import (
     with_suspension,
     write_note,
 )
-from dns_node.integrations.powerdns.default_servers import search_shown_rrsets, with_default_servers
+from dns_node.integrations.powerdns.default_servers import (
+    search_shown_rrsets,
+    shown_filter,
+    with_default_servers,
+)
 from dns_node.integrations.powerdns.lookup import (
     AnyQuery,
+    Found,
     Variant,
     find_variant,
     find_variant_names,
     may_see,
-    search_rrsets,
     search_variants,
 )
 from dns_node.integrations.powerdns.new_zones import (
@@ -102,7 +112,7 @@ NOTES_AT_ONCE: Final = 4000
 STAGED_RRSETS_MIN: Final = 20_000
 """A new zone with at least this many RRsets is loaded like a zone file, because one large change
 would block all other changes."""
-_RRSETS_AT_ONCE: Final = 16
+_ZONES_AT_ONCE: Final = 32
 _SECONDARIES: Final = Resource.setting(SECONDARIES)
 
 
@@ -128,17 +138,31 @@ class ZoneQuery(msgspec.Struct):
 
 async def list_zones(call: Call[ListQuery]) -> HttpReply:
     """List the zones and their variants without their records."""
-    file = _open()
     with call.api.store.snapshot() as snapshot:
-        separator, sees_all, entries = "[", call.may(Need("read")), read_entries(call, snapshot)
-        async for variant in in_slices(_listed(call, snapshot), call.api.reactor):
-            if sees_all or may_see(call, variant.apex):
-                shown = summarize(call, snapshot, entries, variant)
-                if not call.query.dnssec:
-                    del shown["dnssec"], shown["edited_serial"]
-                file.write(f"{separator}{replies.compose(shown)}".encode("utf-8", "replace"))
-                separator = ", "
-    file.write(b"[]" if separator == "[" else b"]")
+        return await _reply_with_array(call, "[", _summaries(call, snapshot), "]")
+
+
+def _summaries(call: Call[ListQuery], snapshot: LmdbReader) -> Iterator[str]:
+    """Yield the items of the list of zones in parts, which may be empty."""
+    sees_all, entries = call.may(Need("read")), read_entries(call, snapshot)
+    listed = iter(_listed(call, snapshot))
+    while some := list(islice(listed, _ZONES_AT_ONCE)):
+        visible = (each for each in some if each and (sees_all or may_see(call, each.apex)))
+        found = [summarize(call, snapshot, entries, each) for each in visible]
+        for shown in () if call.query.dnssec else found:
+            del shown["dnssec"], shown["edited_serial"]
+        yield SEPARATOR + replies.compose(found)[1:-1] if found else ""
+
+
+async def _reply_with_array(call: Call, before: str, items: Iterable[str], after: str) -> HttpReply:
+    """Return the JSON text that has *items* (see `array_item`) between *before* and *after*."""
+    file, skipped = _open(), len(SEPARATOR)
+    file.write(before.encode("utf-8", "replace"))
+    async for part in in_slices(items, call.api.reactor):
+        if part:
+            file.write(part[skipped:].encode("utf-8", "replace"))
+            skipped = 0
+    file.write(after.encode("utf-8", "replace"))
     return _finish(file, JSON)
 
 
@@ -177,56 +201,47 @@ async def show_zone(call: Call) -> HttpReply:
 async def _show(call: Call, snapshot: LmdbReader, variant: Variant) -> HttpReply:
     query: ZoneQuery = call.query if isinstance(call.query, ZoneQuery) else ZoneQuery()
     shown, slices = describe(call, snapshot, variant), Slices(call.api.reactor)
+    select = partial(_describe_selected, query)
+    named = partial(search_shown_rrsets, call, snapshot, variant, query.rrset_name.lower())
     if query.record_count:
         shown["record_count"] = 0
-        for rrset in _selected(call, snapshot, variant, query):
+        for rrset in map(select, named()):
             await slices.rest()
             shown["record_count"] += len(rrset["records"]) if rrset else 0
     if not query.rrsets:
         return replies.reply(shown)
+    if query.rrset_name:
+        items: Iterator[str] = (array_item(select(found)) for found in named())
+    else:
+        is_shown = shown_filter(snapshot, variant)
+        items = document_parts(
+            call, snapshot, variant, lambda found: select(found) if is_shown(found) else None
+        )
     # The keys are sorted, so other members come both before and after "rrsets".
     before, mark, after = replies.compose(shown | {"rrsets": []}).partition('"rrsets": [')
-    file, separator = _open(), ""
-    file.write(f"{before}{mark}".encode("utf-8", "replace"))
-    selected = _selected(call, snapshot, variant, query)
-    while some := list(islice(selected, _RRSETS_AT_ONCE)):
-        await slices.rest()
-        if items := replies.compose(list(filter(None, some)))[1:-1]:
-            file.write(f"{separator}{items}".encode("utf-8", "replace"))
-            separator = ", "
-    file.write(after.encode("utf-8", "replace"))
-    return _finish(file, JSON)
+    return await _reply_with_array(call, before + mark, items, after)
 
 
-def _selected(
-    call: Call, snapshot: LmdbReader, variant: Variant, query: ZoneQuery
-) -> Iterator[dict[str, Any] | None]:
-    """Yield the RRsets that *query* selects, and None for each that it skips."""
-    name, kind = query.rrset_name.lower(), query.rrset_type.upper()
-    for found in search_shown_rrsets(call, snapshot, variant, name):
-        if found is None:
-            yield None
-            continue
-        owner, rrtype, rrset, note = found
-        if not query.include_disabled:
-            note = replace(note, disabled=())
-        has_content = rrset or note.disabled or note.comments
-        is_selected = has_content and (not kind or kind == type_text(rrtype))
-        yield replies.describe_rrset(owner, rrtype, rrset, note) if is_selected else None
+def _describe_selected(query: ZoneQuery, found: Found | None) -> dict[str, Any] | None:
+    """Return the JSON object for the RRset *found*, or None if *query* does not select it."""
+    if found is None:
+        return None
+    owner, rrtype, rrset, note = found
+    if not query.include_disabled:
+        note = replace(note, disabled=())
+    if query.rrset_type and query.rrset_type.upper() != type_text(rrtype):
+        return None
+    has_content = rrset or note.disabled or note.comments
+    return replies.describe_rrset(owner, rrtype, rrset, note) if has_content else None
 
 
 async def export_zone(call: Call) -> HttpReply:
     """Return a zone as a zone file."""
     file = _open()
     with call.api.store.snapshot() as snapshot:
-        rrsets = search_rrsets(call, snapshot, find_variant(call, snapshot))
-        async for owner, rrtype, rrset, _ in in_slices(rrsets, call.api.reactor):
-            if rrset is None:
-                continue
-            for rdata in rrset.written_rdatas:
-                name = name_text(rrset.spelled_owner or owner)
-                fields = name, str(rrset.ttl_s), "IN", type_text(rrtype)
-                file.write("\t".join([*fields, portable_text(rrtype, rdata) + "\n"]).encode())
+        parts = zone_file_parts(call, snapshot, find_variant(call, snapshot))
+        async for part in in_slices(parts, call.api.reactor):
+            file.write(part.encode())
     return _finish(file, "text/plain; charset=us-ascii")
 
 

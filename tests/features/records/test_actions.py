@@ -20,6 +20,13 @@ def stored(kind, text):
     return rrtype, rdata, compose_node(OWNER, {rrtype: make_rrset(rrtype, 60, [rdata])})
 
 
+def is_found(wanted, key, row):
+    """Return whether a scan finds *row* among other rows."""
+    other = stored("A", "203.0.113.9")[2]
+    batches = wanted.scan(iter([(b"a\0", other), (key, row), (b"z\0", other)]))
+    return any(key in matching for _, matching in batches)
+
+
 def parts_of(*texts):
     ends = ((text, end) for text in texts for end in range(len(text) + 1))
     return {text[start:end] for text, end in ends for start in range(max(0, end - 14), end)}
@@ -36,7 +43,9 @@ def parts_of(*texts):
         ("CNAME", "xn--bcher-kva.xn--e1afmkfd.example."),
         ("A", "192.0.2.1"),
         ("AAAA", "2001:db8:0:1::a"),
+        ("A", "10.45.93.0"),
         ("AAAA", "::ffff:192.0.2.1"),
+        ("AAAA", "::192.0.2.1"),
         ("CAA", '128 issue "ca.example"'),
         ("DS", "4711 13 2 " + "0a" * 32),
         ("NSEC", "next.example. A MX RRSIG TYPE1234"),
@@ -47,7 +56,7 @@ def parts_of(*texts):
 def test_every_part_of_a_records_text_is_found(kind, text):
     rrtype, rdata, row = stored(kind, text)
     parts = parts_of(rdata_text(rrtype, rdata), display_rdata(rrtype, rdata))
-    assert [p for p in parts if not RowFilter(content=p).may_match(b"", row)] == []
+    assert [p for p in parts if not is_found(RowFilter(content=p), b"", row)] == []
     assert RowFilter(search=kind.lower()).may_match(b"", row)
     assert kind == "HTTPS" or not RowFilter(search="nowhere").may_match(b"", row)
 
@@ -57,6 +66,7 @@ def test_every_part_of_a_name_is_found():
     parts = parts_of(name_text(OWNER))
     parts |= {part for part in parts_of(display_name(OWNER)) if not part.isascii()}
     assert [p for p in parts if not RowFilter(name=p).may_match(key, row)] == []
+    assert [p for p in parts if not is_found(RowFilter(search=p), key, row)] == []
     assert not any(RowFilter(name=p).may_match(key, row) for p in ("example.x1", "bächer"))
 
 

@@ -8,7 +8,7 @@ from urllib.parse import quote
 import pytest
 
 from dns_node.cluster.operations.key_values import PutKey
-from dns_node.cluster.operations.note_keys import record_key
+from dns_node.cluster.operations.note_keys import record_key, zone_key
 from dns_node.config.shared_settings import in_force
 from dns_node.features.views.renaming import ViewIndexer
 from dns_node.service.known_views import view_notes
@@ -17,7 +17,7 @@ from dns_node.wire.rrtypes import SOA
 from tests.features.local_names.test_actions import do
 from tests.interfaces.fake_node import FakeNode
 from tests.interfaces.http.conftest import Client
-from tests.interfaces.programs import Program, rrset
+from tests.interfaces.programs import ZONES, Program, rrset
 from tests.service.background import run_tasks
 from tests.work import count_calls
 
@@ -101,6 +101,24 @@ def test_a_search_of_many_zones_shows_only_those_that_the_account_may_read(progr
     assert zones_found(Client(program.node, *rules, name="one"), "search=needle+TXT") == ""
     found = Program(program.node, *rules, name="other").ask("GET", f"{SEARCH_DATA}?q=*needle*")[1]
     assert found and "data.test." not in json.dumps(found)
+
+
+def test_a_search_finds_a_comment_and_a_variant_that_follow_many_notes(tmp_path):
+    with closing(hoster(tmp_path, 30)) as node:
+        program = Program(node, "allow all")
+
+        def comment(name, text):
+            return rrset(name, "A", "192.0.2.1", comments=[{"content": text, "account": ""}])
+
+        hay = (comment(f"h{n}.customer1.example.", "hay") for n in range(200))
+        assert program.patch("customer1.example.", *hay)[0] == 204
+        last = "customer9.example."
+        assert program.patch(last, comment(f"www.{last}", "needle"))[0] == 204
+        assert "www.customer9.example" in do(node, "SEARCH needle")
+        do(node, "VIEW add office 10.0.0.0/8")
+        key = zone_key(parse_name(last), "office")
+        asyncio.run(node.apply(PutKey(key, '{"in_view":"variant"}')))
+        assert program.ask("GET", ZONES)[1][-1]["name"] == f"{last}.office"
 
 
 def test_a_view_is_renamed_in_zones_that_got_its_data_after_they_were_indexed(tmp_path):
