@@ -211,6 +211,19 @@ def test_a_small_far_run_signs_loads_and_joins_through_the_relay():
         assert rows_of(done.stdout, figure)[0][0].startswith("done in"), done.stderr
 
 
+@pytest.mark.needs("root", "netns", "ip")
+@pytest.mark.parametrize(
+    "parts",
+    [pytest.param("http page", marks=pytest.mark.slow), pytest.param("", marks=pytest.mark.soak)],
+)
+def test_a_small_everyday_run_has_a_time_for_each_job(parts):
+    options = f"everyday {parts} --scales 0.1"
+    words = [sys.executable, "-m", "scripts.benchmarks", *options.split()]
+    done = subprocess.run(words, cwd=HOME, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    assert sum(number(row[0]) for row in rows_of(done.stdout, "page: ")) > 0
+
+
 def run_hosting(options):
     options += " --zones 20 --nodes 1 --idle 0.5 --settle 0"
     words = [sys.executable, "-m", "scripts.benchmarks", "hosting", *options.split()]

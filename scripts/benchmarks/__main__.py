@@ -12,6 +12,7 @@ BENCHMARKS = {
     "changes": "changes per second, beside etcd",
     "cluster": "changes, import, restart and failover on three nodes",
     "encrypted": "DNS over TLS, HTTPS and QUIC, beside Unbound, BIND, dnsdist and Knot DNS",
+    "everyday": "everyday commands and requests, beside Knot DNS and PowerDNS",
     "far": "a cluster across continents, with delay and loss, beside etcd",
     "hit-rate": "the hit rate of the resolver's cache, beside Unbound and an ideal cache",
     "hosting": "many small zones as primary and secondary, beside Knot DNS and PowerDNS",

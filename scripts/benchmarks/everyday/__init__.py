@@ -1,0 +1,1 @@
+"""The jobs for which a person waits, in the shell and over HTTP."""
