@@ -1,5 +1,6 @@
 """Scripts for the console: a transaction is all or nothing, however it is written or saved."""
 
+import asyncio
 import codecs
 import io
 import json
@@ -20,6 +21,7 @@ from dns_node.interfaces.console.ctl_listener import ControlListener
 from dns_node.interfaces.console.json_session import JsonSession
 from dns_node.interfaces.console.script_reader import ScriptDecoder, ScriptReader
 from dns_node.interfaces.console.session import Session
+from dns_node.service.changes.preparation import EDITS_MAX
 from tests.driver.scripts import reported_range
 from tests.interfaces.fake_node import FakeNode, ask, features_of, session_at
 from tests.interfaces.test_listeners import InterfaceTest, ctl, in_thread
@@ -64,6 +66,24 @@ def test_begin_collects_the_lines_into_one_change(session, node, begin):
     before = node.machine.revision()
     assert run(session, begin, ONE, TWO, "COMMIT") == [0] * 4
     assert (keys(node), node.machine.revision()) == ({"one": "1", "two": "2"}, before + 1)
+
+
+def test_a_transaction_fails_once_at_the_line_that_passes_the_limit(node):
+    session = session_at(node, "ctl")
+    lines = ["BEGIN", *[ONE] * EDITS_MAX, TWO, TWO, BAD, "COMMIT"]
+
+    async def play():
+        return [(await session.handle(line)).exit_status for line in lines]
+
+    assert asyncio.run(play()) == [0] * (1 + EDITS_MAX) + [1, 0, 0, 1]
+    assert session.talk.transaction is None and keys(node) == {}
+
+
+@pytest.mark.parametrize("end", ["COMMIT", "ABORT", "rollback", "\ufeffcommit"])
+def test_the_lines_of_a_transaction_are_taken_together_but_never_its_end(session, end):
+    run(session, "BEGIN")
+    assert asyncio.run(session.start([ONE, BAD, TWO, end, ONE])) == 3
+    assert asyncio.run(session.start([end, ONE])) == 1
 
 
 @pytest.mark.parametrize("begin", [

@@ -28,6 +28,8 @@ class Transaction:
     problems: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     lines: int = 0
+    is_too_long: bool = False
+    """Whether a line has exceeded the limit, so that later changes need not be parsed."""
 
 
 @dataclass(slots=True)

@@ -183,11 +183,13 @@ class _Client:
     def _run_from(self, line: _Line, request: dict[str, Any]) -> int:
         """Run the *request* for *line*, and the waiting lines that the node takes with it. Return
         the worst exit status."""
-        waiting = line.reader.waiting() if line.reader and not self.last.is_in_transaction else []
+        is_typed_transaction = self.last.is_in_transaction and line.confirm is not None
+        waiting = line.reader.waiting() if line.reader and not is_typed_transaction else []
         if not self._taken:
             del waiting[OFFERED_AT_FIRST:]
         if waiting:
-            request["waiting"] = [with_options(each, self.options) for each in waiting]
+            options = () if self.last.is_in_transaction else self.options
+            request["waiting"] = [with_options(each, options) for each in waiting]
         self._taken = 0
         self._position = self._position.start(1 + len(waiting))
         worst = self._run_confirmed(line, request)

@@ -135,7 +135,10 @@ class ControlProtocol(LineOnlyReceiver):
     ) -> None:
         if (count := await session.start(lines)) > 1:
             self.transport.write(f"{json.dumps({'taken': count - 1})}\n".encode())
+        slices = Slices(self._interface.reactor)
         for line in lines[:count]:
+            if session.talk.transaction is not None:  # Collecting a line waits for nothing.
+                await slices.rest()
             reply = await session.handle(line, working_dir, arguments)
             if session.talk.reading and session.talk.terminal is None:
                 self._send_notice(f"# {session.talk.reading}")

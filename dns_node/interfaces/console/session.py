@@ -30,7 +30,11 @@ from dns_node.interfaces.console.layout import lay_out
 from dns_node.interfaces.console.local_times import shows_rules, with_local_times
 from dns_node.interfaces.console.secret_lines import may_hold_secret
 from dns_node.interfaces.console.started_lines import StartedLines, may_start_early
-from dns_node.interfaces.console.transaction_lines import change_to_collect, is_meant_as_begin
+from dns_node.interfaces.console.transaction_lines import (
+    change_to_collect,
+    has_collected_verb,
+    is_meant_as_begin,
+)
 from dns_node.interfaces.console.verb_table import SETTINGS, Request, verb_table
 from dns_node.service.actions import foreign_terms
 from dns_node.service.actions.endpoint import Call, NeedsConfirmationError
@@ -53,6 +57,7 @@ from dns_node.service.actions.replies import (
 )
 from dns_node.service.actions.results import Change, options_of, submit_typed
 from dns_node.service.actions.verb import Invocation
+from dns_node.service.changes.preparation import EDITS_MAX
 from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
 from dns_node.service.requests.request import Edits, Undo
 from dns_node.service.slices import SHORT_INPUT_MAX, Slices, run_step
@@ -66,7 +71,6 @@ _LONG_LINES = (
     (re.compile(r"\s*(settings|route)\b", re.IGNORECASE), LARGE_TEXT_MAX),
 )
 """The lines that may be longer, because settings and domain sets may be large."""
-TRANSACTION_LINES_MAX = 100_000
 LINES_AT_ONCE = 100
 """Number of reply lines that are formatted before the session may yield to the reactor."""
 _NO_TRANSACTION = "There is no transaction; BEGIN starts one."
@@ -99,9 +103,14 @@ class Session:
     async def start(self, lines: Sequence[str], id_of: Callable[[int], bytes] | None = None) -> int:
         """Start the changes of the first *lines* together, as far as they are changes of records.
         Return how many lines the caller must now pass to `handle`, at least one. *id_of* returns
-        the operation id for an index of *lines*, if the caller chooses them. Never raises."""
+        the operation id for an index of *lines*, if the caller chooses them. Never raises.
+
+        In a transaction, nothing starts, and the lines are those that can't end it.
+        """
         talk, slices = self.talk, Slices(self.talk.api.reactor)
-        if len(lines) == 1 or talk.transaction is not None or talk.failed_line is not None:
+        if talk.transaction is not None:
+            return len([*takewhile(partial(has_collected_verb, self.table), lines)]) or 1
+        if len(lines) == 1 or talk.failed_line is not None:
             return 1
         talk.started = started = StartedLines(talk.api.store.new_pipeline())
         for line in takewhile(_is_short, lines):
@@ -304,6 +313,8 @@ class Session:
         self, line: str, arguments: Sequence[str], transaction: Transaction
     ) -> VerbReply:
         """Add a change to the transaction, or record its error. Read-only verbs run immediately."""
+        if transaction.is_too_long and has_collected_verb(self.table, line):
+            return self._skip(transaction)
         try:
             request = await self._parse(line, arguments)
             if request is None:
@@ -345,17 +356,23 @@ class Session:
         change = change_to_collect(request)
         if change is None:
             return await self._run(request)
-        if len(transaction.changes) >= TRANSACTION_LINES_MAX:
-            raise bad_line(f"a transaction has {TRANSACTION_LINES_MAX} changes at most.")
+        if transaction.lines >= EDITS_MAX and not transaction.is_too_long:
+            transaction.is_too_long = True
+            hint = "Make several transactions, or load a zone file."
+            raise bad_line(f"a transaction can have {EDITS_MAX:,} changes at most.", hint)
+        if transaction.problems:
+            return self._skip(transaction)
         transaction.lines += 1
         transaction.changes.append(change)
         warnings = request.invocation.warnings
         if self.talk.is_silent:
             transaction.warnings += warnings
             return VerbReply()
-        if transaction.problems:
-            return VerbReply((f"Skipped. {_HAS_FAILED}",))
         return VerbReply((*self._echo(change), *(warning_line(each) for each in warnings)))
+
+    def _skip(self, transaction: Transaction) -> VerbReply:
+        transaction.lines += 1
+        return VerbReply(() if self.talk.is_silent else (f"Skipped. {_HAS_FAILED}",))
 
     async def _parse(self, line: str, arguments: Sequence[str]) -> Request | None:
         if self.talk.started:

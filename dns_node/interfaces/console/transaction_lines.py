@@ -53,6 +53,14 @@ def change_to_collect(request: Request) -> Change | None:
     return None
 
 
+def has_collected_verb(table: VerbTable, line: str) -> bool:
+    """Return whether *line* begins with a verb whose changes a transaction collects. Such a line
+    never ends the transaction. This is much quicker than parsing it."""
+    first_word = "".join(line[:_CHARACTERS_MAX].split(None, 1)[:1])
+    verb = table.verbs.get(first_word.upper().removesuffix(":"))
+    return verb is not None and verb.is_collected
+
+
 def fails_transaction(table: VerbTable, line: str, *, is_first: bool = False) -> bool:
     """Return whether *line* has a mistake that makes its transaction fail."""
     try:
