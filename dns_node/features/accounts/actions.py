@@ -208,7 +208,7 @@ class AccountActions:
         credentials = messages.Credentials(
             made.name, made.token or None, rules, version=versions.saved
         )
-        _add_warnings(credentials, "no_such_zone", warn_of_missing_zones(call, rules))
+        _add_warnings(credentials, "no_such_zone", await warn_of_missing_zones(call, rules))
         keeps_token = had_token and not wants_token
         return AccountSaved(credentials, made.done, effects, keeps_token=keeps_token)
 
@@ -280,7 +280,7 @@ async def _share_key(
     )
     credentials = messages.Credentials(name, None, rules, version=versions.saved)
     _add_warnings(credentials, "weak_key", shared.warnings)
-    _add_warnings(credentials, "no_such_zone", warn_of_missing_zones(call, rules))
+    _add_warnings(credentials, "no_such_zone", await warn_of_missing_zones(call, rules))
     if options.is_dry_run:
         return AccountSaved(credentials, made, effects)
     credentials = structs.replace(credentials, tsig=shared.option(name))
