@@ -11,7 +11,12 @@ from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import CATALOG, KnownList, list_entry, list_label
-from dns_node.features.blocking.draft import POLICY, change_blocking, current_settings
+from dns_node.features.blocking.draft import (
+    POLICY,
+    change_blocking,
+    current_settings,
+    report_on_settings,
+)
 from dns_node.features.blocking.edits import lists, names, pauses, schedules, switches
 from dns_node.features.blocking.overview import BlockingOverview, describe_blocking
 from dns_node.features.blocking.parents import make_exception
@@ -45,8 +50,10 @@ class KnownLists(Struct):
 @action("GET /v1/blocking", BlockingOverview, right=Need("read"), query=requests.DeviceFilter)
 async def show_blocking(call: Call[requests.DeviceFilter]) -> BlockingOverview:
     """Show the pauses, lists, names and schedules of all clients, each view and each device."""
-    store, settings = call.api.store, current_settings(call)
-    return describe_blocking(settings, store.now_ms() / 1000, device=call.query.device)
+    return await report_on_settings(
+        call,
+        lambda _, settings, now_s: describe_blocking(settings, now_s, device=call.query.device),
+    )
 
 
 @action("GET /v1/blocking/catalog", KnownLists, right=Need("read"), may_lag=True)

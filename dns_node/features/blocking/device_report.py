@@ -1,6 +1,7 @@
 """The actions and the command `DEVICE show`, which list the rules that apply to a device."""
 
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -8,11 +9,12 @@ from msgspec import structs
 
 from dns_node.config.devices_section import Sender
 from dns_node.config.schedules import compose_instant
+from dns_node.config.schema import Settings
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import list_label
 from dns_node.features.blocking.device_views import DeviceLocator
-from dns_node.features.blocking.draft import current_settings
+from dns_node.features.blocking.draft import report_on_settings
 from dns_node.features.blocking.effective_rules import (
     EffectiveRule,
     EffectiveRules,
@@ -32,8 +34,11 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import form
+from dns_node.service.actions.replies import VerbReply
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation
+from dns_node.store.rows import StoreSnapshot
+from dns_node.system.threads import run_in_pool
 
 _KINDS: Final[dict[RuleKind, str]] = {
     "pause": "pause",
@@ -68,13 +73,17 @@ async def show_effective_rules(call: Call[requests.DeviceChoice]) -> EffectiveRu
     """List all rules of a device, a view or everybody, with their sources and states."""
     if call.query.device and call.query.view:
         raise ActionError.of(Code.INVALID, "Give either a device or a view.")
-    return _rules_of(call, call.query.device, call.query.view)
+    return await report_on_settings(call, partial(_rules_of, call, call.query))
 
 
 def _rules_of(
-    call: Call[Any, Any], reference: str | None, view_name: str | None = None
+    call: Call[Any, Any],
+    wanted: requests.DeviceChoice,
+    snapshot: StoreSnapshot,
+    settings: Settings,
+    now_s: float,
 ) -> EffectiveRules:
-    settings, now_s = current_settings(call), call.api.store.now_ms() / 1000
+    reference, view_name = wanted.device, wanted.view
     policy, locator = settings.recursion.policy, DeviceLocator(settings)
     device = None if reference is None else locator.locate(reference)
     named = (each for each in settings.views if each.name == view_name)
@@ -83,17 +92,16 @@ def _rules_of(
         raise ActionError.of(Code.NOT_FOUND, f"There is no view {view_name[:63]}.")
     layers = Layers(policy, view, device.applied if device else None, now_s)
     directory = policy_directory(Path(call.api.launch.node.data_dir))
-    with call.api.store.snapshot() as snapshot:
-        obstacles = Obstacles(snapshot, settings, view, directory)
-        rules = list(FullRuleReport(layers, locator, obstacles).rules())
-        if device and device.applied and device.rules not in (None, device.applied):
-            hidden = FullRuleReport(Layers(policy, view, device.rules, now_s), locator, obstacles)
-            cause = RuleSource("device", locator.name_of(device.applied.device))
-            rules += (
-                structs.replace(each, state=RuleState.OVERRIDDEN, cause=cause, obstacle=None)
-                for each in hidden.rules()
-                if each.source.layer == "device"
-            )
+    obstacles = Obstacles(snapshot, settings, view, directory)
+    rules = list(FullRuleReport(layers, locator, obstacles).rules())
+    if device and device.applied and device.rules not in (None, device.applied):
+        hidden = FullRuleReport(Layers(policy, view, device.rules, now_s), locator, obstacles)
+        cause = RuleSource("device", locator.name_of(device.applied.device))
+        rules += (
+            structs.replace(each, state=RuleState.OVERRIDDEN, cause=cause, obstacle=None)
+            for each in hidden.rules()
+            if each.source.layer == "device"
+        )
     return EffectiveRules(
         device.name if device else "",
         view.name if view else None,
@@ -109,7 +117,8 @@ def _rules_of(
 @action(right=Need("read"))
 async def show_device(call: Call) -> DeviceDetails:
     """Show one device with its rules. A client without a name can be given by its address."""
-    rules = _rules_of(call, call.path["device"].strip())
+    wanted = requests.DeviceChoice(device=call.path["device"].strip())
+    rules = await report_on_settings(call, partial(_rules_of, call, wanted))
     for device in (await show_devices(call)).devices:
         if device.name == rules.device:
             return DeviceDetails(**structs.asdict(device), blocking=rules)
@@ -122,7 +131,11 @@ def show_one_device(name: DeviceName) -> Invocation:
     return Invocation(show_device, {"device": name}, render=_render)
 
 
-def _render(found: DeviceDetails, call: Call) -> Iterator[str]:
+async def _render(found: DeviceDetails, call: Call) -> VerbReply:
+    return await run_in_pool(call.api.reactor, lambda: VerbReply(tuple(_lines(found))))
+
+
+def _lines(found: DeviceDetails) -> Iterator[str]:
     yield from device_table([found])
     blocking = found.blocking
     if not blocking.is_view_certain:

@@ -33,6 +33,7 @@ from dns_node.service.requests.resources import Resource
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 
 Body = TypeVar("Body")
+Report = TypeVar("Report")
 
 POLICY: Final = "recursion.policy"
 GROUPS_NOTED: Final = 20
@@ -242,6 +243,19 @@ async def change_blocking(
         return await store.plan(call.actor.name, partial(draft_edits, now_ms=store.now_ms()))
 
     return await store.change_as_planned(call.actor, _RESOURCES, plan, options)
+
+
+async def report_on_settings(
+    call: Call[Any, Any], describe: Callable[[LmdbSnapshot, Settings, float], Report]
+) -> Report:
+    """Return what *describe* makes of a snapshot, its settings in force and the Unix time. It runs
+    in a thread, because there may be tens of thousands of rules."""
+    store, own = call.api.store, call.api.settings
+    now_s = store.now_ms() / 1000
+    return await store.plan(
+        call.actor.name,
+        lambda snapshot: describe(snapshot, in_force(own, dict(snapshot.settings())), now_s),
+    )
 
 
 def current_settings(call: Call[Any, Any]) -> Settings:

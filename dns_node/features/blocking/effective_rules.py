@@ -48,7 +48,7 @@ class RuleException(Struct):
     source: RuleSource
 
 
-class EffectiveRule(Struct):
+class EffectiveRule(Struct, gc=False):
     """A rule from the layer *source*, which may last only *until* a time.
 
     *value* is the name, the id of the service, the list, or the hours of the *period*. For safe

@@ -1,6 +1,6 @@
 """The verbs BLOCK and ALLOW, for single names."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from functools import partial
 from itertools import chain
 from typing import Final, Literal
@@ -8,7 +8,7 @@ from typing import Final, Literal
 from dns_node.features.blocking import arguments, controls, requests
 from dns_node.features.blocking.overview import BlockingOverview, NameEntry
 from dns_node.features.blocking.verbs import LAYER_OPTIONS, change, groups_for, with_reach
-from dns_node.resolver.feeds.name_entries import covering_names
+from dns_node.resolver.feeds.name_entries import covering_names, parse_entry
 from dns_node.service.actions.arguments import View, read_name
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import form
@@ -17,7 +17,7 @@ from dns_node.service.actions.replies import REFUSED, VerbReply
 from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.requests.request import FORCE
-from dns_node.wire.names import parse_name
+from dns_node.system.threads import run_in_pool
 
 _DETAILS: Final = (
     "An entry covers a name and all names below it. It is for all clients, unless it names a view "
@@ -203,31 +203,37 @@ def _joined(words: Sequence[list[str]]) -> list[str]:
     return list(chain(*words))
 
 
-def _render(
+async def _render(
     kind: Literal["blocked", "allowed"],
     view: str | None,
     names: Sequence[str],
     found: BlockingOverview,
     call: Call,
-) -> Iterable[str] | VerbReply:
+) -> VerbReply:
     """Show the entries of one *kind*; if there are *names*, only those that cover one of them."""
+    return await run_in_pool(call.api.reactor, _list_entries, kind, view, names, found)
+
+
+def _list_entries(
+    kind: Literal["blocked", "allowed"],
+    view: str | None,
+    names: Sequence[str],
+    found: BlockingOverview,
+) -> VerbReply:
+    covering = {each for name in names for each in covering_names(read_name(name))}
     rows = [
         (entry.name, with_reach(_owner(label, entry), entry), entry.until or "no end")
         for label, group in groups_for(found, view)
         for entry in (group.blocked_names if kind == "blocked" else group.allowed_names)
-        if not names or any(_covers(entry, name) for name in names)
+        if not names or parse_entry(entry.name).name in covering
     ]
     if rows:
-        return table(("NAME", "FOR", "UNTIL"), list(dict.fromkeys(rows)))
+        return VerbReply(tuple(table(("NAME", "FOR", "UNTIL"), list(dict.fromkeys(rows)))))
     if names:
         line = f"{names[0]} is not among the {kind} names; WHY {names[0]} also checks the lists"
         return VerbReply((line,), REFUSED)
-    return [f"no single names are {kind}; LIST shows the subscribed lists"]
+    return VerbReply((f"no single names are {kind}; LIST shows the subscribed lists",))
 
 
 def _owner(label: str, entry: NameEntry) -> str:
     return f"view {entry.inherited_from}" if entry.inherited_from else label
-
-
-def _covers(entry: NameEntry, text: str) -> bool:
-    return parse_name(entry.name) in covering_names(read_name(text))

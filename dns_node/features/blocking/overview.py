@@ -21,7 +21,7 @@ from dns_node.resolver.feeds.layers import Layers, Section, pause_keeps_own_rule
 from dns_node.resolver.feeds.name_entries import current_entries, parse_entry
 
 
-class NameEntry(Struct):
+class NameEntry(Struct, gc=False):
     """A blocked or allowed *name*, and the time *until* which the entry lasts (null: no end).
     An exception with *keep_own_rules* leaves the rules of higher layers in force. In a nested
     view, the entry may be *inherited_from* an outer view."""

@@ -11,7 +11,7 @@ from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.metrics import latency_quantile_us, status_row
 from dns_node.diagnostics.printable import counted
 from dns_node.resolver.feeds.layers import Layers, RuleState
-from dns_node.resolver.feeds.name_entries import current_texts
+from dns_node.resolver.feeds.name_entries import current_entries
 from dns_node.service.missing_addresses import missing_addresses
 from dns_node.service.status import MemberStatus, NodeStatus, WorkerStatus
 from dns_node.store.layout import STORE_SCHEMA
@@ -115,10 +115,12 @@ def _service_lines(
 def _describe_blocking(settings: Settings, now_s: float) -> str:
     policy = settings.recursion.policy
     common = Layers(policy, None, None, now_s)
+    # Parsing thousands of names is slow, and an entry of one word never ends.
+    timed = [each for each in policy.blocked_names if len(each.split()) > 1]
     counts = {
         "block list": sum(each.state is not RuleState.OFF for each in common.block_lists),
         "policy zone": len(policy.zones),
-        "name": len(current_texts(policy.blocked_names, now_s)),
+        "name": len(policy.blocked_names) - len(timed) + len(current_entries(timed, now_s)),
         "service": len(policy.blocked_services),
     }
     rules = ", ".join(counted(number, noun) for noun, number in counts.items() if number)
