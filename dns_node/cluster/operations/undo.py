@@ -1,7 +1,7 @@
 """Undo a revision: the operations that restore what it changed, and their preconditions."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -40,6 +40,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.signed import is_signed
+from dns_node.dns.zone.snapshot import SourceHeader, SourceKey
 from dns_node.store.history import (
     FileEvent,
     HistoryRow,
@@ -149,9 +150,10 @@ def _reverse(
     operations, preconditions = secondaries.operations, secondaries.preconditions
     has_views = any(zone.overlays or not zone.zone_id_after for zone in row.zones)
     names = find_later_names(snapshot, row.revision) if has_views and not is_quick else {}
+    imports = _find_imports(snapshot, row)
     for zone in row.zones:
         _undo_zone(snapshot, row, zone, operations, preconditions)
-        operations += _undo_in_sources(snapshot, row, zone)
+        operations += _undo_in_sources(snapshot, zone, imports)
         if zone.zone_id_before and not zone.zone_id_after:
             operations += follow_renamed_views(snapshot, zone.apex, zone.zone_id_before, names)
         if zone.zone_id_before and not zone.has_other_overlays:
@@ -254,7 +256,7 @@ def rollback_command_parts(
     in_overlays = list(_undo_overlays(apex, changes))
     if now is not None and now.zone_id == past.zone_id:
         _undo_zone(snapshot, since, found, operations, preconditions)
-        operations += _undo_in_sources(snapshot, since, found)
+        operations += _undo_in_sources(snapshot, found, _find_imports(snapshot, since))
     else:
         dead = snapshot.dead_zone(past.zone_id)
         is_edited = found.diff or in_overlays
@@ -435,23 +437,42 @@ def _check_signing(snapshot: StoreSnapshot, zone: ZoneDiff) -> None:
         raise _refusal(Message.error("was_signed", text, zone=name), hint)
 
 
+class _Imports(NamedTuple):
+    """The *modes* in which a revision imported the files of one zone, and all *sources* that the
+    zone has now."""
+
+    modes: dict[SourceKey, str]
+    sources: list[tuple[SourceKey, SourceHeader]]
+
+
+def _find_imports(snapshot: StoreSnapshot, row: HistoryRow) -> dict[WireName, _Imports]:
+    """Return the imports that *row* records for zones that it neither created nor deleted."""
+    kept = {zone.apex for zone in row.zones if zone.zone_id_before and zone.zone_id_after}
+    found: dict[WireName, _Imports] = {}
+    for event in row.file_events():
+        if (apex := event.source.origin) in kept:
+            found.setdefault(apex, _Imports({}, [])).modes[event.source] = event.mode
+    for key, header in snapshot.sources() if found else ():
+        if key.origin in found:
+            found[key.origin].sources.append((key, header))
+    return found
+
+
 def _undo_in_sources(
-    snapshot: StoreSnapshot, row: HistoryRow, zone: ZoneDiff
+    snapshot: StoreSnapshot, zone: ZoneDiff, imports: Mapping[WireName, _Imports]
 ) -> Iterator[ForgetSource | Import]:
     """Yield the operations that also undo the changes in *zone* in the stored copies of imported
     zone files. The next import of a file is compared with its stored copy.
 
-    This covers the files whose import the history entry *row* records, and identical files on other
-    nodes. The next edit of such a file then removes the records that UNDO restored. If the import
-    replaced the whole zone, the file is forgotten instead, and the user must choose how to load it
-    again.
+    This covers the files of the *imports*, and identical files on other nodes. The next edit of
+    such a file then removes the records that UNDO restored. If the import replaced the whole zone,
+    the file is forgotten instead, and the user must choose how to load it again.
     """
-    if not zone.zone_id_before or not zone.zone_id_after or not row.others:
+    if zone.apex not in imports:
         return
-    modes = {event.source: event.mode for event in row.file_events()}
-    sources = [(key, header) for key, header in snapshot.sources() if key.origin == zone.apex]
+    modes, sources = imports[zone.apex]
     told = {h.digest: modes[k] for k, h in sources if k in modes}
-    paths = {key.path: mode for key, mode in modes.items() if key.origin == zone.apex}
+    paths = {key.path: mode for key, mode in modes.items()}
     for key, header in sorted(sources, key=lambda source: -source[1].revision):
         if key.path in paths:  # Another node may have loaded a later version, which is the base.
             told.setdefault(header.digest, paths.pop(key.path))
