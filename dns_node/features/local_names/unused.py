@@ -142,7 +142,7 @@ def refuse_hiding_records(change: PendingChange, command: Command) -> Refused | 
     stored = {key: text for key in _INPUTS if (text := change.snapshot.setting(key))}
     settings = in_force(change.settings, stored)
     added = {name for each in command.operations for name in each.find_added_names()}
-    for entry in settings.local_names:
+    for entry in _possibly_within(apexes, settings.local_names):
         name = parse_name(entry.name)
         is_hidden = entry.value and name not in added and not apexes.isdisjoint(ancestors(name))
         if is_hidden and not Obstacles(change.snapshot, settings).explain(entry):
@@ -159,8 +159,24 @@ def warn_of_hiding_zones(change: AcceptedChange) -> Iterator[Message]:
     if not apexes or not (change.settings.local_names or change.snapshot.setting(LOCAL_NAMES)):
         return
     settings = in_force(change.settings, dict(change.snapshot.settings()))
-    inside = (each for each in settings.local_names if not apexes.isdisjoint(_domains_of(each)))
+    entries = _possibly_within(apexes, settings.local_names)
+    inside = (each for each in entries if not apexes.isdisjoint(_domains_of(each)))
     yield from _warnings(set(map(Obstacles(change.snapshot, settings).explain, inside)) - {""})
+
+
+def _possibly_within(
+    apexes: set[WireName], entries: Sequence[LocalNameSection]
+) -> Sequence[LocalNameSection]:
+    """Return the *entries* whose name or reverse name may lie in one of the zones at *apexes*.
+    This is much quicker than parsing all names."""
+    top_labels = {_top_label(name_text(apex)) for apex in apexes}
+    if top_labels & {"", "arpa"}:
+        return entries
+    return [each for each in entries if _top_label(each.name) in top_labels]
+
+
+def _top_label(name: str) -> str:
+    return name.removesuffix(".").rpartition(".")[2].lower()
 
 
 def _domains_of(entry: LocalNameSection) -> Iterator[WireName]:
