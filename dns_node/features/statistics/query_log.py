@@ -5,6 +5,7 @@ import contextlib
 import ipaddress
 from collections.abc import AsyncGenerator
 from datetime import UTC, datetime
+from operator import attrgetter
 from typing import Annotated, Final
 from urllib.parse import urlsplit
 
@@ -48,6 +49,7 @@ _COLUMNS: Final = (
     "time", "node", "client", "device", "mac", "view", "transport", "name", "type", "result",
     "rcode", "answers", "blocked_by", "reason", "answer", "source", "upstream", "duration_us",
 )  # fmt: skip
+_get_columns: Final = attrgetter(*_COLUMNS)
 NAME_LENGTH_MAX: Final = 1024
 _RCODES: Final = [dns.rcode.to_text(dns.rcode.Rcode.make(number)) for number in range(11)]
 _FAILURES: Final = {
@@ -184,9 +186,7 @@ class QueryActions:
         missing: dict[str, str] = {}
         while True:
             if found.queries:
-                yield compose_csv(
-                    [getattr(query, column) for column in _COLUMNS] for query in found.queries
-                )
+                yield compose_csv(map(_cells, found.queries))
             missing |= {node.id: node.problem for node in found.nodes if node.problem}
             if found.next is None:
                 break
@@ -294,6 +294,13 @@ class QueryActions:
             )
             for row, sender in zip(rows, senders, strict=True)
         ]  # fmt: skip
+
+
+def _cells(query: Query) -> list[object]:
+    """Return the row of *query* in an export."""
+    cells = list(_get_columns(query))
+    cells[_COLUMNS.index("answer")] = ", ".join(query.answer or ())
+    return cells
 
 
 def _answer(row: LoggedQuery, may_see_cache: bool) -> list[str] | None:

@@ -4,6 +4,7 @@ import csv
 import io
 import re
 from collections.abc import Iterable
+from functools import cache
 from typing import Final
 
 # In many locales a semicolon starts a new cell, even within quotes.
@@ -13,8 +14,10 @@ _FORMULA: Final = re.compile(r"""(?:^|(?<=;))(?=[\s"]*[-=+@\uff0b\uff0d\uff1d\uf
 def compose_csv(rows: Iterable[Iterable[object]]) -> bytes:
     """Return *rows* as CSV in UTF-8. None is an empty cell. Text that could be read as a formula
     gets an apostrophe in front."""
-    out = io.StringIO()
-    csv.writer(out).writerows(map(_cell, row) for row in rows)
+    out, escape = io.StringIO(), cache(_escape)  # Most texts occur in many rows.
+    csv.writer(out).writerows(
+        [escape(cell) if isinstance(cell, str) else cell for cell in row] for row in rows
+    )
     return out.getvalue().encode()
 
 
@@ -23,7 +26,5 @@ def printable(text: str) -> str:
     return text if text.isprintable() else "".join(c if c.isprintable() else " " for c in text)
 
 
-def _cell(value: object) -> object:
-    if isinstance(value, list):
-        value = ", ".join(value)
-    return _FORMULA.sub("'", printable(value)) if isinstance(value, str) else value
+def _escape(text: str) -> str:
+    return _FORMULA.sub("'", printable(text))
