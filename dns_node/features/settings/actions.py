@@ -6,6 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
+import msgspec
 from msgspec import Raw, Struct
 
 from dns_node.config.cluster_settings import PRIVATE, VIEWS, shown_value
@@ -113,13 +114,19 @@ def describe_setting(state: SettingState, may_see_all: bool) -> Setting:
     text = shown_value(setting, state.stored)
     value: Any = Raw(text)
     if setting.name != SECONDARIES or len(text) <= VALUE_OCTETS_MAX:
-        # An earlier release could store text that is not UTF-8, which no reply can hold.
-        value = json.loads(
-            json.dumps(json.loads(text), ensure_ascii=False).encode("utf-8", "replace")
-        )
+        value = _parse_for_reply(text)
     if setting.name in PRIVATE and value is not None and not may_see_all:
         value = HIDDEN
     return Setting(setting.name, value, setting.default, setting.document, state.is_in_file)
+
+
+def _parse_for_reply(text: str) -> Any:
+    try:
+        return msgspec.json.decode(text)
+    except (msgspec.DecodeError, UnicodeError):
+        # An earlier release could store text that is not UTF-8, which no reply can hold.
+        repaired = json.dumps(json.loads(text), ensure_ascii=False).encode("utf-8", "replace")
+        return json.loads(repaired)
 
 
 @action(
