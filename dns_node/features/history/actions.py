@@ -44,7 +44,7 @@ from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import changed
 from dns_node.service.reports.replaced import as_in_force
 from dns_node.service.requests.request import Undo
-from dns_node.service.slices import Slices, run_step
+from dns_node.service.slices import run_step
 from dns_node.store.history import (
     FileEvent,
     HistoryRow,
@@ -92,7 +92,7 @@ class HistoryQuery(msgspec.Struct, forbid_unknown_fields=True):
 async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -> Revisions:
     """List the changes that the account may see, newest first."""
     query = call.query
-    found, slices = Revisions([]), Slices(call.api.reactor)
+    found = Revisions([])
     try:
         apex = parse_name(query.zone) if query.zone else None
     except ParseError:
@@ -105,10 +105,7 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
     is_bounded, scanned = name is not None or not query.automatic, 0
     shown, settings = call.read_filter(), call.api.settings
     with call.api.store.snapshot() as snapshot:
-        for step in search_history(snapshot, wanted, shown, query.before):
-            await slices.rest()
-            if step is None:
-                continue
+        async for step in search_history(call.api.reactor, snapshot, wanted, shown, query.before):
             if step.row and step.part:
                 if len(found.revisions) == query.limit:
                     found.next = found.revisions[-1].revision

@@ -1,9 +1,9 @@
 """Selects the changes of a zone, a name or an entry from the history, newest first."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from dataclasses import dataclass
-from functools import cache
-from typing import Final
+from functools import cache, partial
+from typing import Any, Final
 
 from msgspec.structs import replace
 
@@ -13,7 +13,9 @@ from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.stored_messages import Event
 from dns_node.dns.zone.pool_choices import POOL_INTERFACE
 from dns_node.features.history.entries import EntryHistory
+from dns_node.features.history.wording import is_slow_to_describe
 from dns_node.service.access.read_filter import ReadFilter
+from dns_node.service.slices import Slices, run_step
 from dns_node.store.entry_lists import is_row, setting_of
 from dns_node.store.history import (
     DETAILS_EXPIRED,
@@ -67,18 +69,19 @@ class Step:
     part: HistoryRow | None = None
 
 
-def search_history(
+async def search_history(
+    reactor: Any,
     snapshot: LmdbSnapshot,
     wanted: HistoryFilter,
     shown: ReadFilter,
     before: int | None = None,
-) -> Iterator[Step | None]:
-    """Yield a Step for each revision older than *before*, and None during other work, so that the
-    caller can pause or stop. When filtering by zone only, revisions of other zones yield no Step.
+) -> AsyncIterator[Step]:
+    """Yield a Step for each revision older than *before*, and yield to the reactor regularly. When
+    filtering by zone only, revisions of other zones yield no Step.
 
     A revision matches only if some of the selected part passes *shown*.
     """
-    apex, name = wanted.apex, wanted.name
+    apex, name, slices = wanted.apex, wanted.name, Slices(reactor)
     may_read = cache(shown.may_read_in_zone)
     is_no_zone = apex is not None and not (snapshot.zone(apex) or snapshot.secondary_entry(apex))
     is_either = wanted.may_be_name and not name and is_no_zone
@@ -91,7 +94,8 @@ def search_history(
     if wanted.entry and shown.may_read_all:
         of_entry = EntryHistory(snapshot, wanted.entry)
         if before is not None:
-            yield from of_entry.skip_to(before)
+            for _ in of_entry.skip_to(before):
+                await slices.rest()
     for number, value in enumerate(snapshot.stored_histories(before)):
         # Skip unrelated rows without parsing them; parsing time grows with the row's size.
         has_records = (
@@ -103,21 +107,26 @@ def search_history(
         if not has_records and not has_entry:
             if wanted.name is not None or not wanted.has_automatic:
                 yield Step(parse_outline(value).revision)
-            elif not number % _SKIPPED_PER_PAUSE:
-                yield None
+            if not number % _SKIPPED_PER_PAUSE:
+                await slices.rest()
             continue
+        await slices.rest()
         row = parse_history(value)
         part = row if apex is None else _about_zone(row, apex)
         # Apply the name filter to the zone's changes. If *apex* may be a zone or a name, apply it
         # only to rows that did not match as a zone.
         rest = (None if part else row) if is_either else part
         if of_name is not None and rest is not None:
-            yield from of_name.rewind(rest)
+            for _ in of_name.rewind(rest):
+                await slices.rest()
             part = of_name.part_of(rest)
         part = part and shown.without_former(snapshot, part)
         part = shown.filter_revision(part, row) if part and has_records else None
-        if of_entry and has_entry and (settings := of_entry.changes_in(row)):
-            part = replace(part or replace(row, zones=(), keys=(), others=()), settings=settings)
+        if of_entry and has_entry:
+            select = partial(of_entry.changes_in, row)
+            if settings := await run_step(select, reactor, is_slow=is_slow_to_describe(row)):
+                part = part or replace(row, zones=(), keys=(), others=())
+                part = replace(part, settings=settings)
         yield Step(row.revision, part and row, part)
 
 
@@ -142,9 +151,8 @@ def _about_zone(row: HistoryRow, apex: WireName) -> HistoryRow | None:
     metadata in the key-value store, such as comments. Return None if there is no such part."""
     notes = tuple(key for key in row.keys if shown_zone_of(key) == apex)
     part = row.about(apex)
-    rows = (
-        each for each in row.settings if is_row(each.key) and setting_of(each.key) == SECONDARIES
-    )
+    similar = [each for each in row.settings if each.key.startswith(SECONDARIES)]
+    rows = (each for each in similar if is_row(each.key) and setting_of(each.key) == SECONDARIES)
     entries = tuple(
         e for e in rows if apex in (zone_of_entry(e.before or ""), zone_of_entry(e.after or ""))
     )

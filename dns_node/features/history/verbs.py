@@ -1,6 +1,6 @@
 """HISTORY and UNDO: list the changes, and reverse them."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
@@ -14,7 +14,6 @@ from dns_node.features.blocking.restored_rules import submit_undo
 from dns_node.features.history.actions import HistoryQuery, list_history
 from dns_node.features.history.search import HistoryFilter, search_history
 from dns_node.features.history.wording import history_lines, is_slow_to_describe
-from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import Access, action
@@ -36,9 +35,7 @@ from dns_node.service.actions.tokens import Word
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.reports.answer import Answer
 from dns_node.service.requests.request import FORCE, BringBack, Undo
-from dns_node.service.slices import Slices, run_step
-from dns_node.store.history import HistoryRow
-from dns_node.store.lmdb_snapshot import LmdbSnapshot
+from dns_node.service.slices import run_step
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -170,42 +167,28 @@ async def history(call: Call[ShowHistory]) -> VerbReply:
     """List revisions, newest first."""
     value = call.query
     lines: list[str] = []
-    slices = Slices(call.api.reactor)
+    reactor, found = call.api.reactor, 0
+    selection = HistoryFilter(
+        value.apex, value.name, value.has_automatic, may_be_name=True, entry=value.entry
+    )
     with call.api.store.snapshot() as snapshot:
-        for row in _find_rows(snapshot, value, call.read_filter()):
-            await slices.rest()
-            if row is not None:
-                more = islice(history_lines(row), HISTORY_LINES_MAX + 1 - len(lines))
-                await run_step(
-                    partial(lines.extend, more), call.api.reactor, is_slow=is_slow_to_describe(row)
-                )
+        async for step in search_history(reactor, snapshot, selection, call.read_filter()):
+            if (row := step.part) is None:
+                continue
+            more = islice(history_lines(row), HISTORY_LINES_MAX + 1 - len(lines))
+            await run_step(partial(lines.extend, more), reactor, is_slow=is_slow_to_describe(row))
             if len(lines) > HISTORY_LINES_MAX:
                 what = f"the rest is left out after {HISTORY_LINES_MAX} lines"
                 lines.append(f"… {what}; HISTORY zone lists the changes of one zone")
+                break
+            found += 1
+            if found == value.limit:
                 break
     name = value.name or value.apex
     subject = name_text(name) if name else value.entry
     if not lines and subject:
         return VerbReply((f"no changes of {subject}; HISTORY alone lists all changes",))
     return VerbReply(tuple(lines or ["no changes yet"]))
-
-
-def _find_rows(
-    snapshot: LmdbSnapshot, wanted: ShowHistory, shown: ReadFilter
-) -> Iterator[HistoryRow | None]:
-    """Yield the matching rows, and None for skipped rows so that the caller can pause."""
-    selection = HistoryFilter(
-        wanted.apex, wanted.name, wanted.has_automatic, may_be_name=True, entry=wanted.entry
-    )
-    found = 0
-    for step in search_history(snapshot, selection, shown):
-        if step is None or step.part is None:
-            yield None
-            continue
-        yield step.part
-        found += 1
-        if found == wanted.limit:
-            return
 
 
 @action(right=Access.FILTERED)
