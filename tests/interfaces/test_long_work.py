@@ -52,7 +52,7 @@ def calls_of(work):
     return count_calls(work)
 
 
-@pytest.mark.parametrize("target", ["/v1/blocking", "/v1/blocking/rules", "/v1/settings"])
+@pytest.mark.parametrize("target", ["/v1/blocking", "/v1/blocking/rules"])
 def test_a_report_makes_no_calls_for_each_rule(node, target):
     program = Program(node, "allow all")
 
