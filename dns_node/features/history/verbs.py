@@ -14,7 +14,6 @@ from dns_node.features.blocking.restored_rules import submit_undo
 from dns_node.features.history.actions import HistoryQuery, list_history
 from dns_node.features.history.search import HistoryFilter, search_history
 from dns_node.features.history.wording import history_lines, is_slow_to_describe
-from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.arguments import (
@@ -162,7 +161,7 @@ def list_changes(
     return Invocation(history, query=wanted, for_json=Invocation(list_wanted, query=wanted))
 
 
-@action(right=Need("read"))
+@action(right=Access.FILTERED)
 async def history(call: Call[ShowHistory]) -> VerbReply:
     """List revisions, newest first."""
     value = call.query

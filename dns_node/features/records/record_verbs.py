@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Annotated, Final
 
+from dns_node.cluster.operations.needs import plain
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import effective_value
@@ -234,7 +235,7 @@ def export_zone(zone: Zone, *, view: View = "") -> Invocation:
     return Invocation(export, query=ExportZone(zone, view))
 
 
-@action(right=Need("read"))
+@action(right=lambda call: [Need("read", plain(call.query.apex))])
 async def export(call: Call[ExportZone]) -> VerbReply:
     """Print one zone as a zone file."""
     value = call.query
@@ -244,7 +245,7 @@ async def export(call: Call[ExportZone]) -> VerbReply:
             return VerbReply((str(what),), REFUSED)
         if header is None:
             name = name_text(value.apex)
-            near = suggest_zone(snapshot, name)
+            near = call.read_filter().may_read_all and suggest_zone(snapshot, name)
             hint = f" {near}" if near else "; ZONE list shows the zones"
             return VerbReply((f"there is no zone {name}{hint}",), REFUSED)
         if value.view_name:

@@ -19,9 +19,8 @@ from dns_node.features.views.privacy import publish_zone, unpublish_zone
 from dns_node.features.zone_files.actions import ZoneUploads
 from dns_node.features.zone_files.decisions import Decision, Side, list_conflicts, resolve_conflicts
 from dns_node.features.zone_files.file_alarms import RESUME
-from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
-from dns_node.service.actions.action import action
+from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.arguments import Name, View, Zone, owner_names, read_name
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -325,18 +324,21 @@ class ZoneTable:
     def __init__(self, secondaries: SecondaryListing):
         self._secondaries = secondaries
 
-    @action(right=Need("read"))
+    @action(right=Access.FILTERED)
     async def zones(self, call: Call) -> VerbReply:
         """List each zone's name, serial, size and source, and its views if it is private."""
         heads, reactor = ("zone", "serial", "records", "source"), call.api.reactor
         rows, widths = [], list(map(len, heads))
         with call.api.store.snapshot() as snapshot:
             await self._secondaries.follow(snapshot)
-            zones = [each async for each in in_slices(self._secondaries.search(snapshot), reactor)]
-            states = await self._secondaries.describe(snapshot, zones, call.read_filter())
+            shown, found = call.read_filter(), self._secondaries.search(snapshot)
+            zones = [z async for z in in_slices(found, reactor) if shown.may_read_zone(z[0])]
+            states = await self._secondaries.describe(snapshot, zones, shown)
             private = find_private(snapshot, call.api.settings)
             async for apex, zone in in_slices(zones, reactor):
                 source = _owner_text(owner_of(zone), apex, states.get(apex))
+                if not shown.may_read_all:  # Paths, catalogs and accounts are left out.
+                    source = "file" if source[0] == "/" else source.split()[0].rstrip(",")
                 if apex in private:
                     source += f" (private to {', '.join(private[apex]) or 'no view'})"
                 if zone.is_suspended and parse_unlisted_file(snapshot.value(suspension_key(apex))):
