@@ -98,3 +98,23 @@ def test_a_slow_reply_to_a_new_password_interrupts_nothing(person: Person) -> No
     with page.expect_response(lambda reply: reply.ok and reply.url.endswith("/v1/events")):
         held[0][0].fulfill(response=held[0][1])
     assert not page.evaluate("window.wasInterrupted")
+
+
+def test_a_team_replaces_its_own_token(person: Person, api: Ask, browser: Any) -> None:
+    password = "the team's password"
+    account = {"rules": ["allow read on team.example"], "password": password}
+    old = api("PUT", "/v1/accounts/team", account)["token"]
+    link = api("POST", "/v1/accounts/team/login-link")["link"]
+    origin, page = person.page.evaluate("location.origin"), browser.new_page()
+    page.goto(f"{origin}/#/login/{link}")
+    page.get_by_role("button", name="Log in as team").click()
+    page.get_by_role("button", name="Log in as team").wait_for(state="detached")
+    page.goto(f"{origin}/#/access/mine")
+    page.get_by_label("Your password").fill(password)
+    page.get_by_role("button", name="New token").click()
+    page.locator("dialog").get_by_role("button", name="New token").click()
+    new = page.locator("dialog pre").inner_text()
+    for token, status in ((old, 401), (new, 200)):
+        headers = {"Authorization": f"Bearer {token}"}
+        assert page.request.get(f"{origin}/v1/session", headers=headers).status == status
+    page.close()

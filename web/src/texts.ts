@@ -271,7 +271,7 @@ export const t = {
     password: "Password", newPassword: "New password", current: "Current password", mine: "My account", hasPassword: "password", hasToken: "token", hasTotp: "one-time password", hasTsig: "TSIG key",
     deleteSure: (name: string) => `Delete the account ${name}?`, deleteMeans: "Its token, its TSIG key and its logins end at once.",
     editExisting: (name: string) => `Edit ${name}`, loadAgain: "Load the account again", savesRules: "Each of these buttons saves the new rights.",
-    newTokenSure: (name: string) => `Give ${name} a new token?`, newTokenMeans: "The present token stops working at once.",
+    newTokenSure: (name: string) => `Give ${name} a new token?`, newTokenMeans: "The present token stops working at once.", confirmToken: "Your password",
     newKeySure: (name: string) => `Give ${name} a new TSIG key?`, newKeyMeans: "The present key stops working at once.",
     zone: "Zone", changed: "Changed.", hasProvider: "identity provider", noGroup: "in no group with rights",
     byProvider: "You log in through the identity provider: change your password there. Your groups give you these rights:",

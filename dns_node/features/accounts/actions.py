@@ -15,9 +15,10 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts import accounts
 from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.missing_zones import warn_of_missing_zones
+from dns_node.features.accounts.sessions import Password, refusal_of_password
 from dns_node.features.accounts.tsig_keys import MD5, make_tsig_key, new_secret, parse_secret
 from dns_node.features.accounts.versions import VersionCheck, compute_version
-from dns_node.service.access.rules import Need
+from dns_node.service.access.rules import VERBS, Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import action
 from dns_node.service.actions.creation import only_new
@@ -26,7 +27,8 @@ from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import Result, changed, options_of
 from dns_node.service.actions.tokens import quote
-from dns_node.service.reports.answer import Done
+from dns_node.service.reports.answer import TOKEN_ALREADY_SHOWN, Done
+from dns_node.service.requests.request import Actor
 from dns_node.store.rows import AccountRow
 from dns_node.wire.account_names import account_name, display_name
 
@@ -69,6 +71,12 @@ class NewAccount(Struct, forbid_unknown_fields=True):
     password: Annotated[str, Meta(min_length=10, max_length=1000)] | None = None
     reset_totp: bool = False
     tsig: Annotated[str, Meta(max_length=800)] | None = None
+
+
+class TokenRenewal(Struct, forbid_unknown_fields=True):
+    """The account's *password*, which a login session without the right `accounts` must send."""
+
+    password: Password = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +136,46 @@ async def show_account(call: Call) -> Accounts:
     return await list_accounts(call)
 
 
+def _to_renew_token(call: Call) -> list[Need]:
+    """Require the right `accounts`, except for the caller's own token. A token that may do nothing
+    here, for example from another network or after its last day, can't lock its owner out."""
+    actor, now_ms = call.actor, call.api.store.now_ms()
+    is_own = actor.account is not None and actor.name == account_name(call.path["name"])
+    is_in_force = is_own and any(actor.may_in_some_zone(verb, now_ms) for verb in VERBS)
+    return [] if is_in_force else [Need("accounts")]
+
+
+async def _renew_own_token(call: Call, name: str, before: AccountRow) -> AccountSaved:
+    """Replace the token of the caller's account, which was *before*, and nothing else."""
+    caller, options = call.actor, options_of(call)
+    token = accounts.compose_token(name, call.api.rng.randbytes(accounts.SECRET_OCTETS))
+
+    def edit(row: AccountRow | None) -> AccountRow:
+        proof = row and (row.password if call.session else row.token_hash)
+        if row is None or (row.identity, proof) != (caller.account, caller.proof):
+            raise ActionError.of(Code.CONFLICT, "The account's credentials have just changed.")
+        if not row.token_hash:
+            what = "This account has no token, and only an administrator can give it one."
+            raise ActionError.of(Code.FORBIDDEN, what)
+        return structs.replace(row, token_hash=accounts.hash_of(token))
+
+    # The write path would ask for the right `accounts`.
+    actor, versions = Actor(caller.interface, name, reader=caller), version_check(call)
+    answer = await accounts.change_account(
+        call.api.store, actor, name, edit, options=options, versions=versions
+    )
+    if not isinstance(answer, Done):
+        raise from_answer(answer)
+    stored = call.api.store.shared_snapshot().account(name)
+    if options.operation and not (options.is_dry_run or accounts.is_token_of(stored, token)):
+        raise ActionError.of(Code.CONFLICT, f"{TOKEN_ALREADY_SHOWN}.")
+    shown = None if options.is_dry_run else token
+    credentials = messages.Credentials(name, shown, list(before.rules), version=versions.saved)
+    return AccountSaved(
+        credentials, answer, tuple(_describe_secret(call, "token", is_replaced=True))
+    )
+
+
 class AccountActions:
     """Actions that save accounts; *logins* hashes their passwords."""
 
@@ -167,11 +215,24 @@ class AccountActions:
         name, _ = existing_account(call)
         return await self._put_account(call, name, call.body)
 
-    @action(right=Need("accounts"))
-    async def renew_token(self, call: Call) -> AccountSaved:
-        """Issue a new token for an account, keeping its rules."""
+    @action(
+        "POST /v1/accounts/{name}/token",
+        messages.Credentials,
+        right=_to_renew_token,
+        body=TokenRenewal | None,
+    )
+    async def renew_token(self, call: Call[object, TokenRenewal | None]) -> AccountSaved:
+        """Replace the token of an account, keeping its rules. An account that has a token may
+        replace it without the right `accounts`."""
         name, row = existing_account(call)
-        return await self._put_account(call, name, NewAccount(list(row.rules), token=True))
+        if call.may(Need("accounts")):
+            return await self._put_account(call, name, NewAccount(list(row.rules), token=True))
+        if call.session:
+            # A stolen session must not yield a token, which would outlive it.
+            password = call.body.password if call.body else ""
+            if refusal := await self._logins.confirm(name, password, call.origin()):
+                raise refusal_of_password(refusal)
+        return await _renew_own_token(call, name, row)
 
     async def _put_account(
         self, call: Call, name: str, asked: NewAccount, *, is_new: bool = False

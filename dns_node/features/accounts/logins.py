@@ -348,6 +348,17 @@ class Logins:
         salt = self._rng.randbytes(SALT_OCTETS)
         return await run_in_pool(self._reactor, hash_password, password, salt)
 
+    async def confirm(self, name: str, password: str, address: str) -> LoginRefusal | None:
+        """Verify the *password* of a user who is logged in as *name*, under the limits for logins.
+        Return None if it is right, or if the account has no password yet."""
+        row = self._find(name)
+        if row is not None and not row.password:
+            return None
+        refusal = await self._check(name, row, password, address)
+        if refusal is None:
+            self._limits.note_success(address, name)
+        return refusal
+
     async def change_password(
         self, name: str, current: str, new: str, address: str
     ) -> OpenSession | LoginRefusal:
@@ -356,11 +367,8 @@ class Logins:
         check_new_password(new)
         row = self._find(name)
         require_local(name, row)
-        if row is None or row.password:
-            refusal = await self._check(name, row, current, address)
-            if refusal is not None:
-                return refusal
-            self._limits.note_success(address, name)
+        if refusal := await self.confirm(name, current, address):
+            return refusal
         hashed = await self.hash(new)
         try:
             return await self.begin(name, version_of(_existing(name, row)), password=hashed)

@@ -61,6 +61,7 @@ class Me(Struct):
     has_provider: bool = False
     display_name: str = ""
     identity: str = ""
+    has_token: bool = False
 
 
 class ChangePassword(Struct, forbid_unknown_fields=True):
@@ -112,6 +113,13 @@ def _refusal(refusal: LoginRefusal) -> ActionError:
     return ActionError(code, item, retry_after_s=retry_after_s, who=refusal.name)
 
 
+def refusal_of_password(refusal: LoginRefusal) -> ActionError:
+    """Return the error for a wrong password in an open session, which stays valid."""
+    if refusal.wait_s:
+        return _refusal(refusal)
+    return ActionError(Code.FORBIDDEN, ProblemItem("The password is wrong.", "/password"))
+
+
 def _me(call: Call, name: str) -> Me:
     with call.api.store.snapshot() as snapshot:
         row = snapshot.account(name)
@@ -122,7 +130,7 @@ def _me(call: Call, name: str) -> Me:
     return Me(
         name, list(row.rules), bool(row.password), row.has_totp,
         reads_all=reads_all, has_provider=is_provider_account(row), display_name=display_name(name),
-        identity=row.identity,
+        identity=row.identity, has_token=bool(row.token_hash),
     )  # fmt: skip
 
 

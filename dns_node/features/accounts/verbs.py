@@ -217,7 +217,7 @@ def set_rules(name: Account, rules: Rules) -> Invocation:
 @form(
     ACCOUNT,
     "set NAME token",
-    "replace the token of an account",
+    "replace the token of an account; each may replace its own",
     example="ACCOUNT set anna token",
     also=("NAME token",),
     writes=NAMES,

@@ -213,7 +213,7 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
   );
 }
 
-function SecretDialog({ title, help, text, warnings, onClose }: Secret & { warnings: string[]; onClose: () => void }) {
+export function SecretDialog({ title, help, text, warnings, onClose }: Secret & { warnings: string[]; onClose: () => void }) {
   const [isCopied, setCopied] = useState(false);
   const copy = () => navigator.clipboard?.writeText(text).then(() => setCopied(true));
   return (

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { ask, begin, findMe, get, ifUnchanged, may, me, readsAll, type Account, type Problem } from "../api";
 import { changes } from "../live";
-import { AccountDialog } from "../parts/account";
+import { AccountDialog, SecretDialog } from "../parts/account";
 import { Kerberos } from "../parts/kerberos";
 import { Contents, Problems, problemsOf, useAction, useLoad } from "../parts/loading";
 import { RowMenu } from "../parts/menu";
@@ -166,6 +166,41 @@ function MyAccount() {
       ) : (
         <button onClick={async () => setOffer(await ask("POST", "/v1/session/totp"))}>{t.access.totpBegin}</button>
       )}
+      {me.value?.has_token && !may("accounts") && <MyToken />}
+    </>
+  );
+}
+
+function MyToken() {
+  const [token, setToken] = useState("");
+  const { problems, isBusy, run } = useAction();
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    const form = event.target as HTMLFormElement;
+    const { name = "", display_name = "" } = me.value ?? {};
+    void run(async () => {
+      if (!(await isConfirmed({ title: t.access.newTokenSure(display_name), lines: [t.access.newTokenMeans], yes: t.access.newToken }))) return;
+      const made = await ask<{ token: string }>("POST", `/v1/accounts/${encodeURIComponent(name)}/token`, Object.fromEntries(new FormData(form)));
+      form.reset();
+      setToken(made.token);
+    });
+  };
+  return (
+    <>
+      <h2>{t.access.token}</h2>
+      <Problems of={problems} />
+      <form class="row-form" onSubmit={submit}>
+        {me.value?.has_password && (
+          <label>
+            {t.access.confirmToken}
+            <input name="password" type="password" autocomplete="current-password" required />
+          </label>
+        )}
+        <button type="submit" disabled={isBusy}>
+          {t.access.newToken}
+        </button>
+      </form>
+      {token && <SecretDialog title={t.access.token} help={t.access.tokenHelp} text={token} warnings={[]} onClose={() => setToken("")} />}
     </>
   );
 }
