@@ -7,7 +7,7 @@ import signal
 import sys
 import threading
 from collections.abc import Sequence
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.diagnostics.printable import say
@@ -25,7 +25,13 @@ from dns_node.interfaces.console.node_selection import (
 from dns_node.system.running_nodes import running_nodes
 from dns_node.system.world import World
 
-OWN_OPTIONS: Final = ("-n", "--node", "-c", "--config", "--data-dir", "-o", "--output")
+if TYPE_CHECKING:
+    from dns_node.interfaces.console.remote_node import RemoteNode
+
+URL_VARIABLE: Final = "DNS_NODE_URL"
+_REMOTE_OPTIONS: Final = ("--url", "--token-file", "--ca-file")
+OWN_OPTIONS: Final = ("-n", "--node", "-c", "--config", "--data-dir", "-o", "--output",
+                      *_REMOTE_OPTIONS)  # fmt: skip
 VERB_OPTIONS: Final = ("--view", "--zone", "--device", "--client", "--limit", "--reason", "--wait",
                        "--if-revision", "--operation")  # fmt: skip
 """The options with a value that many verbs share, and that may stand before the verb."""
@@ -56,7 +62,7 @@ def run(arguments: list[str], world: World) -> int:
     if mistake := _find_mistake(command):
         parser.error(mistake)
     try:
-        status = _run_on(world, select_data_dir(options), command, options.output)
+        status = _run_on(world, _select_node(parser, options, command), command, options.output)
     except AmbiguousNodeError as error:
         say(error, sys.stderr)
         status = NO_NODE
@@ -64,6 +70,24 @@ def run(arguments: list[str], world: World) -> int:
     if status == NO_NODE and verb.upper() == "HELP" and options.output == "text":
         _print_help(topic)  # The status stays, because scripts may use HELP to wait for a node.
     return status
+
+
+def _select_node(
+    parser: argparse.ArgumentParser, options: argparse.Namespace, command: CommandLine
+) -> "str | RemoteNode":
+    """Return the node at a URL, or a local node's data directory. Options win over variables."""
+    is_local = any(word.startswith(("-n", "--node", "-c", "--config", "--data-dir"))
+                   for word in command.own)  # fmt: skip
+    if is_local and options.url is not None:
+        parser.error("--url selects the node, so leave out -n, -c and --data-dir")
+    url = options.url if is_local or options.url is not None else os.environ.get(URL_VARIABLE)
+    if url or options.url is not None:
+        from dns_node.interfaces.console.remote_node import RemoteNode
+
+        return RemoteNode(url or "", options.token_file, options.ca_file)
+    if (options.token_file, options.ca_file) != (None, None):
+        parser.error(f"--token-file and --ca-file need --url or {URL_VARIABLE}")
+    return select_data_dir(options)
 
 
 def sort_arguments(arguments: Sequence[str]) -> CommandLine:
@@ -111,6 +135,8 @@ def _is_text(words: Sequence[str], unread: Sequence[str]) -> bool:
     text = text_so_far(words)
     if text is None or unread[0] == "--help":
         return False
+    if any(word.partition("=")[0] in _REMOTE_OPTIONS for word in unread):
+        return True  # A text such as "curl --url …" must not decide where the token goes.
     if not text:
         return not _has_plausible_value(unread[0], "".join(unread[1:2]))
     following = without_options(unread)
@@ -143,7 +169,7 @@ def _find_mistake(command: CommandLine) -> str | None:
     return None
 
 
-def _run_on(world: World, data_dir: str, command: CommandLine, output: str) -> int:
+def _run_on(world: World, node: "str | RemoteNode", command: CommandLine, output: str) -> int:
     ending = signal.SIGINT
 
     def interrupt(number: int, _: object) -> None:
@@ -159,7 +185,7 @@ def _run_on(world: World, data_dir: str, command: CommandLine, output: str) -> i
         for number in handled:
             signal.signal(number, interrupt)
         status = run_ctl(
-            data_dir, command.words, output=output, options=command.verb_options, world=world
+            node, command.words, output=output, options=command.verb_options, world=world
         )
     except KeyboardInterrupt:
         if command.words != ["-"]:
@@ -170,7 +196,7 @@ def _run_on(world: World, data_dir: str, command: CommandLine, output: str) -> i
     finally:
         for number in handled:
             signal.signal(number, signal.SIG_DFL)
-    if status == NO_NODE and (running := running_nodes()):
+    if status == NO_NODE and isinstance(node, str) and (running := running_nodes()):
         say(f"These nodes are running:\n{describe_nodes(running)}", sys.stderr)
     return status
 
@@ -178,13 +204,22 @@ def _run_on(world: World, data_dir: str, command: CommandLine, output: str) -> i
 def _parser() -> argparse.ArgumentParser:
     parser = new_parser(
         "dns-node ctl",
-        "Run a console verb on the node of this machine. With - as the verb, run the\n"
-        "lines of standard input. Without a verb, open a console on the terminal.\n"
+        "Run a console verb on the node of this machine, or on the node at --url. With -\n"
+        "as the verb, run the lines of standard input. Without a verb, open a console.\n"
         "Options may stand before or after the verb; all that follows -- is data.\n"
         "Exit status: 0 done, 1 refused, 2 outcome unknown, 3 no such node.",
     )
     parser.usage = "%(prog)s [OPTION...] [VERB [ARGUMENT...] | -]"
     add_node_options(parser)
+    parser.add_argument("--url", help=f"a node's HTTP interface (default: ${URL_VARIABLE})")
+    parser.add_argument(
+        "--token-file", metavar="FILE", help="the token for --url (default: $DNS_NODE_TOKEN)"
+    )
+    parser.add_argument(
+        "--ca-file", metavar="FILE",
+        help="trust only this authority, or the node's own certificate "
+        "(default: $DNS_NODE_CA_FILE)",
+    )  # fmt: skip
     parser.add_argument(
         "-o", "--output", choices=("text", "json"), default="text",
         help="json: print the same JSON as the HTTP interface",

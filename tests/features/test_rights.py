@@ -88,7 +88,7 @@ PUBLIC = {
 }  # fmt: skip
 """The routes that need no account."""
 
-FOR_ANY_ACCOUNT = {"GET /v1/session", "POST /v1/session/totp"}
+FOR_ANY_ACCOUNT = {"GET /v1/session", "POST /v1/session/totp", "GET /v1/ctl"}
 
 REFUSED = {
     "GET /v1/accounts": Case([ACCOUNTS]),
@@ -96,6 +96,7 @@ REFUSED = {
     "PUT /v1/accounts/{name}": Case([ACCOUNTS], {"rules": ["no rule"]}, path={"name": "new"}),
     "DELETE /v1/accounts/{name}": Case([ACCOUNTS], path={"name": "nobody"}),
     "POST /v1/accounts/{name}/login-link": Case([ACCOUNTS], path={"name": "owner"}),
+    "POST /v1/accounts/{name}/token": Case([ACCOUNTS], path={"name": "owner"}),
     "DELETE /v1/session": Case([SESSION]),
     "PUT /v1/session/password": Case([SESSION], {"new": "a long password"}),
     "PUT /v1/session/totp": Case([SESSION], {"secret": "A" * 32, "code": "000000"}),
@@ -256,7 +257,6 @@ FILTERED = {
 """The routes that leave out what the account may not see."""
 
 LINES = {
-    "renew_token": ("ACCOUNT nobody token", ACCOUNTS),
     "add_account": ("ACCOUNT add nobody viewer", ACCOUNTS),
     "set_account": ("ACCOUNT set owner viewer", ACCOUNTS),
     "show_account": ("ACCOUNT show owner", ACCOUNTS),
@@ -280,13 +280,13 @@ LINES = {
     "export_settings": ("SETTINGS", READ_ALL),
     "change_setting": ("SETTINGS default_ttl_s 77", SETTINGS),
     "hand_over_zones": ("ZONE hand-over da1 old.example new.example", ADMINISTRATOR),
-    "history": ("HISTORY", READ_ALL),
+    "history": ("HISTORY", READ),
     "list_wanted": ("HISTORY", READ),
     "undo": ("UNDO {revision}", UPDATE),
     "change_key": ("KV SET color red", KEYS),
     "change_records": (f"ADD: {WWW} A 192.0.2.2", UPDATE),
     "add_secondary_zone": ("ZONE add-secondary new.example 192.0.2.53", SETTINGS),
-    "zones": ("ZONES", READ_ALL),
+    "zones": ("ZONES", READ),
     "show": (f"SHOW {WWW}", READ),
     "search_everywhere": ("SEARCH www", READ_ALL),
     "list_shown": (f"SHOW {WWW}", READ),
@@ -300,7 +300,7 @@ LINES = {
 """The actions without a route, by their names: a line that calls each, and rules that lack its
 right."""
 
-FILTERED_LINES = {"list_wanted"}
+FILTERED_LINES = {"list_wanted", "history", "zones"}
 
 ACTIONS = [(declared, run) for declared, run, _ in declarations(FEATURES, Action)]
 

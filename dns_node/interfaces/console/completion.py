@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import islice
 from typing import Final
 
@@ -20,11 +21,25 @@ LINE_CHARACTERS_MAX: Final = 4096
 _CURSOR: Final = "\0"
 
 
+class _WithoutValues(Completing):
+    """A context in which only keywords and options are completed."""
+
+
 def complete(
-    table: VerbTable, api: NodeApi, line: str, interface: str, working_dir: str = ""
+    table: VerbTable,
+    api: NodeApi,
+    line: str,
+    interface: str,
+    working_dir: str = "",
+    *,
+    has_values: bool = True,
 ) -> list[str]:
     """Return the completions for the last word of *line*, which is empty after a space. Each
-    completion ends with a space, or with ``=`` or ``/`` if the word goes on. Never raises."""
+    completion ends with a space, or with ``=`` or ``/`` if the word goes on. Never raises.
+
+    Values come from the store and from the node's directories, whatever the user may read. So a
+    remote account gets none (*has_values*).
+    """
     if len(line) > LINE_CHARACTERS_MAX:
         return []
     *words, last = split_unfinished(line + _CURSOR)
@@ -35,11 +50,13 @@ def complete(
         verb = table.find(words[0].text.rstrip(":"))
         if verb is HELP:
             topic = line.lstrip()[len(words[0].raw) :]
-            found = complete(table, api, topic, "console") if HELP.name not in topic.upper() else []
-            return found or complete(table, api, SETTINGS + topic, interface)
+            again = partial(complete, table, api, has_values=has_values)
+            found = again(topic, "console") if HELP.name not in topic.upper() else []
+            return found or again(SETTINGS + topic, interface)
         tried = attempts(table.forms[verb.name], words[1:])
         with api.store.snapshot() as snapshot:
-            context = Completing(api, snapshot, prefix, working_dir=working_dir)
+            kind = Completing if has_values else _WithoutValues
+            context = kind(api, snapshot, prefix, working_dir=working_dir)
             taught = [each for each in tried if each.is_taught]
             return _complete(taught, words[-1], context) or _complete(tried, words[-1], context)
     except DnsNodeError:
@@ -67,7 +84,7 @@ def _arguments(attempt: Attempt, context: Completing) -> Iterator[str]:
         unread = [word.text for word in attempt.words[at:]]
         if isinstance(expected, Keyword) and not unread:
             yield expected.spellings[0]
-        elif isinstance(expected, Argument):
+        elif isinstance(expected, Argument) and not isinstance(context, _WithoutValues):
             kind = expected.kind
             if kind.complete and (isinstance(kind, Remainder) or not unread):
                 yield from kind.complete(replace(context, values=values, words=unread))
@@ -92,7 +109,7 @@ def _ends_in_remainder(attempt: Attempt) -> bool:
 def _option_values(tried: Sequence[Attempt], name: str, context: Completing) -> Iterator[str]:
     for attempt in tried:
         own = attempt.form.options.get(name)
-        if own and own.kind and own.kind.complete:
+        if own and own.kind and own.kind.complete and not isinstance(context, _WithoutValues):
             yield from own.kind.complete(replace(context, values=attempt.values or {}))
         elif name == "wait" and attempt.options.accepts(name):
             yield from WAITS

@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 
 from dns_node.dns.zone.sent_files import FetchFiles
 from dns_node.interfaces.console.layout import Terminal
+from dns_node.interfaces.console.remote_account import RemoteAccount
 from dns_node.interfaces.console.started_lines import StartedLines
 from dns_node.interfaces.console.undo_stack import UndoStack
 from dns_node.service.actions.progress import Progress
@@ -64,6 +65,8 @@ class Conversation:
     """Set if the client can send files that the node can't open."""
     started: StartedLines | None = None
     """The unanswered lines whose changes are already in progress."""
+    remote: RemoteAccount | None = None
+    """Set if the session was opened over HTTP, and so has no access to the node's machine."""
 
     def __post_init__(self) -> None:
         self.progress = Progress(self.api.clock.monotonic)

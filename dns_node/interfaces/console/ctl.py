@@ -1,4 +1,5 @@
-"""``dns-node ctl``: runs console verbs on the running node, over its UNIX socket.
+"""``dns-node ctl``: runs console verbs on the running node, over its UNIX socket or, from
+another machine, over its HTTP interface (`remote_node`).
 
 The protocol is one JSON object per line. Requests:
 
@@ -17,11 +18,13 @@ The protocol is one JSON object per line. Requests:
 - ``{"zone": …, "disabled": […]}`` adds disabled records to a zone.
 - ``{"notes": {…}, "replace": …}`` stores imported attributes of zones and details of comments.
 - ``"end": true`` marks the end of a script inside a transaction, and returns the resulting error.
+- ``"sudo_user": …`` in any request of root names the person for the history.
 
 The node replies with ``{"text": …}`` for each output line, then ``{"exit": 0|1|2}``, which includes
 ``"transaction": true`` while a transaction is open, with ``"failed": true`` once it has failed.
 In a long reply for a script, one text may have several lines.
 If requested, ``{"progress": …}`` is sent every few seconds until then.
+``"closed": true`` beside the status means that the node has ended the session.
 
 This module imports nothing heavy, so that it starts quickly.
 """
@@ -50,6 +53,7 @@ from dns_node.system.world import World
 
 if TYPE_CHECKING:
     from dns_node.interfaces.console.line_reader import LineReader
+    from dns_node.interfaces.console.remote_node import RemoteNode
 
 DONE, REFUSED, UNKNOWN, NO_NODE = 0, 1, 2, 3
 HISTORY_FILE = "~/.dns-node-history"
@@ -84,7 +88,7 @@ class _Line(NamedTuple):
 
 
 def run_ctl(
-    data_dir: str,
+    node: "str | RemoteNode",
     words: Sequence[str],
     out: TextIO | None = None,
     err: TextIO | None = None,
@@ -95,7 +99,8 @@ def run_ctl(
     world: World,
 ) -> int:
     """Run the command in *words*, print the reply to *out*, and return the exit status: 0 done, 1
-    refused, 2 outcome unknown, 3 no node is running on *data_dir* (reported on *err*).
+    refused, 2 outcome unknown, 3 no node answers (reported on *err*). A local *node* is given as
+    its data directory.
 
     If *words* is just ``-``, all lines of standard input (or *lines*) run in one session, which
     allows transactions, and the worst status is returned. If *output* is ``json``, each reply is
@@ -104,15 +109,14 @@ def run_ctl(
     """
     printer = Output(out, err, is_json=output == "json")
     try:
-        link = _connect(world, data_dir, REPLY_TIMEOUT_S)
+        link = _connect(world, node, REPLY_TIMEOUT_S)
     except OSError as error:
-        printer.notify(_describe_connect_error(data_dir, error))
-        return NO_NODE
+        return _report_connect_error(node, error, printer, is_json=output == "json")
     with link, link.makefile("rb") as replies:
         client = _Client(link, replies, printer, options)
         if not words:
-            client.run_script(_read_typed_lines(world, data_dir, client))
-            return DONE if client.last.is_answered else UNKNOWN
+            client.run_script(_read_typed_lines(world, node, client))
+            return DONE if client.last.is_answered else client.last.exit_status
         if list(words) != ["-"]:
             return client.run_command(words)
         script = _read_standard_input(world) if lines is None else map(_Line, lines)
@@ -243,6 +247,8 @@ class _Client:
 
     def ask(self, request: dict[str, Any]) -> int:
         """Send *request*, print the reply, and return its exit status."""
+        if user := os.environ.get("SUDO_USER"):
+            request = {**request, "sudo_user": user}
         return self._print_reply(_replies(self._link, self._replies, request))
 
     def _print_reply(self, messages: Iterator[dict[str, Any]]) -> int:
@@ -252,6 +258,7 @@ class _Client:
                     self.last = _Outcome(
                         int(reply["exit"]),
                         is_in_transaction=bool(reply.get("transaction")),
+                        is_answered=not reply.get("closed"),
                         has_failed_transaction=bool(reply.get("failed")),
                         needs_confirmation=bool(reply.get("needs_confirmation")),
                     )
@@ -267,14 +274,14 @@ class _Client:
         return self.last.exit_status
 
 
-def _read_typed_lines(world: World, data_dir: str, client: _Client) -> Iterator[_Line]:
+def _read_typed_lines(world: World, node: "str | RemoteNode", client: _Client) -> Iterator[_Line]:
     """Yield the lines of the line editor as `_read_standard_input` does, until QUIT or Ctrl-D."""
     from dns_node.interfaces.console.line_reader import open_reader, prompt_for
 
     greeting = "HELP lists the verbs. Ctrl-D or QUIT leaves this console; the node keeps running."
     say(fit_to_terminal(greeting, sys.stdout))
     name, history = " ".join(("ctl", *client.options)), os.path.expanduser(HISTORY_FILE)
-    complete = partial(completions, data_dir, world=world)
+    complete = partial(completions, node, world=world)
     with contextlib.closing(open_reader(complete, history)) as reader:
         while True:
             is_typed = reader.is_idle()
@@ -324,6 +331,23 @@ def ask_node(data_dir: str, request: dict[str, Any], out: TextIO, *, world: Worl
         return _Client(link, replies, Output(out, out)).ask(request)
 
 
+def _report_connect_error(
+    node: "str | RemoteNode", error: OSError, printer: Output, *, is_json: bool
+) -> int:
+    """Say why the connection to *node* has failed, and return the exit status."""
+    if isinstance(node, str):
+        printer.notify(_describe_connect_error(node, error))
+        return NO_NODE
+    from dns_node.interfaces.console.remote_node import TokenRefusedError
+
+    printer.notify(node.describe(error))
+    if not isinstance(error, TokenRefusedError):
+        return NO_NODE
+    if is_json:
+        printer.show({"text": error.document})
+    return REFUSED
+
+
 def _describe_connect_error(data_dir: str, error: OSError) -> str:
     """Return the error message for a connection to the node on *data_dir* that failed with
     *error*."""
@@ -354,14 +378,16 @@ def _describe_connect_error(data_dir: str, error: OSError) -> str:
     )
 
 
-def completions(data_dir: str, line: str, interface: str = "ctl", *, world: World) -> list[str]:
-    """Return the completions that the node on *data_dir* offers for the last word of *line*,
+def completions(
+    node: "str | RemoteNode", line: str, interface: str = "ctl", *, world: World
+) -> list[str]:
+    """Return the completions that *node* offers for the last word of *line*,
     including their trailing space. Empty if no node answers."""
     found = []
     try:
         request = json.dumps({"complete": line, "door": interface, "cwd": os.getcwd()})
         with (
-            _connect(world, data_dir, COMPLETION_TIMEOUT_S) as link,
+            _connect(world, node, COMPLETION_TIMEOUT_S) as link,
             link.makefile("rb") as replies,
         ):
             link.sendall(f"{request}\n".encode())
@@ -374,11 +400,13 @@ def completions(data_dir: str, line: str, interface: str = "ctl", *, world: Worl
     return found
 
 
-def _connect(world: World, data_dir: str, timeout_s: float) -> socket.socket:
+def _connect(world: World, node: "str | RemoteNode", timeout_s: float) -> socket.socket:
+    if not isinstance(node, str):
+        return node.connect(world, timeout_s)
     link = world.new_socket(socket.AF_UNIX, socket.SOCK_STREAM)
     link.settimeout(timeout_s)
     try:
-        with path_to_connect(data_dir) as path:
+        with path_to_connect(node) as path:
             link.connect(path)
     except OSError:
         link.close()
@@ -393,8 +421,10 @@ class _NoOutcomeError(Exception):
 def _send_files(link: socket.socket, request: dict[str, Any], wanted: dict[str, Any]) -> None:
     from dns_node.interfaces.console.file_transfer import file_messages
 
-    peer = link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, struct.calcsize("3I"))
-    _, node_uid, _ = struct.unpack("3I", peer)
+    node_uid = 0  # A remote node controls no path on this machine.
+    if link.family == socket.AF_UNIX:
+        peer = link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, struct.calcsize("3I"))
+        _, node_uid, _ = struct.unpack("3I", peer)
     line = " ".join([request.get("line", ""), *request.get("arguments", ())])
     name, octets_max = wanted["send"], wanted["octets_max"]
     for message in file_messages(line, name, octets_max, node_uid, wanted.get("only")):
@@ -408,7 +438,7 @@ def _replies(
     octets = json.dumps(request, ensure_ascii=False).encode(errors="surrogatepass")
     try:
         # A node that has closed the connection may have said why.
-        with contextlib.suppress(BrokenPipeError):
+        with contextlib.suppress(ConnectionError):
             if request:
                 link.sendall(octets + b"\n")
         for reply in map(json.loads, replies):

@@ -3,10 +3,12 @@
 import contextlib
 import json
 import os
+import re
 import socket
 import struct
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any
+from dataclasses import replace
+from typing import Any, Protocol
 
 import msgspec
 from twisted.internet.defer import Deferred, DeferredQueue, ensureDeferred
@@ -50,6 +52,23 @@ CONNECTIONS_MAX = 256
 REQUEST_OCTETS_MAX = 16 << 20
 """Maximum request size. It fits a line that sets `views` with its quotes escaped, and is more than
 `ctl` ever sends, because `ctl` truncates overlong lines."""
+_IMPORT_REQUESTS = frozenset({"account", "notes", "disabled"})
+"""The requests of ``dns-node import``, which runs on the node's machine. They skip some checks."""
+_USER_NAME = re.compile(r"[\w.@$\\-]{1,64}")
+
+
+class Host(Protocol):
+    """The listener of a `ControlProtocol`."""
+
+    reactor: Any
+    progress_every_s: float
+    run: Callable[[Any], Deferred[Any]]
+
+    def begin(self, protocol: "ControlProtocol") -> Session | None:
+        """Return the session for a new connection; None if there are too many."""
+
+    def end(self, protocol: "ControlProtocol") -> None:
+        """Unregister a closed connection."""
 
 
 class ControlProtocol(LineOnlyReceiver):
@@ -59,7 +78,7 @@ class ControlProtocol(LineOnlyReceiver):
     MAX_LENGTH = REQUEST_OCTETS_MAX
     transport: Any
 
-    def __init__(self, interface: "ControlListener"):
+    def __init__(self, interface: Host):
         self._interface = interface
         self._session: Session | None = None
         self._waiting: list[bytes] = []
@@ -68,7 +87,7 @@ class ControlProtocol(LineOnlyReceiver):
 
     def connectionMade(self) -> None:  # noqa: N802
         """Start a session, or reject the connection if there are too many."""
-        self._session = self._interface.begin(self, *_peer(self.transport))
+        self._session = self._interface.begin(self)
         if self._session is None:
             why = "too many connections to the control socket; try again"
             self._answer(VerbReply((why,), REFUSED))
@@ -98,6 +117,13 @@ class ControlProtocol(LineOnlyReceiver):
     def lineLengthExceeded(self, line: bytes) -> None:  # noqa: N802
         """Reply with an error and close, because the start of the next line cannot be found."""
         self._answer(VerbReply(("the line is too long",), REFUSED))
+        self.transport.loseConnection()
+
+    def close(self, why: str) -> None:
+        """End the session. The client's next request gets the refusal *why*."""
+        self._waiting.clear()
+        self._send_notice(why)
+        self.transport.write(f"{json.dumps({'exit': REFUSED, 'closed': True})}\n".encode())
         self.transport.loseConnection()
 
     async def _work(self, session: Session) -> None:
@@ -213,11 +239,22 @@ async def _read_request(session: Session, raw: bytes) -> dict[str, Any] | VerbRe
         request = json.loads(raw.decode("utf-8", "surrogatepass"))
         if "protocol" in request:
             return VerbReply()
+        is_remote = session.talk.remote is not None
+        if is_remote and not _IMPORT_REQUESTS.isdisjoint(request):
+            return VerbReply(("this request works only on the node's machine",), REFUSED)
+        session.talk.actor = _behind_sudo(session.talk.actor, str(request.get("sudo_user", "")))
         working_dir = str(request.get("cwd", ""))
         if "complete" in request:
             interface = str(request.get("door", session.talk.actor.interface))
             line = str(request["complete"])
-            found = complete(session.table, session.talk.api, line, interface, working_dir)
+            found = complete(
+                session.table,
+                session.talk.api,
+                line,
+                interface,
+                working_dir,
+                has_values=not is_remote,
+            )
             return VerbReply(tuple(found))
         if "account" in request:
             name, password = str(request["account"]), str(request["password"])
@@ -235,11 +272,17 @@ async def _read_request(session: Session, raw: bytes) -> dict[str, Any] | VerbRe
             line = without_final_semicolon(session.table, line)
         waiting = [] if arguments else first_whole_lines(map(str, request.get("waiting", ())))
         session.talk.terminal = msgspec.convert(request.get("terminal"), Terminal | None)
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
         if session.talk.transaction is not None:
             session.talk.transaction.problems.append("a request could not be read")
         return VerbReply(('a request is one line: {"line": "…", "cwd": "…"}',), REFUSED)
     return {**request, "lines": [line, *waiting], "cwd": working_dir, "arguments": arguments}
+
+
+def _behind_sudo(actor: Actor, user: str) -> Actor:
+    """Return *actor* under the name of the *user* who has run ``sudo``. Only root is believed."""
+    is_root = actor.rules is None and actor.name == "root"
+    return replace(actor, name=user) if is_root and _USER_NAME.fullmatch(user) else actor
 
 
 async def _add_disabled(talk: Conversation, zone: str, rrsets: list[DisabledRRset]) -> VerbReply:
@@ -325,11 +368,12 @@ class ControlListener(Factory):
             await port.stopListening()
         self._path.close()
 
-    def begin(self, protocol: ControlProtocol, pid: int, user: str) -> Session | None:
+    def begin(self, protocol: ControlProtocol) -> Session | None:
         """Register a new connection and return its session; None if there are too many."""
         if len(self._open) >= CONNECTIONS_MAX:
             return None
         self._open.add(protocol)
+        pid, user = _peer(protocol.transport)
         actor = self._api.helper_actors.get(pid) or Actor("ctl", user)
         return Session(Conversation(self._api, self._features, actor, interface="ctl"))
 

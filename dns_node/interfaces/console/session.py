@@ -28,6 +28,11 @@ from dns_node.interfaces.console import help
 from dns_node.interfaces.console.conversation import Conversation, Transaction
 from dns_node.interfaces.console.layout import lay_out
 from dns_node.interfaces.console.local_times import shows_rules, with_local_times
+from dns_node.interfaces.console.remote_account import (
+    ON_THE_MACHINE,
+    SessionEndedError,
+    refuse_remote,
+)
 from dns_node.interfaces.console.secret_lines import may_hold_secret
 from dns_node.interfaces.console.started_lines import StartedLines, may_start_early
 from dns_node.interfaces.console.transaction_lines import (
@@ -181,7 +186,9 @@ class Session:
         except NeedsConfirmationError as error:
             return VerbReply((str(error.warning),), REFUSED, needs_confirmation=True)
         except Exception as error:
-            explain = invocation.explain
+            # An explanation may quote data that the account has no right to see.
+            is_denied = isinstance(error, ActionError) and error.code is Code.FORBIDDEN
+            explain = None if is_denied else invocation.explain
             if explain is not None and (reply := explain(error, call)) is not None:
                 return reply
             if isinstance(error, ActionError):
@@ -222,7 +229,12 @@ class Session:
         return await self.table.bind(invocation.action, self.talk.features)(call)
 
     async def invoke_and_remember(self, request: Request, call: Call) -> Any:
-        """Like `invoke`, but a change is remembered for UNDO."""
+        """Like `invoke`, but a change is remembered for UNDO, and a remote account is checked."""
+        if (remote := self.talk.remote) is None:
+            return await self._invoke_and_remember(request, call)
+        return await remote.run(request, call, partial(self._invoke_and_remember, request, call))
+
+    async def _invoke_and_remember(self, request: Request, call: Call) -> Any:
         invocation = request.invocation
         is_own = invocation.action in (self._begin, self._abort, self._undo_last, _return_body)
         if is_own or not request.form.is_write or request.options.is_dry_run:
@@ -244,7 +256,7 @@ class Session:
 
     async def explain(self, line: str, error: Exception) -> VerbReply:
         """Return the reply to a *line* that ended in *error*."""
-        if isinstance(error, StoreError | NotRunError):
+        if isinstance(error, StoreError | NotRunError | SessionEndedError):
             return refused(line.split(None, 1)[0][:40].rstrip(":"), str(error))
         if isinstance(error, DnsNodeError):
             return parse_error(error)
@@ -392,9 +404,13 @@ class Session:
         if interface not in verb.interfaces:
             hint = " SIGTERM stops the node." if verb.name == "QUIT" else ""
             raise bad_line(f"{verb.name} works only at: {', '.join(verb.interfaces)}.{hint}")
+        if self.talk.remote and request.invocation.action in ON_THE_MACHINE:
+            request = structs.replace(request, invocation=Invocation(refuse_remote))
         if verb.may_lag or isinstance(request.invocation.body, Change):
             return await self.run(self._with_session_action(request))
         is_current = await self.talk.api.store.is_current()
+        if self.talk.remote:  # Catching up may have brought other rules, or another token.
+            self.talk.actor = self.talk.remote.authenticate()
         if not is_current and request.changes_cluster and request.invocation.action is not None:
             action = partial(self._invoke_while_behind, request.invocation)
             invocation = structs.replace(request.invocation, action=action)

@@ -1,6 +1,6 @@
 """HTTP and HTTPS connections on one port. At the limit, some are evicted to admit new ones."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import cached_property
 from itertools import islice
 from typing import Any, Final
@@ -16,8 +16,10 @@ from dns_node.config.budget import client_connections_max
 from dns_node.features.accounts.login_limits import network_of
 from dns_node.interfaces.http.client_request import ClientRequest, Head, Service, read_head
 from dns_node.interfaces.http.shares import KNOWN_WEIGHT, UNAUTHENTICATED_WEIGHT, eviction_order
+from dns_node.interfaces.http.tunnel import Tunnel
 from dns_node.system.world import Clock
 from dns_node.transports.clients import LOOPBACK, HttpClient, Place, Proxies, client_of_forwarded
+from dns_node.transports.http.http1 import Http1
 from dns_node.transports.http.messages import HttpResponse
 from dns_node.transports.http.server import Server, begin_server
 from dns_node.transports.proxy import ProxyHeaderError, read_header
@@ -82,6 +84,7 @@ class Connection(Protocol):
         """Replies that are waiting for the client to read more data."""
         self._active_s = 0.0
         self._timer: Any = None
+        self._tunnel: Tunnel | None = None
 
     def share(self) -> tuple[str, int]:
         """Return the connection's owner (an account, or else the client's network) and its weight
@@ -170,6 +173,9 @@ class Connection(Protocol):
     def receive(self, data: bytes) -> None:
         """Process plaintext data from the client."""
         if self._is_closing:
+            return
+        if self._tunnel is not None:
+            self._tunnel.receive(data)
             return
         http = self._http
         if http is None:
@@ -288,6 +294,31 @@ class Connection(Protocol):
     def stopProducing(self) -> None:  # noqa: N802
         """Do nothing; Twisted's producer interface requires this method."""
 
+    # After an upgrade
+
+    def upgrade(
+        self, request: ClientRequest, headers: Iterable[tuple[str, str]], tunnel: Tunnel
+    ) -> bool:
+        """Answer *request* with status 101, and pass all further input to *tunnel*. Return False if
+        the connection can't be upgraded, or the client has not waited for the answer."""
+        if not isinstance(self.http, Http1) or self.http.unread_octets or request.method != "GET":
+            return False
+        self._tunnel, request.is_started = tunnel, True
+        self.transport.setTcpNoDelay(True)
+        fields = "".join(f"{name}: {value}\r\n" for name, value in headers)
+        head = f"HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\n{fields}\r\n"
+        self.write(head.encode())
+        return True
+
+    def write(self, octets: bytes) -> None:
+        """Send *octets* on an upgraded connection."""
+        self._carrier.write(octets)
+
+    def close(self) -> None:
+        """Close an upgraded connection after sending the pending output."""
+        self.http.end()
+        self._close_if_over(CLOSING_S)
+
     # Closing
 
     def cut(self, request: ClientRequest, response: HttpResponse) -> None:
@@ -347,6 +378,8 @@ class Connection(Protocol):
         for request in tuple(self.requests):
             request.lose()
             self._resume(request)
+        if self._tunnel is not None:
+            self._tunnel.connectionLost()
 
 
 class Connections(Factory):

@@ -12,6 +12,7 @@ from dns_node.interfaces.http.connections import Connection, Connections
 from dns_node.interfaces.http.detached import run_detached
 from dns_node.interfaces.http.request_queue import RequestQueue
 from dns_node.interfaces.http.router import HttpReply, HttpRequest
+from dns_node.interfaces.http.tunnel import Tunnel
 from dns_node.interfaces.listening import Ports
 from dns_node.service.node import NodeApi
 from dns_node.transports.clients import LOOPBACK, NO_PROXIES, Proxies
@@ -99,7 +100,14 @@ class _Service:
             reply = await request.wait_for(ensureDeferred(self._router.answer(asked)))
         else:
             reply = await self._router.answer(asked)
-        await _send(connection, request, reply)
+        if reply.protocol is None:
+            await _send(connection, request, reply)
+        elif not request.is_lost:
+            tunnel = Tunnel(request, self._queue, reply.protocol)
+            if connection.upgrade(request, reply.headers, tunnel):
+                reply.protocol.makeConnection(tunnel)
+            else:
+                await _send(connection, request, HttpReply(400, b"", ""))
 
 
 async def _send(connection: Connection, request: ClientRequest, reply: HttpReply) -> None:

@@ -81,13 +81,14 @@ class HttpRequest(msgspec.Struct, frozen=True):
 
 class HttpReply(msgspec.Struct, frozen=True):
     """An HTTP reply. *octets* is the body, or a stream of it whose length is *size_octets* if
-    known."""
+    known. With status 101, the Twisted *protocol* takes over the connection."""
 
     status: int
     octets: bytes | AsyncGenerator[bytes, None]
     content_type: str = JSON
     headers: tuple[tuple[str, str], ...] = ()
     size_octets: int | None = None
+    protocol: Any = None
 
 
 _NOT_PLAIN = (WithHeaders, HttpReply, Stream, Text)

@@ -11,6 +11,7 @@ pytestmark = MARKS
     (
         "guides/web-page.md",
         "guides/accounts.md",
+        "guides/remote-ctl.md",
         "guides/openid.md",
         "guides/http.md",
         "reference/http-api.md",

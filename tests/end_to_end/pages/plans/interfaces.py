@@ -22,6 +22,12 @@ PLANS = {
         left_out={'echo "action=rewrite': "there is no DirectAdmin", "$ docker compose": NO_ENGINE},
     ),
     "guides/accounts.md": Plan(),
+    "guides/remote-ctl.md": Plan(
+        left_out={
+            "export DNS_NODE_URL=https": "test_remote_ctl.py has it",
+            "location /v1/ctl": FOR_ANOTHER_PROGRAM,
+        },
+    ),
     "guides/openid.md": Plan(left_out={"id=$(kcadm.sh": "test_keycloak.py has it"}),
     "guides/http.md": Plan(
         left_out={
