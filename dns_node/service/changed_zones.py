@@ -58,11 +58,15 @@ def _zones_in(row: _Row) -> Iterator[WireName]:
         yield from filter(None, map(zone_of_entry, filter(None, entries)))
     events = map(parse_event, row.others)
     secrets = (each.name for each in events if isinstance(each, SecretChanged))
-    for key in chain(secrets, (each.key for each in row.keys + row.settings)):
-        for prefix in filter(key.startswith, _ZONE_PREFIXES):
-            zone, _ = split_variant(key.removeprefix(prefix).partition(" ")[0])
-            with suppress(ParseError):
-                yield from [parse_name(zone)] if zone.endswith(".") else ()
+    keys = chain(secrets, (each.key for each in row.keys + row.settings))
+    subjects = (
+        key.removeprefix(prefix).partition(" ")[0]
+        for key in keys
+        for prefix in filter(key.startswith, _ZONE_PREFIXES)
+    )
+    for zone, _ in map(split_variant, dict.fromkeys(subjects)):  # Many notes share a zone.
+        with suppress(ParseError):
+            yield from [parse_name(zone)] if zone.endswith(".") else ()
 
 
 def earliest_start(snapshot: LmdbSnapshot) -> int:

@@ -27,6 +27,8 @@ AWAKE_S: Final = 3.0
 SPARE_S: Final = 30.0
 """Interval at which an idle scheduler runs even the tasks that report no work."""
 RETRY_S_MAX: Final = 30.0
+BATCH_S: Final = 0.02
+"""After this time, no further task starts until the reactor has served others."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +95,47 @@ def never(part: object) -> bool:
     return False
 
 
+class RunQueue:
+    """Starts tasks in order, and only as many in one iteration of the reactor as fit in `BATCH_S`.
+    After a large change, many tasks have a batch of work at the same time."""
+
+    def __init__(self, clock: Any):
+        self._clock = clock
+        self._waiting: dict[Callable[[], object], None] = {}
+        self._timer: Any = None
+
+    def run(self, step: Callable[[], object], began_s: float) -> None:
+        """Call *step* now if the batch that began at *began_s* has time left, or else later."""
+        if self._waiting or self._clock.seconds() >= began_s + BATCH_S:
+            self.add(step)
+        else:
+            step()
+
+    def add(self, step: Callable[[], object]) -> None:
+        """Call *step* in a later iteration of the reactor, unless it is waiting already."""
+        self._waiting[step] = None
+        self._plan()
+
+    def clear(self) -> None:
+        """Drop the steps that are waiting."""
+        self._waiting.clear()
+
+    def _plan(self) -> None:
+        if self._waiting and not (self._timer and self._timer.active()):
+            self._timer = self._clock.callLater(0, self._run_batch)
+
+    def _run_batch(self) -> None:
+        end_s = self._clock.seconds() + BATCH_S
+        try:
+            for step in list(self._waiting):
+                self._waiting.pop(step, None)
+                step()
+                if self._clock.seconds() >= end_s:
+                    break
+        finally:
+            self._plan()
+
+
 @dataclass(slots=True)
 class _Entry:
     step: Callable[[], object]
@@ -100,19 +143,19 @@ class _Entry:
     has_work: Callable[[], object] | None
     last_s: float = 0.0
 
-    def run_if_due(self, now_s: float, shift_s: float = 0.0) -> None:
+    def run_if_due(self, queue: RunQueue, now_s: float, shift_s: float = 0.0) -> None:
         if (now_s + shift_s) // self.interval_s != (self.last_s + shift_s) // self.interval_s:
             self.last_s = now_s
-            self.step()
+            queue.run(self.step, now_s)
 
 
 class Scheduler:
     """Runs background tasks on *clock*. Wake its `ticker` after any change that the tasks depend
     on. `AWAKE_S` later it becomes idle, and then runs all due tasks together in a single
-    wake-up."""
+    wake-up, as far as its `queue` allows."""
 
     def __init__(self, clock: Any):
-        self.clock = clock
+        self.clock, self.queue = clock, RunQueue(clock)
         self._entries: list[_Entry] = []
         self._frequent: list[_Entry] = []
         """The tasks that had work at the last check, and are due again before the next one."""
@@ -145,26 +188,26 @@ class Scheduler:
         if not self.ticker.is_resting:
             self._frequent = [entry for entry in self._entries if entry.interval_s < RESTING_S]
             for number, entry in enumerate(self._entries):
-                entry.run_if_due(now_s, number * BUSY_S)
+                entry.run_if_due(self.queue, now_s, number * BUSY_S)
             return
         last_s, self._rested_s = self._rested_s, now_s
         if now_s // RESTING_S == last_s // RESTING_S:
             for entry in self._frequent:
-                entry.run_if_due(now_s)
+                entry.run_if_due(self.queue, now_s)
             return
         is_spare, self._frequent = now_s // SPARE_S != last_s // SPARE_S, []
         for entry in self._entries:
             if entry.has_work is None or entry.has_work():
                 if entry.interval_s < RESTING_S:
                     self._frequent.append(entry)
-                entry.run_if_due(now_s)
+                entry.run_if_due(self.queue, now_s)
             elif is_spare:
-                entry.run_if_due(now_s)
+                entry.run_if_due(self.queue, now_s)
 
 
 class TaskRunner:
     """Runs *method* as `task` describes. *is_explained(error)* returns whether another alarm
-    already reports the cause of a failure."""
+    already reports the cause of a failure. If work remains, the next run waits in *queue*."""
 
     def __init__(
         self,
@@ -174,13 +217,14 @@ class TaskRunner:
         alarms: Alarms,
         is_leading: Callable[[], bool],
         is_explained: Callable[[Exception], bool] = never,
+        queue: RunQueue | None = None,
     ):
         self.declared, self._method, self._clock = declared, method, clock
         self._alarms, self._is_leading, self._is_explained = alarms, is_leading, is_explained
         self._is_running = self._is_stopped = self._has_stepped_down = False
         self._delay_s = self._retry_at_s = 0.0
         self._started_s = -inf
-        self._next_run: Any = None
+        self._queue = queue or RunQueue(clock)
         self._was_skipped = False
         """Whether a run was due during the last one, which may then have missed a change."""
 
@@ -237,9 +281,8 @@ class TaskRunner:
 
     async def _run_and_continue(self) -> None:
         try:
-            # Each interval would otherwise add one more run to every iteration of the reactor.
-            if await self.run_once() and not (self._next_run and self._next_run.active()):
-                self._next_run = self._clock.callLater(0, self.start)
+            if await self.run_once():
+                self._queue.add(self.start)
         finally:
             self._is_running = False
 
@@ -278,7 +321,13 @@ class BackgroundTasks:
         self._settings: object = None
         self._runners = [
             TaskRunner(
-                declared, method, scheduler.clock, api.alarms, is_leading, self._is_explained
+                declared,
+                method,
+                scheduler.clock,
+                api.alarms,
+                is_leading,
+                self._is_explained,
+                scheduler.queue,
             )
             for declared, method in features.methods(Task)
         ]
@@ -302,6 +351,7 @@ class BackgroundTasks:
     def stop(self) -> None:
         """Stop the scheduler, and the tasks that have work left."""
         self._scheduler.ticker.stop()
+        self._scheduler.queue.clear()
         for runner in self._runners:
             runner.stop()
 

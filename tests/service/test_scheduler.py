@@ -4,7 +4,7 @@ from twisted.internet.task import Clock
 
 from dns_node.service.alarms import Alarms
 from dns_node.service.features import Feature, declarations
-from dns_node.service.scheduler import AWAKE_S, SPARE_S, Scheduler, Task, TaskRunner, task
+from dns_node.service.scheduler import AWAKE_S, BUSY_S, SPARE_S, Scheduler, Task, TaskRunner, task
 from tests.worlds import WORLD
 
 
@@ -80,3 +80,33 @@ def test_a_task_that_is_busy_for_many_intervals_has_only_one_run_waiting():
     for _ in range(3):
         runner.start()
     assert len(clock.getDelayedCalls()) == 1
+
+
+def test_tasks_with_much_work_share_the_reactor_with_others():
+    clock, runs = Clock(), []
+    scheduler = Scheduler(clock)
+
+    class Slow:
+        @task("working", interval_s=BUSY_S)
+        def work(self):
+            clock.rightNow += 0.03
+            runs.append(self)
+            return True
+
+    ((declared, _, _),) = declarations([Feature("", (Slow,))], Task)
+    for _ in range(8):
+        alarms = Alarms(WORLD.clock)
+        runner = TaskRunner(
+            declared, Slow().work, clock, alarms, lambda: True, queue=scheduler.queue
+        )
+        scheduler.add(runner.start, BUSY_S)
+    scheduler.ticker.start()
+    for _ in range(40):
+        calls, before = clock.getDelayedCalls()[:], len(runs)
+        clock.rightNow = max(clock.rightNow, min(each.getTime() for each in calls))
+        for call in [each for each in calls if each.getTime() <= clock.rightNow]:  # One iteration.
+            clock.calls.remove(call)
+            call.called = 1
+            call.func()
+        assert len(runs) - before <= 2
+    assert min(runs.count(each) for each in runs) >= 4 and len(set(runs)) == 8
