@@ -84,7 +84,7 @@ def restore_command(words: list[str], world: World) -> int:
     add_node_options(parser)
     parser.add_argument(
         "--as-of", metavar="REVISION|TIME",
-        help="an earlier revision, or a time such as 2026-11-21T04:30:00Z (default zone: UTC)",
+        help="an earlier revision, or a time such as 2026-11-21T04:30:00Z or 'yesterday 18:00'",
     )  # fmt: skip
     _add_serial_gap(parser)
     options = parser.parse_args(words)

@@ -329,6 +329,7 @@ _CHANGING = {
         hand_over_zones import_server read_entered_set read_pasted_lines read_entered_zone
         read_replacement read_display read_text show_account show_device show_local_name
         show_member show_view show_routes history list_wanted show list_shown export
+        export_history
         export_settings search_everywhere zones list_conflicts""",
 }
 SCOPES = {name: scope for scope, names in _CHANGING.items() for name in names.split()}

@@ -247,6 +247,8 @@ FILTERED = {
     "GET /v1/records": Case([READ]),
     "GET /v1/dnssec": Case([READ]),
     "GET /v1/history": Case([READ]),
+    "GET /v1/history/csv": Case([READ]),
+    "GET /v1/history/json": Case([READ]),
     "GET /v1/deleted-zones": Case([READ]),
     "GET /v1/pools": Case([READ]),
     "GET /v1/copied-zones": Case([READ]),
@@ -280,7 +282,8 @@ LINES = {
     "export_settings": ("SETTINGS", READ_ALL),
     "change_setting": ("SETTINGS default_ttl_s 77", SETTINGS),
     "hand_over_zones": ("ZONE hand-over da1 old.example new.example", ADMINISTRATOR),
-    "history": ("HISTORY", READ_ALL),
+    "history": ("HISTORY", READ),
+    "export_history": ("HISTORY format=csv", READ),
     "list_wanted": ("HISTORY", READ),
     "undo": ("UNDO {revision}", UPDATE),
     "change_key": ("KV SET color red", KEYS),
@@ -300,7 +303,7 @@ LINES = {
 """The actions without a route, by their names: a line that calls each, and rules that lack its
 right."""
 
-FILTERED_LINES = {"list_wanted"}
+FILTERED_LINES = {"history", "list_wanted", "export_history"}
 
 ACTIONS = [(declared, run) for declared, run, _ in declarations(FEATURES, Action)]
 

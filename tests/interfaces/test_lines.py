@@ -91,7 +91,9 @@ def test_reading_verbs_say_what_to_read() -> None:
 
     assert value("SHOW www.example.com a") == Show(WWW, 1)
     assert value("SHOW www.example.com ANY") == Show(WWW, None)
-    assert value("HISTORY www.example.com 5") == ShowHistory(WWW, 5, entry="www.example.com")
+    assert value("HISTORY www.example.com 5") == ShowHistory(
+        zone="www.example.com.", limit=5, entry="www.example.com"
+    )
     assert value("UNDO 42") == Undo(42)
     assert value("LOAD my zone.txt merge") == Load("my zone.txt", "merge")
     assert value('LOAD "merge"') == Load("merge", None)

@@ -14,7 +14,7 @@ from dns_node.service.access.rules import parse_rule
 from dns_node.service.actions.results import Change
 from dns_node.service.reports.answer import Answer, Done
 from dns_node.service.reports.extent import FIRST_MAX, Extent
-from dns_node.service.requests.request import Actor, BringBack, Edits, Options, Request, Undo
+from dns_node.service.requests.request import Actor, Edits, Options, Request, Undo
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrset import RRset, WireName
@@ -52,7 +52,7 @@ def request_of(line: str) -> Request:
     assert found is not None
     if isinstance(found.invocation.body, Change):
         return Edits((found.invocation.body.edit,))
-    assert isinstance(found.invocation.body, Undo | BringBack)
+    assert isinstance(found.invocation.body, Undo)
     return found.invocation.body
 
 

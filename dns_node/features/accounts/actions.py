@@ -17,7 +17,7 @@ from dns_node.features.accounts.logins import Logins
 from dns_node.features.accounts.missing_zones import warn_of_missing_zones
 from dns_node.features.accounts.tsig_keys import MD5, make_tsig_key, new_secret, parse_secret
 from dns_node.features.accounts.versions import VersionCheck, compute_version
-from dns_node.service.access.rules import Need
+from dns_node.service.access.rules import Need, with_fixed_day
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import action
 from dns_node.service.actions.creation import only_new
@@ -25,6 +25,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError, from_answer
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import Result, changed, options_of
+from dns_node.service.actions.times import local_now
 from dns_node.service.actions.tokens import quote
 from dns_node.service.reports.answer import Done
 from dns_node.store.rows import AccountRow
@@ -176,7 +177,7 @@ class AccountActions:
     async def _put_account(
         self, call: Call, name: str, asked: NewAccount, *, is_new: bool = False
     ) -> AccountSaved:
-        rules = asked.rules
+        rules = [with_fixed_day(rule, local_now(call)) for rule in asked.rules]
         if asked.tsig is not None:
             return await _share_key(call, name, rules, asked.tsig, is_new=is_new)
         with call.api.store.snapshot() as snapshot:

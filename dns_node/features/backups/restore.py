@@ -41,6 +41,7 @@ from dns_node.config.image_clients import predates_release_2
 from dns_node.config.shared_settings import LIVE
 from dns_node.diagnostics.errors import DamageError, InputError, Problem, StoreError, user_name
 from dns_node.diagnostics.printable import counted, to_copy
+from dns_node.features.backups.as_of import fix_moment
 from dns_node.features.backups.backup import authenticate_backup, describe, enclosed_keys
 from dns_node.features.backups.restored_signatures import RestoredSignatures
 from dns_node.features.backups.restored_store import (
@@ -117,6 +118,7 @@ def restore(
     an interruption, it can be repeated.
     """
     _check_gap(place)
+    as_of = None if as_of is None else fix_moment(as_of, world.clock.time())
     path = Path(file).absolute()
     tail = read_tail(path)
     manifest, origin = tail.manifest, () if keys is None else authenticate_backup(file, tail, keys)

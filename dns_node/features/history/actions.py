@@ -2,10 +2,9 @@
 
 import re
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from functools import partial
 from itertools import islice
-from typing import Annotated, Final
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -21,7 +20,8 @@ from dns_node.config.setting_changes import describe_setting_change
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.features.blocking.restored_rules import submit_undo
-from dns_node.features.history.search import AUTOMATIC_INTERFACES, HistoryFilter, search_history
+from dns_node.features.history.search import AUTOMATIC_INTERFACES, DNS_UPDATE, search_history
+from dns_node.features.history.selection import Selection, read_selection
 from dns_node.features.history.wording import history_lines, is_slow_to_describe, with_account_name
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.action import Access, action
@@ -35,12 +35,10 @@ from dns_node.service.actions.messages import (
     Changed,
     ChangeOptions,
     Limit,
-    Number,
     Reach,
     Revision,
     Revisions,
 )
-from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import changed
 from dns_node.service.reports.replaced import as_in_force
 from dns_node.service.requests.request import Undo
@@ -59,33 +57,22 @@ from dns_node.wire.display import display_text
 from dns_node.wire.names import ParseError, name_text, parse_name
 
 REVISIONS_MAX: Final = 50_000
-"""Maximum number of revisions scanned per page when filtering by name or omitting automatic
-changes."""
+"""Maximum number of revisions scanned per page when filtering by more than a zone."""
+PAGE_LINES_MAX: Final = 20_000
+"""A page ends with the change that brings its text to this many lines."""
 
 _UPLOAD: Final = re.compile(r".*\buploads/[0-9a-f]{32}/zone")
 
 
-class HistoryQuery(msgspec.Struct, forbid_unknown_fields=True):
-    """Filters for listing changes. *zone* selects the changes to one zone, *name* the changes to
-    the records at one name, and *before* the changes older than that revision. Only the matching
-    part of each change is described. If *automatic* is false, the node's own changes for pools,
-    signing and ALIAS records are omitted. *lines* limits the number of text lines per change,
-    because a change that touched many zones has many lines.
+class HistoryQuery(Selection, kw_only=True):
+    """Filters for listing changes, as for `/v1/history/json`. *lines* limits the number of text
+    lines per change, and abridges them; by default, each change is described whole.
 
-    *entry* selects the changes to the local, blocked or allowed name, service, list, device or view
-    that is called so. Without *zone* and *name*, it also selects the records at that name.
-
-    If *name* or *entry* is given or *automatic* is false, a page may be short or empty and still
-    have a `next`.
+    A page may be short or empty, and still have a `next`.
     """
 
-    zone: str | None = None
-    before: Number | None = None
     limit: Limit = 100
     lines: Limit | None = None
-    name: str | None = None
-    automatic: bool = True
-    entry: Annotated[str, msgspec.Meta(max_length=1000)] | None = None
 
 
 @action("GET /v1/history", Revisions, right=Access.FILTERED, query=HistoryQuery, is_search=True)
@@ -94,20 +81,17 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
     query = call.query
     found = Revisions([])
     try:
-        apex = parse_name(query.zone) if query.zone else None
+        parse_name(query.zone or ".")
     except ParseError:
         return found
-    name = read_parameter("name", parse_name, query.name or None)
-    if query.entry and not (apex or name):
-        with suppress(ParseError):
-            name = parse_name(query.entry)
-    wanted = HistoryFilter(apex, name, query.automatic, may_be_name, query.entry)
-    is_bounded, scanned = name is not None or not query.automatic, 0
+    wanted = read_selection(call, query, may_be_name=may_be_name)
+    is_bounded = wanted.name is not None or not query.automatic or wanted.is_narrow
+    scanned = lines = 0
     shown, settings = call.read_filter(), call.api.settings
     with call.api.store.snapshot() as snapshot:
-        async for step in search_history(call.api.reactor, snapshot, wanted, shown, query.before):
+        async for step in search_history(call.api.reactor, snapshot, wanted, shown):
             if step.row and step.part:
-                if len(found.revisions) == query.limit:
+                if len(found.revisions) == query.limit or lines >= PAGE_LINES_MAX:
                     found.next = found.revisions[-1].revision
                     break
                 describe = partial(_describe, step.row, step.part, shown, query.lines, settings)
@@ -117,6 +101,7 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
                 is_own = shown.without_former(snapshot, step.row) is step.row
                 entry.undoable = entry.undoable and is_own and can_undo(snapshot, step.row)
                 found.revisions.append(entry)
+                lines += len(entry.text)
             scanned += 1
             if is_bounded and scanned == REVISIONS_MAX:
                 found.next = step.revision
@@ -124,13 +109,17 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
     return found
 
 
-def revision_of(row: HistoryRow, lines_max: int | None = None) -> Revision:
-    """Return the API representation of a history row, with at most *lines_max* lines of text."""
+def revision_of(
+    row: HistoryRow, lines_max: int | None = None, *, is_whole: bool = False
+) -> Revision:
+    """Return the API representation of a history row, with at most *lines_max* lines of text, which
+    are abridged unless *is_whole* is set."""
     is_own = row.interface == "cluster" and row.actor == row.node
     actor = f"node {row.node}" if is_own else display_name(row.actor)
     return Revision(
         row.revision, row.at_ms, row.interface, row.actor, row.node, row.reason,
-        [name_text(apex) for apex in zones_of(row)], list(islice(_lines(row), lines_max)),
+        [name_text(apex) for apex in zones_of(row)],
+        list(islice(_lines(row, is_whole), lines_max)),
         automatic=row.interface in AUTOMATIC_INTERFACES,
         settings=row.changed_settings() or msgspec.UNSET,
         affects=sorted(set(_affected(row))) or msgspec.UNSET,
@@ -156,13 +145,14 @@ def _describe(
 ) -> Revision:
     """Return the entry for *row* in a history listing. *part* is the portion of *row* that matches
     the request's filter. The caller has yet to check `can_undo`."""
-    found = revision_of(part, lines_max)
+    found = revision_of(part, lines_max, is_whole=lines_max is None)
     readable, is_whole = shown.filter_revision(row) or part, shown.may_read_revision(row)
     found.zones = [name_text(apex) for apex in zones_of(readable)]
     in_force = replace(part, settings=tuple(as_in_force(each, settings) for each in part.settings))
-    found.description = list(islice(map(display_text, _in_words(in_force)), lines_max))
+    words = _in_words(in_force, is_whole=lines_max is None)
+    found.description = list(islice(map(display_text, words), lines_max))
     found.partial = not is_whole or (part is not row and _has_more(readable, part))
-    found.undoable = is_whole and not found.automatic
+    found.undoable = is_whole and (not found.automatic or row.interface == DNS_UPDATE)
     return found
 
 
@@ -182,11 +172,12 @@ def _has_more(row: HistoryRow, part: HistoryRow) -> bool:
     return count(row) != count(part) or settings(row) != settings(part)
 
 
-def _lines(row: HistoryRow) -> Iterator[str]:
-    return (line.strip() for line in islice(history_lines(row, has_json=True), 1, None))
+def _lines(row: HistoryRow, is_whole: bool) -> Iterator[str]:
+    lines = history_lines(row, has_json=True, is_whole=is_whole)
+    return (line.strip() for line in islice(lines, 1, None))
 
 
-def _in_words(row: HistoryRow) -> Iterator[str]:
+def _in_words(row: HistoryRow, *, is_whole: bool = False) -> Iterator[str]:
     """Yield a readable description of *row*: sentences, and records prefixed with `-` or `+`."""
     nothing = replace(row, zones=(), keys=(), settings=(), others=())
     for setting in row.setting_changes():
@@ -206,7 +197,7 @@ def _in_words(row: HistoryRow) -> Iterator[str]:
             )
             yield from map(str, sentences)  # The JSON encoder rejects subclasses of str.
     for zone in row.zones:
-        lines = islice(_lines(replace(nothing, zones=(zone,))), 1, None)
+        lines = islice(_lines(replace(nothing, zones=(zone,)), is_whole), 1, None)
         first = next(lines, None)
         if row.is_expired and zone.zone_id_before == zone.zone_id_after:
             yield f"Changed the zone {name_text(zone.apex)}"
@@ -219,7 +210,7 @@ def _in_words(row: HistoryRow) -> Iterator[str]:
         if shown_zone_of(key) is None and key.key.startswith((PREFIX, SIGNING)):
             yield _note_in_words(key)
         else:
-            yield from _lines(replace(nothing, keys=(key,)))
+            yield from _lines(replace(nothing, keys=(key,)), is_whole)
     yield from (_other_in_words(text) for text in row.others if not _is_implied(text, row))
 
 

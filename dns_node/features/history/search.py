@@ -35,11 +35,13 @@ from dns_node.store.setting_entries import zone_of_entry
 from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import Node, WireName
 
+DNS_UPDATE: Final = "dns"
 AUTOMATIC_INTERFACES: Final = frozenset(
-    (POOL_INTERFACE, "signer", "alias", "views", "cookies", "anchors")
+    (POOL_INTERFACE, "signer", "alias", "views", "cookies", "anchors", DNS_UPDATE)
 )
-"""The interfaces recorded for the node's own routine changes: pool members going down or up,
-signatures and key rollovers, ALIAS addresses, view serials, cookie secrets, and trust anchors."""
+"""The interfaces recorded for routine changes: pool members going down or up, signatures and key
+rollovers, ALIAS addresses, view serials, cookie secrets, trust anchors, and the updates of DHCP
+servers, ACME clients and other machines."""
 _SKIPPED_PER_PAUSE: Final = 16
 _EXPIRED_MARK: Final = DETAILS_EXPIRED.encode()
 
@@ -50,6 +52,9 @@ class HistoryFilter:
 
     With *may_be_name*, an *apex* that is not currently a zone is also matched as a record name.
     *entry* adds the changes of the entries of settings that have this name.
+
+    Only the revisions from *first* and before *before* count. They must be from the period between
+    the Unix times *since_ms* and *until_ms*, and by one of the *actors* (in lower case), if any.
     """
 
     apex: WireName | None = None
@@ -57,16 +62,41 @@ class HistoryFilter:
     has_automatic: bool = True
     may_be_name: bool = False
     entry: str | None = None
+    since_ms: int | None = None
+    until_ms: int | None = None
+    actors: frozenset[str] = frozenset()
+    first: int = 0
+    before: int | None = None
+
+    @property
+    def is_narrow(self) -> bool:
+        """Whether a time, an author or a revision is asked for."""
+        return bool(self.actors or self.first) or (self.since_ms, self.until_ms) != (None, None)
+
+    def has_origin_of(self, row: HistoryOutline) -> bool:
+        """Return whether the time, the author and the interface of *row* are wanted. Times need not
+        grow with the revisions, because clocks can be wrong."""
+        return (
+            (self.has_automatic or row.interface not in AUTOMATIC_INTERFACES)
+            and (self.since_ms is None or self.since_ms <= row.at_ms)
+            and (self.until_ms is None or row.at_ms <= self.until_ms)
+            and (not self.actors or row.actor.lower() in self.actors)
+        )
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
     """Progress of a search that has scanned the history back to *revision*. If that revision
-    matches, *row* is the whole revision and *part* is its selected, readable portion."""
+    matches, *row* is the whole revision and *part* is its selected, readable portion.
+
+    *whole_zones* are the selected zones whose records the history does not list, because they were
+    created, replaced or deleted, or the details have expired. Some of their records may be read,
+    but *part* may be None."""
 
     revision: int
     row: HistoryRow | None = None
     part: HistoryRow | None = None
+    whole_zones: tuple[ZoneDiff, ...] = ()
 
 
 async def search_history(
@@ -74,14 +104,13 @@ async def search_history(
     snapshot: LmdbSnapshot,
     wanted: HistoryFilter,
     shown: ReadFilter,
-    before: int | None = None,
 ) -> AsyncIterator[Step]:
-    """Yield a Step for each revision older than *before*, and yield to the reactor regularly. When
-    filtering by zone only, revisions of other zones yield no Step.
+    """Yield a Step for each revision, and yield to the reactor regularly. When filtering by zone
+    only, revisions of other zones yield no Step.
 
     A revision matches only if some of the selected part passes *shown*.
     """
-    apex, name, slices = wanted.apex, wanted.name, Slices(reactor)
+    apex, name, before, slices = wanted.apex, wanted.name, wanted.before, Slices(reactor)
     may_read = cache(shown.may_read_in_zone)
     is_no_zone = apex is not None and not (snapshot.zone(apex) or snapshot.secondary_entry(apex))
     is_either = wanted.may_be_name and not name and is_no_zone
@@ -97,6 +126,8 @@ async def search_history(
             for _ in of_entry.skip_to(before):
                 await slices.rest()
     for number, value in enumerate(snapshot.stored_histories(before)):
+        if wanted.first and parse_outline(value).revision < wanted.first:
+            return
         # Skip unrelated rows without parsing them; parsing time grows with the row's size.
         has_records = (
             wants_records
@@ -105,7 +136,7 @@ async def search_history(
         )
         has_entry = of_entry is not None and of_entry.may_concern(value)
         if not has_records and not has_entry:
-            if wanted.name is not None or not wanted.has_automatic:
+            if wanted.name is not None or not wanted.has_automatic or wanted.is_narrow:
                 yield Step(parse_outline(value).revision)
             if not number % _SKIPPED_PER_PAUSE:
                 await slices.rest()
@@ -121,13 +152,18 @@ async def search_history(
                 await slices.rest()
             part = of_name.part_of(rest)
         part = part and shown.without_former(snapshot, part)
+        zones = part.zones if part and has_records and (of_name is None or rest is None) else ()
+        unlisted = (z for z in zones if row.is_expired or z.zone_id_before != z.zone_id_after)
+        whole = tuple(zone for zone in unlisted if may_read(zone.apex))
         part = shown.filter_revision(part, row) if part and has_records else None
         if of_entry and has_entry:
             select = partial(of_entry.changes_in, row)
-            if settings := await run_step(select, reactor, is_slow=is_slow_to_describe(row)):
+            settings = await run_step(select, reactor, is_slow=is_slow_to_describe(row))
+            # Renames are followed even in the revisions that are not wanted.
+            if settings and wanted.has_origin_of(parse_outline(value)):
                 part = part or replace(row, zones=(), keys=(), others=())
                 part = replace(part, settings=settings)
-        yield Step(row.revision, part and row, part)
+        yield Step(row.revision, row if part or whole else None, part, whole)
 
 
 def _is_candidate(
@@ -140,7 +176,7 @@ def _is_candidate(
     leading fields are decoded, so this is fast, but a True result still has to be verified."""
     outline = parse_outline(value)
     return (
-        (wanted.has_automatic or outline.interface not in AUTOMATIC_INTERFACES)
+        wanted.has_origin_of(outline)
         and (of_name is None or of_name.may_concern(outline, value))
         and (not outline.zones or any(may_read(zone.apex) for zone in outline.zones))
     )

@@ -3,18 +3,21 @@
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import UTC, datetime
 from functools import partial
 from itertools import islice
 from typing import Annotated, Final
 
+from dns_node.config.times import looks_like_time
 from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.backups.as_of import parse_moment
 from dns_node.features.blocking.restored_rules import submit_undo
 from dns_node.features.history.actions import HistoryQuery, list_history
-from dns_node.features.history.search import HistoryFilter, search_history
+from dns_node.features.history.export import Format, compose_export
+from dns_node.features.history.search import search_history
+from dns_node.features.history.selection import read_selection
 from dns_node.features.history.wording import history_lines, is_slow_to_describe
-from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.arguments import (
@@ -27,10 +30,12 @@ from dns_node.service.actions.arguments import (
     zone_names,
 )
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Completing, Kind, Remainder, form
 from dns_node.service.actions.options import NAMES, VIEW, bad_line
-from dns_node.service.actions.replies import VerbReply
+from dns_node.service.actions.replies import Verbatim, VerbReply
 from dns_node.service.actions.results import submit
+from dns_node.service.actions.times import PastTime, local_now
 from dns_node.service.actions.tokens import Word
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.reports.answer import Answer
@@ -43,18 +48,23 @@ HISTORY_ROWS = 20
 HISTORY_ROWS_MAX = 10_000
 HISTORY_LINES_MAX = 5000
 REVISION_DIGITS_MAX = 18
+EXPORT_OCTETS_MAX = 128 << 20
+"""The reply to a command is held in memory."""
+
+
+class ShowHistory(HistoryQuery, kw_only=True):
+    """Arguments of HISTORY. *zone* is matched as a zone or as a record name; *name* is matched only
+    as a record name, even if it is a zone apex. *format* is that of an export."""
+
+    format: Format = "csv"
 
 
 @dataclass(frozen=True, slots=True)
-class ShowHistory:
-    """Arguments of HISTORY. *apex* is matched as a zone or as a record name; *name* is matched only
-    as a record name, even if it is a zone apex. *entry* names an entry of the settings."""
+class EarlierZone:
+    """Arguments of UNDO for the zone at *apex*. *moment* is a revision or a time, as typed."""
 
-    apex: WireName | None
-    limit: int
-    name: WireName | None = None
-    has_automatic: bool = True
-    entry: str | None = None
+    apex: WireName
+    moment: str
 
 
 def _read_limit(text: str) -> int:
@@ -96,11 +106,14 @@ def _read_zone(text: str) -> WireName:
     return read_name(text)
 
 
-def _read_moment(words: Sequence[Word]) -> int | datetime:
+def _read_moment(words: Sequence[Word]) -> str:
     if any(word.text.lower().startswith(f"{VIEW}=") for word in words):
         what = "UNDO takes no view: it reverts a zone with all its views."
         raise bad_line(what, "To reverse one change of a view, name only its revision in HISTORY.")
-    return parse_moment(" ".join(word.text for word in words), "UNDO")
+    text = " ".join(word.text for word in words)
+    if not looks_like_time(text):  # Anything but a revision is then refused.
+        parse_moment(text, "UNDO", datetime.fromtimestamp(0, UTC))
+    return text
 
 
 def _recent_revisions(context: Completing) -> Iterable[str]:
@@ -110,18 +123,22 @@ def _recent_revisions(context: Completing) -> Iterable[str]:
 
 Limit = Annotated[int, Kind("N", _read_limit)]
 Subject = Annotated[str, Kind("NAME", _read_subject, owner_names)]
+Author = Annotated[str, Kind("NAME")]
 Switch = Annotated[bool, Kind("yes|no", _read_switch, lambda _: ("yes", "no"))]
 Revision = Annotated[int, Kind("REVISION", _read_revision, _recent_revisions)]
 PastZone = Annotated[WireName, Kind("ZONE", _read_zone, zone_names)]
-Moment = Annotated[int | datetime, Remainder(_read_moment, usage="REVISION|TIME")]
+Moment = Annotated[str, Remainder(_read_moment, usage="REVISION|TIME")]
 
 HISTORY: Final = Verb(
     "HISTORY",
     "list the changes, newest first",
-    f"The default limit is {HISTORY_ROWS}. automatic=no leaves out the node's own changes for "
-    "pools, signing and ALIAS records. name=example.com lists only the records at that name, "
-    "although it is also a zone. A name may also be a local, blocked or allowed name, a service, "
-    "a device or a view.",
+    f"Without since, the default limit is {HISTORY_ROWS}. "
+    "Large changes are abridged, unless you give since, "
+    "until, account or revision. A time is like 2h ago, yesterday or 2027-01-31 14:30. "
+    "automatic=no leaves out DNS UPDATE, and the node's own changes for pools, signing and ALIAS "
+    "records. name=example.com lists only the records at that name, although it is also a zone. "
+    "A name may also be a local, blocked or allowed name, a service, a device or a view.\n\n"
+    "With format, all matching changes are exported, with their old and new values.",
     rank=270,
     topic=Topic.HISTORY,
 )
@@ -129,7 +146,8 @@ UNDO: Final = Verb(
     "UNDO",
     "reverse a change, or bring a zone back to an earlier time",
     "HISTORY lists the revisions. Undoing one is refused, with the conflicts, if its data has "
-    "changed since. Times are in UTC. dry-run shows what would be removed and added.",
+    "changed since. A time is like 2h ago, yesterday 18:00, or as HISTORY shows it, in UTC. "
+    "dry-run shows what would be removed and added.",
     rank=280,
     topic=Topic.HISTORY,
     may_lag=True,
@@ -140,7 +158,7 @@ UNDO: Final = Verb(
     HISTORY,
     "[DOMAIN]",
     "list all changes, or those of a zone, a name or a device",
-    example="HISTORY example.com limit=5",
+    example=("HISTORY example.com limit=5", "HISTORY since=yesterday account=anna format=csv"),
     also=("[DOMAIN] COUNT", "list [DOMAIN] [COUNT]"),
 )
 def list_changes(
@@ -151,55 +169,82 @@ def list_changes(
     zone: Zone | None = None,
     name: Name | None = None,
     automatic: Switch = True,
+    since: PastTime | None = None,
+    until: PastTime | None = None,
+    account: Author | None = None,
+    revision: Revision | None = None,
+    before: Revision | None = None,
+    format_: Format | None = None,
 ) -> Invocation:
     if (count and limit) or (domain and zone):
         raise bad_line(f"the {'limit' if count and limit else 'zone'} is given twice.")
+    if "" in (since, until, account):
+        raise bad_line("a value is missing after an equals sign.")
+    if format_ and (count or limit):
+        raise bad_line("an export has no limit.", "Select changes with since= and until=.")
     if domain:
         with suppress(ParseError):  # The name of a device need not be a domain name.
             zone = parse_name(domain)
-    entry = None if name else domain
-    wanted = ShowHistory(zone, limit or count or HISTORY_ROWS, name, automatic, entry)
+    wanted = ShowHistory(
+        zone=name_text(zone) if zone else None, name=name_text(name) if name else None,
+        entry=None if name else domain, since=since, until=until, account=account,
+        revision=revision, before=before, automatic=automatic, format=format_ or "csv",
+        limit=limit or count or (HISTORY_ROWS_MAX if since else HISTORY_ROWS),
+    )  # fmt: skip
+    if format_:
+        return Invocation(export_history, query=wanted)
     return Invocation(history, query=wanted, for_json=Invocation(list_wanted, query=wanted))
 
 
-@action(right=Need("read"))
+@action(right=Access.FILTERED)
 async def history(call: Call[ShowHistory]) -> VerbReply:
     """List revisions, newest first."""
     value = call.query
     lines: list[str] = []
     reactor, found = call.api.reactor, 0
-    selection = HistoryFilter(
-        value.apex, value.name, value.has_automatic, may_be_name=True, entry=value.entry
-    )
+    wanted = read_selection(call, value, may_be_name=True)
     with call.api.store.snapshot() as snapshot:
-        async for step in search_history(reactor, snapshot, selection, call.read_filter()):
+        async for step in search_history(reactor, snapshot, wanted, call.read_filter()):
             if (row := step.part) is None:
                 continue
-            more = islice(history_lines(row), HISTORY_LINES_MAX + 1 - len(lines))
+            if found == value.limit:
+                lines.append("… there are older changes; raise limit=, or add format=csv for all")
+                break
+            text = history_lines(row, is_whole=wanted.is_narrow)
+            more = islice(text, HISTORY_LINES_MAX + 1 - len(lines))
             await run_step(partial(lines.extend, more), reactor, is_slow=is_slow_to_describe(row))
             if len(lines) > HISTORY_LINES_MAX:
                 what = f"the rest is left out after {HISTORY_LINES_MAX} lines"
-                lines.append(f"… {what}; HISTORY zone lists the changes of one zone")
+                lines.append(f"… {what}; format=csv or format=json exports everything")
                 break
             found += 1
-            if found == value.limit:
+            if found == value.limit and not wanted.is_narrow:
                 break
-    name = value.name or value.apex
-    subject = name_text(name) if name else value.entry
-    if not lines and subject:
+    if lines or wanted.is_narrow:
+        return VerbReply(tuple(lines or ["no changes match"]))
+    if subject := value.name or value.zone or value.entry:
         return VerbReply((f"no changes of {subject}; HISTORY alone lists all changes",))
-    return VerbReply(tuple(lines or ["no changes yet"]))
+    return VerbReply(("no changes yet",))
 
 
 @action(right=Access.FILTERED)
 async def list_wanted(call: Call[ShowHistory]) -> messages.Revisions:
     """Return the revisions that HISTORY selects, for JSON output."""
-    wanted = call.query
-    zone, name = (None if each is None else name_text(each) for each in (wanted.apex, wanted.name))
-    query = HistoryQuery(
-        zone, limit=wanted.limit, name=name, automatic=wanted.has_automatic, entry=wanted.entry
-    )
-    return await list_history(Call(call.api, call.actor, query=query), may_be_name=True)
+    return await list_history(call, may_be_name=True)
+
+
+@action(right=Access.FILTERED)
+async def export_history(call: Call[ShowHistory]) -> VerbReply:
+    """Print all changes that HISTORY selects, as CSV or JSON."""
+    wanted = read_selection(call, call.query, may_be_name=True)
+    lines, size_octets = list[str](), 0
+    async for part in compose_export(call, wanted, call.query.format):
+        lines += (Verbatim(line.decode()) for line in part.splitlines() if line)
+        if (size_octets := size_octets + len(part)) > EXPORT_OCTETS_MAX:
+            what = f"The export would have more than {EXPORT_OCTETS_MAX >> 20} MiB."
+            hint = f"Divide it with since= and until=, or get /v1/history/{call.query.format}."
+            raise ActionError.of(Code.TOO_LARGE, what, hint)
+    return VerbReply(tuple(lines))
 
 
 @form(
@@ -227,7 +272,7 @@ def undo_revision(revision: Revision) -> Invocation:
     writes=(*NAMES, FORCE),
 )
 def bring_back(zone: PastZone, moment: Moment) -> Invocation:
-    return Invocation(undo, body=BringBack(zone, moment), subject=f"UNDO {name_text(zone)}")
+    return Invocation(undo, body=EarlierZone(zone, moment), subject=f"UNDO {name_text(zone)}")
 
 
 @form(UNDO, "WORD", writes=(*NAMES, FORCE))
@@ -237,9 +282,10 @@ def undo_other(word: PastZone) -> Invocation:
 
 
 @action(right=Access.BY_CHANGE)
-async def undo(call: Call[object, Undo | BringBack]) -> Answer:
+async def undo(call: Call[object, Undo | EarlierZone]) -> Answer:
     """Reverse one revision unless its data has changed since, or restore an earlier zone
     version."""
     if isinstance(call.body, Undo):
         return await submit_undo(call, call.body)
-    return await submit(call, call.body)
+    moment = parse_moment(call.body.moment, "UNDO", local_now(call))
+    return await submit(call, BringBack(call.body.apex, moment))

@@ -2,7 +2,7 @@
 
 import re
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from dns_node.cluster.operations.comments import shown_zone_of, zone_of
 from dns_node.cluster.operations.derived_marks import shown_comment
@@ -37,21 +37,33 @@ from dns_node.wire.rrset import WireName
 from dns_node.wire.spelling import differing_records
 
 DIFF_LINES_MAX = 20
+"""Maximum number of RRsets per zone, and of entries per setting, in an abridged description."""
 TEXT_MAX = 200
-"""HISTORY truncates records and values longer than this many characters."""
+"""An abridged description truncates records and values longer than this many characters."""
 SETTING_SHOWN_MAX = 64 * 1024
 """Maximum combined length of a setting's old and new values shown. Only `views` can exceed it."""
 _QUICK_ITEMS_MAX = 1000
+_WHOLE_HINT = "HISTORY revision=N lists all"
 
 
 def is_slow_to_describe(row: HistoryRow) -> bool:
     """Return whether *row* changes so much that the reactor should not format it."""
-    return len(row.settings) + len(row.keys) + len(row.zones) > _QUICK_ITEMS_MAX
+    rrsets = sum(len(z.diff) + sum(len(each.edited) for each in z.overlays) for z in row.zones)
+    return len(row.settings) + len(row.keys) + len(row.zones) + rrsets > _QUICK_ITEMS_MAX
 
 
-def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
+def is_hidden_setting(name: str) -> bool:
+    """Return whether the history must not show the values of the setting *name*."""
+    return name in PRIVATE or name == LEARNT_KEYS
+
+
+def history_lines(
+    row: HistoryRow, *, has_json: bool = False, is_whole: bool = False
+) -> Iterator[str]:
     """Yield one line for the revision, and an indented line per zone, key, or other change.
-    Rules, devices and local names are described in sentences, unless *has_json* is set."""
+    Rules, devices and local names are described in sentences, unless *has_json* is set. Long
+    lists and values are abridged, unless *is_whole* is set."""
+    shorten = str if is_whole else _shorten
     at = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(row.at_ms / 1000))
     # For its own changes a node is both the actor and the node: name it once.
     actor = "" if row.actor == f"node {row.node}" else display_name(row.actor)
@@ -59,10 +71,10 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
     reason = f'  "{row.reason}"' if row.reason else ""
     yield f"revision {row.revision}  {at} UTC  by {who}{reason}"
     for zone in row.zones:
-        yield from _zone_lines(zone)
+        yield from _zone_lines(zone, is_whole)
     for key in row.keys:
         if zone_of(key) is not None:
-            yield from _comment_lines(key)
+            yield from _comment_lines(key, shorten)
             continue
         if apex := shown_zone_of(key):
             yield from _state_lines(apex, key)
@@ -71,16 +83,16 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
             state = "has a" if key.after else "has one less"
             yield f"    {key.key.split(' ')[1]} {state} conflict with its file"
             continue
-        before, after = _shorten(key.before or "absent"), _shorten(key.after or "absent")
-        yield f"    key {_shorten(key.key)}: {before} -> {after}"
+        before, after = shorten(key.before or "absent"), shorten(key.after or "absent")
+        yield f"    key {shorten(key.key)}: {before} -> {after}"
     for setting in row.setting_changes():
         if setting.key.startswith(PRIVATE_PREFIX):
             state = "private" if setting.after else "no longer private"
             yield f"    {setting.key.removeprefix(PRIVATE_PREFIX)} is {state}"
         elif setting.key != DOMAIN_SETS and (has_json or setting.key not in ENTRY_SETTINGS):
-            yield f"    setting {setting.key}: {_values(setting)}"
+            yield f"    setting {setting.key}: {_values(setting, is_whole)}"
         else:
-            yield from _entry_lines(setting, row.renames_in(setting.key))
+            yield from _entry_lines(setting, row.renames_in(setting.key), is_whole)
     converted = set(map(name_text, row.former_owners()))
     for other in row.others:
         if (owner := Event.NEW_OWNER.parse(other)) and owner[0] in converted:
@@ -94,21 +106,22 @@ def with_account_name(line: str) -> str:
     return re.sub(about_account, lambda found: found[1] + display_name(found[2]), line)
 
 
-def _values(setting: KeyDiff) -> str:
+def _values(setting: KeyDiff, is_whole: bool) -> str:
     before, after = ((each or "default").rstrip() for each in (setting.before, setting.after))
-    is_unreadable = setting.key in PRIVATE or setting.key == LEARNT_KEYS
-    if is_unreadable or len(before) + len(after) > SETTING_SHOWN_MAX:
+    is_too_long = not is_whole and len(before) + len(after) > SETTING_SHOWN_MAX
+    if is_hidden_setting(setting.key) or is_too_long:
         return "has changed"
     if setting.key in LISTS:  # Only the changed entries are known.
         return f"{setting.before or '[]'} -> {setting.after or '[]'}"
     return f"{before} -> {after}"
 
 
-def _entry_lines(setting: KeyDiff, renamed: dict[str, str]) -> Iterator[str]:
+def _entry_lines(setting: KeyDiff, renamed: dict[str, str], is_whole: bool) -> Iterator[str]:
     sentences = list(describe_setting_change(setting.key, setting.before, setting.after, renamed))
-    yield from (f"    {' '.join(each.splitlines())}" for each in sentences[:DIFF_LINES_MAX])
-    if len(sentences) > DIFF_LINES_MAX:
-        yield f"    … and {len(sentences) - DIFF_LINES_MAX} more entries"
+    shown = sentences if is_whole else sentences[:DIFF_LINES_MAX]
+    yield from (f"    {' '.join(each.splitlines())}" for each in shown)
+    if len(sentences) > len(shown):
+        yield f"    … and {len(sentences) - len(shown)} more entries; {_WHOLE_HINT}"
 
 
 def _describe_event(line: str) -> str:
@@ -130,7 +143,7 @@ def _state_lines(apex: WireName, diff: KeyDiff) -> Iterator[str]:
         yield f"    {'Saved the' if is_set else 'Cleared the saved'} TTLs of {name}"
 
 
-def _comment_lines(diff: KeyDiff) -> Iterator[str]:
+def _comment_lines(diff: KeyDiff, shorten: Callable[[str], str]) -> Iterator[str]:
     zone, _, records = diff.key.removeprefix(PREFIX).partition(" ")
     view_name = split_variant(zone)[1]
     end = in_view(view_name) if view_name else ""
@@ -138,7 +151,7 @@ def _comment_lines(diff: KeyDiff) -> Iterator[str]:
     for sign, value, other in sides:
         kept = _disabled_lines(records, other)
         lines = (line for line in _disabled_lines(records, value) if line not in kept)
-        yield from (f"    {sign} ; disabled {_shorten(line)}{end}" for line in lines)
+        yield from (f"    {sign} ; disabled {shorten(line)}{end}" for line in lines)
     for sign, value, other in sides:
         if shown_comment(diff.key, value) != shown_comment(diff.key, other):
             comment = shown_comment(diff.key, value).splitlines()
@@ -154,29 +167,35 @@ def _disabled_lines(records: str, value: str | None) -> dict[str, None]:
     return dict.fromkeys(f"{name} {note.ttl_s} IN {kind} {text}" for text in texts)
 
 
-def _zone_lines(zone: ZoneDiff) -> Iterator[str]:
+def _zone_lines(zone: ZoneDiff, is_whole: bool) -> Iterator[str]:
     before = str(zone.serial_before) if zone.serial_before >= 0 else "none"
     after = str(zone.serial_after) if zone.serial_after >= 0 else "withdrawn"
     yield f"    {name_text(zone.apex)} serial {before} -> {after}"
-    yield from (f"      {line}" for line in _diff_lines(zone.diff))
-    yield from (f"      {line}" for overlay in zone.overlays for line in overlay_lines(overlay))
+    yield from (f"      {line}" for line in _diff_lines(zone.diff, is_whole))
+    for overlay in zone.overlays:
+        yield from (f"      {line}" for line in overlay_lines(overlay, is_whole=is_whole))
 
 
-def overlay_lines(overlay: OverlayDiff) -> Iterator[str]:
+def overlay_lines(overlay: OverlayDiff, *, is_whole: bool = True) -> Iterator[str]:
     """Yield lines for the user-made changes to a view or to the pools of a zone."""
     end = "" if overlay.name == POOLS else in_view(overlay.name)
-    return (line + end for line in _diff_lines(overlay.edited, is_of_pools=overlay.name == POOLS))
+    lines = _diff_lines(overlay.edited, is_whole, is_of_pools=overlay.name == POOLS)
+    return (line + end for line in lines)
 
 
-def _diff_lines(parts: Sequence[RRsetDiff], *, is_of_pools: bool = False) -> Iterator[str]:
+def _diff_lines(
+    parts: Sequence[RRsetDiff], is_whole: bool, *, is_of_pools: bool = False
+) -> Iterator[str]:
     diff = [part for part in parts if not part.is_signer_generated]
-    for part in diff[:DIFF_LINES_MAX]:
+    shown, shorten = diff if is_whole else diff[:DIFF_LINES_MAX], str if is_whole else _shorten
+    for part in shown:
         if is_of_pools:
-            yield _shorten(describe_pool_change(part))
+            yield shorten(describe_pool_change(part))
         else:
-            yield from (f"{sign} {_shorten(line)}" for sign, line in _describe_rrset(part))
-    if len(diff) > DIFF_LINES_MAX:
-        yield f"… and {len(diff) - DIFF_LINES_MAX} more {'pools' if is_of_pools else 'RRsets'}"
+            yield from (f"{sign} {shorten(line)}" for sign, line in _describe_rrset(part))
+    if len(diff) > len(shown):
+        what = "pools" if is_of_pools else "RRsets"
+        yield f"… and {len(diff) - len(shown)} more {what}; {_WHOLE_HINT}"
 
 
 def _describe_rrset(part: RRsetDiff) -> Iterator[tuple[str, str]]:

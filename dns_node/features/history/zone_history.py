@@ -35,6 +35,7 @@ from dns_node.service.actions.messages import Changed, ChangeOptions, Limit, Vie
 from dns_node.service.actions.paging import compose_place, place_of, read_name, read_place
 from dns_node.service.actions.results import make
 from dns_node.service.actions.rights import to_read_zone
+from dns_node.service.actions.times import local_now
 from dns_node.service.requests.request import BringBack, Edits
 from dns_node.service.slices import Slices, find_smallest, in_slices
 from dns_node.store.past_view import PastView, compare_contents
@@ -55,7 +56,7 @@ PART_OCTETS = 64 * 1024
 class FileQuery(Struct, forbid_unknown_fields=True):
     """Parameters for exporting a zone file.
 
-    *at* selects a version by revision or time (RFC 3339); the default is the current one. *view*
+    *at* selects a version by revision or time; the default is the current one. *view*
     exports the zone as that view sees it; past versions of a view have no signatures."""
 
     at: str | None = None
@@ -65,7 +66,7 @@ class FileQuery(Struct, forbid_unknown_fields=True):
 class DifferenceQuery(Struct, forbid_unknown_fields=True):
     """Parameters for comparing two versions of a zone, or of one *view* of it.
 
-    `from` and `to` are revisions or times (RFC 3339); `to` defaults to now. The page begins after
+    `from` and `to` are revisions or times; `to` defaults to now. The page begins after
     the name *after*."""
 
     start: str = field(name="from")
@@ -76,7 +77,7 @@ class DifferenceQuery(Struct, forbid_unknown_fields=True):
 
 
 class RestoreQuery(ChangeOptions, kw_only=True):
-    """Parameters for restoring a zone. *at* selects the version by revision or time (RFC 3339); the
+    """Parameters for restoring a zone. *at* selects the version by revision or time; the
     default is the last version before the zone was deleted."""
 
     at: str | None = None
@@ -149,7 +150,7 @@ async def export_zone(call: Call[FileQuery]) -> Text | Stream:
     file = SpooledTemporaryFile(SMALL_OCTETS)  # noqa: SIM115 (it is closed when it was sent)
     slices = Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
-        revision = await _find_revision(snapshot, "at", call.query.at, call.api.reactor)
+        revision = await _find_revision(call, snapshot, "at", call.query.at)
         zone = await _find_past(call, snapshot, apex, revision)
         if not zone.zone_id:
             raise _missing(apex, snapshot, revision)
@@ -163,12 +164,17 @@ async def export_zone(call: Call[FileQuery]) -> Text | Stream:
             remarks = remark_on_export(snapshot, call.api.settings, records)
             async for line in in_slices(remarks, call.api.reactor):
                 file.write(f"{line}\n".encode())
+    return send_file(file, FILE_TYPE)
+
+
+def send_file(file: IO[bytes], content_type: str) -> Text | Stream:
+    """Return the reply that has all that was written to *file*, and closes it."""
     size_octets = file.tell()
     file.seek(0)
     if size_octets > SMALL_OCTETS:
-        return Stream(parts_of(file), FILE_TYPE, size_octets)
+        return Stream(parts_of(file), content_type, size_octets)
     with file:
-        return Text(file.read(), FILE_TYPE)
+        return Text(file.read(), content_type)
 
 
 async def _format_records(
@@ -220,8 +226,8 @@ async def list_differences(call: Call[DifferenceQuery]) -> Differences:
     apex, after = call.name("zone"), read_name(query.after)
     begin = b"" if after is None else owner_key(after)
     with call.api.store.snapshot() as snapshot:
-        start = await _find_revision(snapshot, "from", query.start, call.api.reactor)
-        end = await _find_revision(snapshot, "to", query.to, call.api.reactor)
+        start = await _find_revision(call, snapshot, "from", query.start)
+        end = await _find_revision(call, snapshot, "to", query.to)
         old = await _find_past(call, snapshot, apex, start)
         new = await _find_past(call, snapshot, apex, end)
         if not old.zone_id and not new.zone_id:
@@ -269,23 +275,21 @@ def _without(rrset: RRset | None, other: RRset | None) -> list[str]:
     return records_of(rrset and differing_records(rrset, other))
 
 
-async def _find_revision(
-    snapshot: LmdbReader, parameter: str, text: str | None, reactor: Any
-) -> int:
+async def _find_revision(call: Call, snapshot: LmdbReader, parameter: str, text: str | None) -> int:
     """Resolve *text*, a revision or a time, to a revision; None means the latest. Raises
     ActionError if it is malformed, in the future, or no longer kept."""
     last = snapshot.revision()
     if text is None:
         return last
     try:
-        moment = parse_moment(text, parameter)
+        moment = parse_moment(text, parameter, local_now(call))
     except InputError as error:
         raise ActionError(Code.MALFORMED, *error.problems) from None
     try:
         if isinstance(moment, int):
             revision = moment
         else:
-            revision, slices = last, Slices(reactor)
+            revision, slices = last, Slices(call.api.reactor)
             for found in search_revision_at(snapshot, unix_ms(moment)):
                 await slices.rest()
                 revision = revision if found is None else found
@@ -399,7 +403,7 @@ async def restore_zone(call: Call[RestoreQuery]) -> Changed:
     apex = call.name("zone")
     if call.query.at is not None:
         with call.api.store.snapshot() as snapshot:
-            revision = await _find_revision(snapshot, "at", call.query.at, call.api.reactor)
+            revision = await _find_revision(call, snapshot, "at", call.query.at)
             _require_same_owner(call, snapshot, apex, revision)
         return await make(call, BringBack(apex, revision), call.query)
     with call.api.store.snapshot() as snapshot:

@@ -16,6 +16,7 @@ from dns_node.service.actions.arguments import View, owner_names
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Completing, Kind, form
 from dns_node.service.actions.options import bad_line
+from dns_node.service.actions.times import PastTime
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 
 _RESULTS: Final = ("blocked", "noerror", "nxdomain", "servfail", "refused")
@@ -39,7 +40,6 @@ Client = Annotated[str, Kind("ADDRESS")]
 Device = Annotated[str, Kind("NAME", complete=_device_names)]
 NamePart = Annotated[str, Kind("TEXT", complete=owner_names)]
 Result = Annotated[str, Kind("RESULT", complete=lambda _: _RESULTS)]
-Time = Annotated[str, Kind("TIME", complete=lambda _: ("10m", "1h", "1d"))]
 Node = Annotated[str, Kind("ID", complete=_node_ids)]
 Cursor = Annotated[str, Kind("CURSOR")]
 
@@ -47,7 +47,7 @@ QUERIES: Final = Verb(
     "QUERIES",
     "search the query log of all nodes",
     "The client is an address or a network. Any part of a name matches. The result is blocked, or "
-    "an rcode. A time is like 2027-01-31T18:00Z, or an age like 12h.\n\n"
+    "an rcode. A time is like 12h, yesterday, 14:30 or 2027-01-31T18:00Z.\n\n"
     "The log is kept only if the setting logging.keep_queries is true.",
     rank=295,
     topic=Topic.RESOLVER,
@@ -69,8 +69,8 @@ def search_queries(
     name: NamePart | None = None,
     result: Result | None = None,
     view: View | None = None,
-    since: Time | None = None,
-    until: Time | None = None,
+    since: PastTime | None = None,
+    until: PastTime | None = None,
     node: Node | None = None,
     after: Cursor | None = None,
 ) -> Invocation:

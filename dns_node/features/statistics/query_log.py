@@ -4,7 +4,6 @@ import codecs
 import contextlib
 import ipaddress
 from collections.abc import AsyncGenerator
-from datetime import UTC, datetime
 from operator import attrgetter
 from typing import Annotated, Final
 from urllib.parse import urlsplit
@@ -14,7 +13,6 @@ import msgspec
 from msgspec import Meta, Struct
 
 from dns_node.config.devices_section import Devices, Sender
-from dns_node.config.durations import parse_duration
 from dns_node.config.views_section import all_block_lists
 from dns_node.control.worker_requests import SampleQueries
 from dns_node.diagnostics.messages import Hint
@@ -35,6 +33,7 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call, Stream, Text, WithHeaders
 from dns_node.service.actions.errors import ActionError
+from dns_node.service.actions.times import read_period
 from dns_node.wire.names import ParseError, name_text, parse_name
 
 SAMPLED_S: Final = 1.0
@@ -116,8 +115,8 @@ class Filter(Struct, frozen=True, forbid_unknown_fields=True):
     """Filters queries by *view*, *client* (an address, a network, a MAC address, or any part of a
     device's name), a substring of the *name*, or *result* (`blocked`, or an rcode such as
     `nxdomain`). With *stored*, *since*, *until*, *node* or *after*, the query log is searched
-    instead of sampling live queries. A time is in the format of RFC 3339, or an age such as
-    `12h`."""
+    instead of sampling live queries. A time is in the format of RFC 3339, an age such as `12h`, or
+    as people write it, such as `yesterday 14:00`."""
 
     client: str | None = None
     name: Annotated[str, Meta(max_length=NAME_LENGTH_MAX)] | None = None
@@ -222,8 +221,7 @@ class QueryActions:
         return found | {address for address, mac in macs.items() if mac in found}
 
     async def _read_search(self, call: Call[Filter]) -> Search:
-        now_s = call.api.store.now_ms() / 1000
-        since, until = _time(call.query.since, now_s), _time(call.query.until, now_s)
+        since, until = read_period(call, call.query.since, call.query.until)
         return Search("", await self._read_filter(call), since, until)
 
     async def _search_until_found(self, call: Call[Filter], search: Search) -> Queries:
@@ -384,16 +382,3 @@ def _name_part(text: str) -> str:
     with contextlib.suppress(ParseError):
         return text if text.isascii() else name_text(parse_name(text)).rstrip(".")
     return text
-
-
-def _time(text: str | None, now_s: float) -> datetime | None:
-    if not text:
-        return None
-    if (age_ms := parse_duration(text, "ms")) is not None:
-        return datetime.fromtimestamp(max(0, now_s - age_ms / 1000), UTC)
-    with contextlib.suppress(ValueError):
-        time = datetime.fromisoformat(text)
-        if time.tzinfo and 1900 < time.year < 9000:
-            return time
-    hint = "Write it like 2027-01-31T18:00:00Z, or as an age like 30m, 12h or 2d."
-    raise ActionError.of(Code.INVALID, f"{text[:40]} is not a time.", hint)

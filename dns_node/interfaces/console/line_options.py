@@ -25,6 +25,7 @@ _OPTION: Final = re.compile(
 _SPELLINGS: Final = {"dryrun": DRY_RUN, "h": HELP}
 _ERRORS_MAX: Final = 20
 _LIKENESS: Final = 0.8
+_PHRASE_WORDS_MAX: Final = 7
 _BEFORE_TEXT_MAX: Final = 4
 """Maximum number of words before the text of a remainder: name, TTL, class and type."""
 
@@ -160,9 +161,10 @@ def separate(
     found = Separated(form, candidates)
     remainder, start = _remainder(pattern)
     has_end_marker = END_OF_OPTIONS in [word.raw for word in words]
+    words = _join_phrases(found, words)
     unread = iter(words)
     for word in unread:
-        if word.text not in candidates and len(found.positional) > start + _BEFORE_TEXT_MAX:
+        if word.text not in found.candidates and len(found.positional) > start + _BEFORE_TEXT_MAX:
             found.positional.append(word)
             continue
         is_inside = remainder is not None and len(found.positional) > start
@@ -186,6 +188,28 @@ def separate(
                 _take_text(found, list(unread), is_free_text)
     _take_trailing(found, remainder, start)
     return found
+
+
+def _join_phrases(found: Separated, words: Sequence[Word]) -> Sequence[Word]:
+    """Return *words*, in which a value such as that of ``since=2h ago`` has become one word."""
+    kinds = ((name, each.kind) for name, each in found.form.options.items())
+    tests = {name: kind.is_phrase for name, kind in kinds if kind and kind.is_phrase}
+    if not tests:
+        return words
+    joined, seen = list(words), set()
+    for at, word in enumerate(joined):
+        option = found.as_option(word)
+        if option is None or option.name not in tests or option.name in seen:
+            continue
+        seen.add(option.name)
+        start = at + (option.value is None)
+        for end in range(min(len(joined), start + _PHRASE_WORDS_MAX), start + 1, -1):
+            text = " ".join(each.text for each in joined[start:end])
+            if tests[option.name](text if option.value is None else text.partition("=")[2]):
+                joined[start:end] = [structs.replace(joined[start], text=text)]
+                found.candidates = {*found.candidates, text}
+                break
+    return joined
 
 
 def _is_text_next(positional: Sequence[Word], remainder: Remainder | None, start: int) -> bool:

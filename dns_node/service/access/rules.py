@@ -23,6 +23,7 @@ from functools import lru_cache
 from dns_node.cluster.operations.needs import EXCEPTIONS, PRINCIPALS_CLAUSE, Need, is_denial
 from dns_node.config.patterns import matches
 from dns_node.config.spellings import ascii_pattern, network_hint
+from dns_node.config.times import parse_day
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.answer.access import Networks
 from dns_node.service.access.principals import (
@@ -72,6 +73,9 @@ INTERFACES = ("http", "directadmin", "dns", TRANSFER_OVER_TLS)
 """The interfaces that accounts can use. ``dns`` includes `TRANSFER_OVER_TLS`."""
 
 _PARTS = ("on", "names", "types", "from", "until", "through")
+_LAST_DAY = re.compile(
+    rf"(?<=\suntil\s).{{1,80}}?(?=\s(?:{'|'.join(_PARTS)}|principals)\s|$)", re.IGNORECASE
+)
 _PRINCIPAL_VERBS = ("update", "apex")
 _EXAMPLE = "For example: allow read, update on example.com"
 
@@ -240,7 +244,7 @@ class _Fields:
             if word.lower() not in INTERFACES:
                 yield f"through: {word[:40]} is not one of {', '.join(INTERFACES)}."
         if len(self._parts.get("until", ())) > 1:
-            yield "until takes one date, such as 2027-01-31."
+            yield "until takes one whole day, such as 2027-01-31."
 
     def rule(self, text: str) -> Rule:
         """Return the `Rule`, whose source is *text*. Call this only if `problems` yields
@@ -276,6 +280,14 @@ def _network(text: str) -> Networks:
         if hint := network_hint(text):
             raise ValueError(f"{text[:60]} is not a network. {hint.removesuffix('.')}") from None
         raise
+
+
+def with_fixed_day(rule: str, now: datetime) -> str:
+    """Return *rule* with a date in place of a day such as ``until friday``, which is read at the
+    local time *now*. Anything else is left to `parse_rule`."""
+    with suppress(ValueError):
+        return _LAST_DAY.sub(lambda found: parse_day(found[0], now).isoformat(), rule, count=1)
+    return rule
 
 
 def _day_end_ms(text: str) -> int:

@@ -67,6 +67,8 @@ class Kind:
     is_verbatim: bool = False
     """Whether quotes belong to the value, and the value may look like ``key=value``."""
     choices: tuple[str, ...] = ()
+    is_phrase: Callable[[str], bool] | None = None
+    """Tells whether several words form one value of an option, which then needs no quotes."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -429,10 +429,12 @@ class NameServers(Struct):
 
 class Revision(Struct):
     """One change in the history: who made it, when (Unix time in ms), through which interface
-    (*door*), and what it changed. *automatic* is true if the node made it by itself, for example
-    for a pool or for signing. *settings* names the changed settings, and *affects* has `keys`,
-    `pools` or `views` if their data changed; each is omitted if it is empty. *display_actor*
-    is *actor* as people write it, if that differs.
+    (*door*), and what it changed. *automatic* is true if it came by DNS UPDATE, or if the
+    node made it by itself, for example for a pool or for signing.
+
+    *settings* names the changed settings, and *affects* has `keys`, `pools` or `views` if their
+    data changed; each is omitted if it is empty. *display_actor* is *actor* as people write it, if
+    that differs.
 
     Listings add three fields: *description*, a readable version of *text* in Unicode; *partial*,
     true if a filter omitted part of the change; and *undoable*, false if an undo would be rejected.

@@ -163,6 +163,8 @@ def test_two_restores_of_one_backup_are_two_clusters(made, tmp_path):
         ("2026-09-21T17:13:20+02:00", ([1, 2], None)),
         ("2026-09-21T17:13:19Z", ([1, 2], "v")),
         ("2099-01-01", ([], "v")),
+        ("21 Sep 2026 at 17:13 +02:00", ([1], None)),
+        ("in 70 years", ([], "v")),
     ],
 )
 def test_as_of_takes_a_revision_or_a_time(made, tmp_path, as_of, expected):
@@ -178,7 +180,8 @@ def test_as_of_takes_a_revision_or_a_time(made, tmp_path, as_of, expected):
     [
         ("7", "The last revision here is 6"),
         ("1990-01-01", "before revision 1"),
-        ("yesterday", "neither a revision nor a time"),
+        ("soon", "not a time"),
+        ("100y ago", "before revision 1"),
     ],
 )
 def test_what_history_does_not_reach_is_refused_and_leaves_nothing(made, tmp_path, as_of, why):

@@ -117,7 +117,8 @@ def test_what_the_history_can_not_tell_is_refused_with_the_reason(client, monkey
         str(made["revision"] - 2): 410,
         str(made["revision"] + 9): 404,
         "1990-01-01": 410,
-        "yesterday": 400,
+        "yesterday": 410,
+        "soon": 400,
     }
     assert {at: client.raw("GET", f"{FILE}?at={at}").status for at in expected} == expected
     reply = json.loads(client.raw("GET", f"{FILE}?at=1").octets)
