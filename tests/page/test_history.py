@@ -27,6 +27,28 @@ def test_the_history_of_a_name_shows_only_that_name_and_undo_asks(person: Person
     assert "192.0.2.80" in person.answer(is_meant=False)
 
 
+def test_the_history_is_filtered_by_author_and_time_and_downloaded(
+    person: Person, api: Ask
+) -> None:
+    api("POST", "/v1/changes", {"changes": [put("audit.a.test", "192.0.2.83")]})
+    author = api("GET", "/v1/history?limit=1")["revisions"][0]["actor"]
+    person.open("zones", "a.test.", "history")
+    rows = person.page.locator("article.revision", has_text="192.0.2.83")
+    rows.wait_for()
+    person.click("Period, author, download")
+    person.page.get_by_label("Changed by").fill("nobody")
+    person.click("Apply")
+    rows.wait_for(state="detached")
+    person.page.get_by_label("Changed by").fill(author)
+    person.page.get_by_label("From", exact=True).fill("2020-01-01T00:00")
+    person.click("Apply")
+    rows.wait_for()
+    assert not person.find_barriers()
+    with person.page.expect_download() as download:
+        person.click("Download CSV")
+    assert "192.0.2.83" in download.value.path().read_text()
+
+
 def test_settings_are_in_words_and_signing_has_no_undo(person: Person, api: Ask) -> None:
     api("POST", "/v1/changes", {"changes": [put("www.signed.test", "192.0.2.1")]})
     api("POST", "/v1/zones/signed.test/dnssec?note=signing", {"order": "on"})

@@ -15,6 +15,13 @@ export function time(ms: number): string {
   return (isToday ? clock : date).format(ms);
 }
 
+/** Return a time as a field of the type datetime-local has it. */
+export function fieldTime(text = ""): string {
+  const at = new Date(text);
+  if (Number.isNaN(+at)) return "";
+  return new Date(+at - at.getTimezoneOffset() * MINUTE_MS).toISOString().slice(0, 16);
+}
+
 /** Return *text*, which the node has written, with its times in the user's zone. */
 export const withLocalTimes = (text: string): string =>
   text.replace(INSTANT, (instant) => {

@@ -6,6 +6,7 @@ import { t } from "../texts";
 import { texts } from "../texts/home";
 import { texts as log } from "../texts/query_log";
 import { readable } from "../wording";
+import { fieldTime } from "../times";
 import { flushCaches } from "./cache";
 import { DeviceButton, DeviceChoices } from "./device";
 import { Explanation } from "./explanation";
@@ -48,12 +49,6 @@ export function Queries() {
   );
 }
 
-/** Return a time as a field of the type datetime-local has it. */
-function localTime(text = ""): string {
-  const time = new Date(text);
-  return isNaN(+time) ? "" : new Date(+time - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
-}
-
 /** Return the filters for the time from 18:00 yesterday to 06:00 today. */
 function lastNight(): Filters {
   const at = (hours: number) => new Date(new Date().setHours(hours, 0, 0, 0)).toJSON();
@@ -65,7 +60,7 @@ function FilterFields({ of: filters }: { of: Filters }) {
   const inputs = () => [...form.current!.querySelectorAll<HTMLInputElement>("[name]")];
   const isTime = (input: HTMLInputElement) => input.type === "datetime-local";
   useEffect(() => {
-    for (const input of inputs()) input.value = isTime(input) ? localTime(filters[input.name]) : (filters[input.name] ?? "");
+    for (const input of inputs()) input.value = isTime(input) ? fieldTime(filters[input.name]) : (filters[input.name] ?? "");
   }, [queriesLink(filters)]);
   const apply = (event: Event, more: Filters = {}) => {
     event.preventDefault();

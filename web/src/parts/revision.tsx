@@ -10,7 +10,7 @@ import { link, parameters } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/history";
 import { time } from "../times";
-import { HistoryFilter, showsAutomatic } from "./history_filter";
+import { chosenOrigin, HistoryFilter, selection } from "./history_filter";
 import { usePages } from "./list";
 import { Empty, Problems, problemsOf } from "./loading";
 import { isConfirmed } from "./question";
@@ -22,25 +22,26 @@ export const LINES = SHOWN + 1;
 
 export { time };
 
-/** The history of everything, or of one zone; the parameter `name` of the address narrows it to one name. */
+/** The history of everything, or of one zone; the parameters of the address narrow it. */
 export function Changes({ zone, children }: { zone?: string; children?: ComponentChildren }) {
   const { name } = parameters.value;
-  const automatic = showsAutomatic.value;
+  const wanted = selection(zone, name);
   return (
     <div class="scroll">
       <HistoryFilter zone={zone} name={name}>{children}</HistoryFilter>
-      <ChangeList key={`${zone} ${name} ${automatic}`} zone={zone} name={name} automatic={automatic} />
+      <ChangeList key={JSON.stringify(wanted)} zone={zone} name={name} />
     </div>
   );
 }
 
-function ChangeList({ zone, name, automatic }: { zone: string | undefined; name: string | undefined; automatic: boolean }) {
-  const latest = changes.value.find((change) => automatic || !change.automatic)?.revision;
+function ChangeList({ zone, name }: { zone: string | undefined; name: string | undefined }) {
+  const wanted = selection(zone, name);
+  const latest = changes.value.find((change) => wanted.automatic === "true" || !change.automatic)?.revision;
   const pages = usePages<Revision>(async (after) => {
-    const { revisions, next } = await get<Revisions>("/v1/history", { zone, [zone ? "name" : "entry"]: name, automatic: String(automatic), before: after, limit: 50, lines: LINES });
+    const { revisions, next } = await get<Revisions>("/v1/history", { ...wanted, before: after, limit: 50, lines: LINES });
     return { rows: revisions, next: next === null || next === undefined ? null : String(next) };
   }, [latest]);
-  const none = pages.hasMore ? texts.noneYet : name ? texts.noneOf(shownName(name)) : t.activity.none;
+  const none = pages.hasMore ? texts.noneYet : Object.values(chosenOrigin()).some(Boolean) ? texts.noneMatch : name ? texts.noneOf(shownName(name)) : t.activity.none;
   return (
     <>
       <Problems of={pages.problems} />
