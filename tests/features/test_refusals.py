@@ -126,10 +126,15 @@ class MarkedNode(LineNode):
         outcome = asyncio.run(update(self.store, actor, octets, parse(octets), "node"))
         return outcome.rcode or None, outcome.reason
 
+    def parse(self, line):
+        """Return the request for the JSON of *line*, or after the word TEXT, for its text."""
+        request = self.session.table.parse(line.removeprefix("TEXT "))
+        for_json = None if line.startswith("TEXT ") else request.invocation.for_json
+        return replace(request, invocation=for_json or request.invocation)
+
     def _invoke(self, actor, line):
-        request = self.session.table.parse(line)
-        invocation = request.invocation.for_json or request.invocation
-        call = replace(self.session.call_of(replace(request, invocation=invocation)), actor=actor)
+        request = self.parse(line)
+        invocation, call = request.invocation, replace(self.session.call_of(request), actor=actor)
         try:
             return None, repr(document_of(asyncio.run(self.session.invoke(invocation, call))))
         except (ActionError, InputError) as error:
@@ -161,8 +166,7 @@ def test_every_action_for_limited_accounts_has_a_request(node):
         if route := ROUTE.match(line):
             called.append(route[0])
         elif not line.startswith(("PANEL ", "UPDATE ")):
-            invocation = node.session.table.parse(line.replace("$last-", "")).invocation
-            called.append((invocation.for_json or invocation).action.__name__)
+            called.append(node.parse(line.replace("$last-", "")).invocation.action.__name__)
     missing = []
     for declared, run in ACTIONS:
         pattern = re.compile(re.sub(r"\{\w+\}", "[^/]+", declared.route or run.__name__))

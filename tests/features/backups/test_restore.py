@@ -180,7 +180,6 @@ def test_as_of_takes_a_revision_or_a_time(made, tmp_path, as_of, expected):
     [
         ("7", "The last revision here is 6"),
         ("1990-01-01", "before revision 1"),
-        ("soon", "not a time"),
         ("100y ago", "before revision 1"),
     ],
 )
@@ -189,6 +188,12 @@ def test_what_history_does_not_reach_is_refused_and_leaves_nothing(made, tmp_pat
         restore(str(made), place(tmp_path / "new"), as_of)
     assert os.listdir(tmp_path / "new") == ["lock"]
     restore(str(made), place(tmp_path / "new"), None)
+
+
+def test_an_unknown_time_is_refused_before_anything_is_made(made, tmp_path):
+    with pytest.raises(InputError):
+        restore(str(made), place(tmp_path / "new"), "soon")
+    assert not (tmp_path / "new").exists()
 
 
 def test_trimmed_history_is_said_to_begin_where_it_does(tmp_path, monkeypatch):
