@@ -14,6 +14,7 @@ from dns_node.config.shared_settings import LIVE
 from dns_node.processes.node.features import FEATURES
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.grammar import Form
+from dns_node.service.actions.messages import TimedOptions
 from dns_node.service.features import declarations
 from tests.driver import names
 from tests.driver.picture import Key, Picture
@@ -165,6 +166,11 @@ def _draw_text(rng: Random, place: str) -> str:
     return rng.choice(sorted(next(fitting, NAMES)))
 
 
+def _is_drawn(kind: types.Type, field: types.Field) -> bool:
+    """The rules expect a change with its request, so it gets no time to begin or to end."""
+    return not issubclass(kind.cls, TimedOptions) or field.name not in ("at", "until", "duration_s")
+
+
 def _draw(rng: Random, kind: types.Type, place: str, optional_share: float = 0.3) -> object:
     match kind:
         case types.Metadata():
@@ -177,7 +183,7 @@ def _draw(rng: Random, kind: types.Type, place: str, optional_share: float = 0.3
             return tag | {
                 each.encode_name: _draw(rng, each.type, f"{place}/{each.encode_name}")
                 for each in kind.fields
-                if each.required or rng.random() < optional_share
+                if each.required or (_is_drawn(kind, each) and rng.random() < optional_share)
             }
         case types.CollectionType():
             return [_draw(rng, kind.item_type, place) for _ in range(rng.choice((1, 1, 2)))]

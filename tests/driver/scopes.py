@@ -161,6 +161,11 @@ def ttls(named, key, old, new):
     return old.values == new.values or key.rrtype == "SOA"
 
 
+def scheduled_ttls(named, key, old, new):
+    """Only TTLs, which the named change has lowered."""
+    return key.kind == "records" and None not in (old, new) and old.values == new.values
+
+
 def pointers(named, key, old, new):
     """The switch of the zone. With `keep` or `adopt`, its PTR records change their kind."""
     is_pointer = key.rrtype == "PTR" and (named.says("keep") or named.says("adopt"))
@@ -301,6 +306,7 @@ _CHANGING = {
         "set_primaries add_secondary_zone promote_zone"
     ),
     ttls: "lower_ttls restore_ttls",
+    scheduled_ttls: "cancel_scheduled",
     pointers: "put_reverse_records",
     privacy: "publish_zone unpublish_zone",
     view: "create_view change_view",

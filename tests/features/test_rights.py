@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from twisted.internet.defer import Deferred
 
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.schedule.pending import list_pending
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.interfaces.http.router import HttpReply
 from dns_node.processes.node.features import FEATURES
@@ -180,6 +181,7 @@ REFUSED = {
     "GET /v1/rrsets/{name}/{type}": Case([READ]),
     "PUT /v1/rrsets/{name}/{type}": Case([UPDATE], {"records": ["192.0.2.2"]}),
     "DELETE /v1/rrsets/{name}/{type}": Case([UPDATE]),
+    "DELETE /v1/scheduled-changes/{change}": Case([UPDATE]),
     "POST /v1/changes": Case([UPDATE], {"changes": [ADD]}),
     "POST /v1/zones/{zone}/read": Case([UPDATE], {"text": FILE}),
     "POST /v1/zones/{zone}/read/records": Case([UPDATE], {"name": "a", "type": "A", "values": []}),
@@ -249,6 +251,8 @@ FILTERED = {
     "GET /v1/history": Case([READ]),
     "GET /v1/deleted-zones": Case([READ]),
     "GET /v1/pools": Case([READ]),
+    "GET /v1/scheduled-changes": Case([READ]),
+    "GET /v1/scheduled-changes/{change}": Case([READ]),
     "GET /v1/copied-zones": Case([READ]),
     "GET /v1/jobs": Case([ADMINISTRATOR]),
     "GET /v1/jobs/{id}": Case([ADMINISTRATOR]),
@@ -319,6 +323,7 @@ class Cluster:
             f"ADD: view=lan lan.{ZONE} A 10.0.0.1",
             f"POOL {POOL} {POOL_MEMBER}",
             "KV SET color blue",
+            f"ADD: temporary.{ZONE} TXT t for=1d",
             f"ADD: {WWW} A 192.0.2.1",
         ):
             reply = ask(console, line)
@@ -326,6 +331,7 @@ class Cluster:
         node.features.get(SecondaryZones).states = lambda: (CopyState(f"{ZONE}."),)
         job = node.jobs.start("owner", f"POST /v1/zones/{ZONE}/dnssec", lambda _: Deferred())
         self.path = PATH | {"revision": self.revision(), "id": job.number}
+        self.path["change"] = list_pending(node.store.shared_snapshot())[0].id
 
     def revision(self) -> int:
         """Return the revision of the store."""

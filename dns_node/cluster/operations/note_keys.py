@@ -36,6 +36,10 @@ DELEGATIONS: Final = f"{SIGNING}delegation "
 TENURES: Final = f"{SIGNING}tenures "
 """Prefix of the notes about the successive owners of zones (`tenures`)."""
 
+SCHEDULE: Final = f"{SIGNING}schedule "
+"""Prefix of the keys that hold pending changes. As with all keys that begin with `SIGNING`, only
+voters can write them."""
+
 ACKNOWLEDGED: Final = "acknowledged:"
 """Begins the last field in the key of a note that acknowledges a finding of a zone's check."""
 ACKNOWLEDGED_SINCE: Final = 9
@@ -175,6 +179,8 @@ def need_of(key: str) -> Need:
         return Need("update", plain(zones[0]), plain(zones[1]), DS)
     if key.startswith(REFUSALS):  # Administrators follow the advice in them.
         return Need("settings")
+    if key.startswith(SCHEDULE):  # They name the account whose rights apply.
+        return Need("all")
     if key.startswith(TENURES):
         return Need("accounts")
     if key.startswith(SIGNING):

@@ -41,6 +41,7 @@ from dns_node.features.backups.untrusted_rows import (
     parse_row_messages,
     printable_start,
 )
+from dns_node.features.schedule.pending import without_author
 from dns_node.store.layout import STORE_SCHEMA
 from dns_node.store.reseed import KnownSerial
 from dns_node.store.transaction import WriteTransaction
@@ -109,7 +110,8 @@ def import_rows(
                         importing.overlays.append(message)
                     case KeyValue(key, value):
                         importing.publish(transaction)
-                        importing.put(transaction, PutKey(key, upgrade_note(key, value) or value))
+                        value = without_author(key, upgrade_note(key, value) or value)
+                        importing.put(transaction, PutKey(key, value))
                     case Setting(name, value) if name == VIEWS:
                         importing.do(transaction, PutSetting(name, value))
                     case Setting(name, value):

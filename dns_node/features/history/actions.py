@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.comments import shown_zone_of, zones_of
 from dns_node.cluster.operations.derived_marks import UNCHECKED_ALIASES
 from dns_node.cluster.operations.needs import SIGNING
-from dns_node.cluster.operations.note_keys import PREFIX, parse_delegation_key
+from dns_node.cluster.operations.note_keys import PREFIX, SCHEDULE, parse_delegation_key
 from dns_node.cluster.operations.settings import ANCHOR, FLUSH, ORDERS, UPDATE_LISTS
 from dns_node.cluster.operations.undo import can_undo
 from dns_node.config.schema import Settings
@@ -216,7 +216,8 @@ def _in_words(row: HistoryRow) -> Iterator[str]:
             yield first
             yield from lines
     for key in row.keys:
-        if shown_zone_of(key) is None and key.key.startswith((PREFIX, SIGNING)):
+        is_note = key.key.startswith((PREFIX, SIGNING)) and not key.key.startswith(SCHEDULE)
+        if is_note and shown_zone_of(key) is None:
             yield _note_in_words(key)
         else:
             yield from _lines(replace(nothing, keys=(key,)))

@@ -6,7 +6,13 @@ from collections.abc import Iterator, Sequence
 
 from dns_node.cluster.operations.comments import shown_zone_of, zone_of
 from dns_node.cluster.operations.derived_marks import shown_comment
-from dns_node.cluster.operations.note_keys import PREFIX, is_conflict_key, split_variant, ttls_key
+from dns_node.cluster.operations.note_keys import (
+    PREFIX,
+    SCHEDULE,
+    is_conflict_key,
+    split_variant,
+    ttls_key,
+)
 from dns_node.cluster.operations.note_values import RecordNote, parse_note
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.private_zones import PRIVATE_PREFIX
@@ -18,6 +24,7 @@ from dns_node.dns.zone.owner import File, Secondary, is_upload, parse_owner
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.record_line import rrset_lines
 from dns_node.features.history.entries import ENTRY_SETTINGS
+from dns_node.features.schedule.pending import describe_diff
 from dns_node.service.reports.overlay_wording import describe_hiding, describe_pool_change, in_view
 from dns_node.store.entry_lists import LISTS
 from dns_node.store.history import (
@@ -61,6 +68,9 @@ def history_lines(row: HistoryRow, *, has_json: bool = False) -> Iterator[str]:
     for zone in row.zones:
         yield from _zone_lines(zone)
     for key in row.keys:
+        if key.key.startswith(SCHEDULE):
+            yield from (f"    {line}" for line in describe_diff(key))
+            continue
         if zone_of(key) is not None:
             yield from _comment_lines(key)
             continue

@@ -24,6 +24,7 @@ from dns_node.features.records.typed_record import (
     read_record,
     read_whole_record,
 )
+from dns_node.features.schedule.scheduling import submit_timed
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.arguments import (
     Name,
@@ -36,9 +37,9 @@ from dns_node.service.actions.arguments import (
 )
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, Remainder, form
-from dns_node.service.actions.options import ADDING, NAMES, ZONE, bad_line
+from dns_node.service.actions.options import ADDING, NAMES, TIMES, ZONE, bad_line
 from dns_node.service.actions.replies import Detail, VerbReply, reply_to
-from dns_node.service.actions.results import Change, options_of, submit_change
+from dns_node.service.actions.results import Change, options_of
 from dns_node.service.actions.tokens import Word
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.reports.answer import Answer, Done
@@ -48,7 +49,8 @@ from dns_node.wire.names import name_text
 from dns_node.wire.rrset import RRset
 from dns_node.wire.rrtypes import ANY, NS
 
-_REMOVING: Final = (*NAMES, FORCE)
+_ADDING: Final = (*ADDING, *TIMES)
+_REMOVING: Final = (*NAMES, FORCE, *TIMES)
 _BLOCKED: Final = "recursion.policy.blocked_names"
 _VIEW_OPTION: Final = re.compile(r"view=\S*|--view(=\S*)?", re.IGNORECASE)
 
@@ -124,7 +126,7 @@ COMMENT: Final = Verb(
 @action(right=Access.BY_CHANGE)
 async def change_records(call: Call[object, Change]) -> Answer:
     """Submit the change requested by one console command."""
-    return await submit_change(call)
+    return await submit_timed(call, (call.body.edit,))
 
 
 @form(
@@ -136,7 +138,7 @@ async def change_records(call: Call[object, Change]) -> Answer:
         "ADD: example.com 1h MX 10 mail.example.com",
         'ADD: example.com TXT "v=spf1 mx -all"',
     ),
-    writes=ADDING,
+    writes=_ADDING,
 )
 def add_record(record: NewRecord, *, view: View = "", zone: Zone | None = None) -> Invocation:
     new, rdata, warnings = read_whole_record(record, "ADD")
@@ -162,7 +164,7 @@ def remove_records(record: OldRecord, *, view: View = "", zone: Zone | None = No
     "RECORD",
     "make this the only record of its type at the name",
     example="REPLACE: www.example.com A 192.0.2.2",
-    writes=ADDING,
+    writes=_ADDING,
 )
 def replace_record(record: NewRecord, *, view: View = "", zone: Zone | None = None) -> Invocation:
     new, rdata, warnings = read_whole_record(record, "REPLACE")
@@ -198,7 +200,7 @@ def _render_change(verb_name: str, answer: Answer, call: Call[object, Change]) -
         notes = (note.replace(change=0) for note in answer.notes)
         answer = structs.replace(answer, notes=tuple(notes))
     reply = reply_to(answer, call.body.subject, options)
-    if not isinstance(answer, Done) or options.is_dry_run:
+    if not isinstance(answer, Done) or options.is_dry_run or options.is_timed:
         return reply
     is_addition = answer.has_changed and answer.replaced is None and options.operation is None
     if is_addition and isinstance(call.body.edit, Replace):

@@ -12,6 +12,7 @@ from dns_node.cluster.operations.records import Replace
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.records.disabled_records import plan_disabling
 from dns_node.features.records.edits import EditReader, absence_of
+from dns_node.features.schedule.scheduling import make_timed
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
 from dns_node.service.actions.action import Access, action
@@ -39,7 +40,7 @@ async def change(call: Call[object, messages.Change]) -> Changed:
     operations = await reader.operations(body.changes)
     if not reader.disabled:
         edits = Edits(operations, await _read_conditions(call, reader))
-        return _with_notes(await make(call, edits, body), reader)
+        return _with_notes(await make_timed(call, edits, body), reader)
     store = call.api.store
 
     async def plan() -> Edits:
@@ -52,9 +53,12 @@ async def change(call: Call[object, messages.Change]) -> Changed:
         )
         return Edits(edits.operations, tuple(dict.fromkeys((*conditions, *edits.preconditions))))
 
+    options = options_of(call, body)
+    if options.is_timed:
+        await store.verify_reads(call.actor)
+        return _with_notes(await make_timed(call, await plan(), body), reader)
     with store.snapshot() as snapshot:
         resources = find_resources(snapshot, Edits(operations))
-    options = options_of(call, body)
     answer = await store.change_as_planned(call.actor, resources, plan, options)
     return _with_notes(changed(with_cname_hints(call.api, Edits(operations), answer)), reader)
 
@@ -112,12 +116,12 @@ def _check_known(call: Call, apex: WireName | None, owner: WireName, rrtype: int
     "PUT /v1/rrsets/{name}/{type}",
     Changed,
     right=Access.BY_CHANGE,
-    query=messages.ViewOptions,
+    query=messages.RecordOptions,
     body=messages.Records,
     may_create=True,
     is_optimistic=True,
 )
-async def put_records(call: Call[messages.ViewOptions, messages.Records]) -> Changed:
+async def put_records(call: Call[messages.RecordOptions, messages.Records]) -> Changed:
     """Replace all records of one type at a name with the records in the request."""
     records = call.body
     name, rrtype = call.path["name"], call.path["type"]
@@ -125,24 +129,26 @@ async def put_records(call: Call[messages.ViewOptions, messages.Records]) -> Cha
     reader = EditReader(call.default_ttl_s(), call.api.reactor)
     operations = (await reader.operation(edit),)
     if not call.is_new_only:
-        return _with_notes(await make(call, Edits(operations), call.query), reader)
+        return _with_notes(await make_timed(call, Edits(operations), call.query), reader)
     where = call.name("name"), call.rrtype(), call.query.view
     absent = absence_of(call.watch(call.api.store.shared_snapshot()), *where)
     with only_new(call, f"The record set {name} {rrtype}", *absent) as conditions:
-        return _with_notes(await make(call, Edits(operations, conditions), call.query), reader)
+        return _with_notes(
+            await make_timed(call, Edits(operations, conditions), call.query), reader
+        )
 
 
 @action(
     "DELETE /v1/rrsets/{name}/{type}",
     Changed,
     right=Access.BY_CHANGE,
-    query=messages.ViewOptions,
+    query=messages.RecordOptions,
     is_optimistic=True,
 )
-async def delete_records(call: Call[messages.ViewOptions]) -> Changed:
+async def delete_records(call: Call[messages.RecordOptions]) -> Changed:
     """Remove all records of one type at a name; with `view`, only that view's own records."""
     edit = messages.Remove(call.path["name"], call.path["type"], view=call.query.view)
-    return await make(call, Edits(await _read(call, edit)), call.query)
+    return await make_timed(call, Edits(await _read(call, edit)), call.query)
 
 
 @action("DELETE /v1/zones/{zone}", Changed, right=Access.BY_CHANGE, query=ChangeOptions)

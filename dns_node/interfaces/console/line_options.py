@@ -13,7 +13,7 @@ from dns_node.diagnostics.suggestions import nearest
 from dns_node.interfaces.console.ctl_words import END_OF_OPTIONS
 from dns_node.service.actions.arguments import TextRemainder
 from dns_node.service.actions.grammar import Argument, Form, Pattern, Remainder, leaves
-from dns_node.service.actions.options import DRY_RUN, FLAGS, VIEW, bad_line, read_option
+from dns_node.service.actions.options import DRY_RUN, FLAGS, TIMES, VIEW, bad_line, read_option
 from dns_node.service.actions.tokens import Word
 from dns_node.service.requests.request import FORCE
 
@@ -301,6 +301,10 @@ def _take_trailing(found: Separated, remainder: Remainder | None, start: int) ->
         option = found.as_option(word)
         if not option or not _is_bare_option(found, option) or option.name in remainder.data_keys:
             return
-        if word.is_from_shell and option.name != "reason" and len(word.raw.split()) > 1:
+        if (
+            word.is_from_shell
+            and option.name not in ("reason", *TIMES)
+            and len(word.raw.split()) > 1
+        ):
             return  # The shell has removed the quotes around this text.
         found.add(option, found.positional.pop())

@@ -24,6 +24,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.history.verbs import undo
 from dns_node.features.history.wording import history_lines
 from dns_node.features.records.record_verbs import Show
+from dns_node.features.schedule.scheduling import submit_timed
 from dns_node.interfaces.console import help
 from dns_node.interfaces.console.conversation import Conversation, Transaction
 from dns_node.interfaces.console.layout import lay_out
@@ -55,7 +56,7 @@ from dns_node.service.actions.replies import (
     refused,
     reply_to,
 )
-from dns_node.service.actions.results import Change, options_of, submit_typed
+from dns_node.service.actions.results import Change, options_of
 from dns_node.service.actions.verb import Invocation
 from dns_node.service.changes.preparation import EDITS_MAX
 from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
@@ -521,7 +522,7 @@ class Session:
     def _confirm(self, changes: Iterable[Change], answer: Answer, request: Request) -> list[str]:
         """Return the lines that the console prints after record changes."""
         is_made = isinstance(answer, Done) and answer.has_changed and not request.options.is_dry_run
-        if self.talk.is_silent or not is_made:
+        if self.talk.is_silent or not is_made or request.options.at is not None:
             return []
         return [_confirmation(each.edit) for each in changes if each.legacy]
 
@@ -557,7 +558,7 @@ async def _return_body(call: Call) -> object:
 
 
 async def _submit(call: Call[object, Edits]) -> Answer:
-    return await submit_typed(call, call.body.operations)
+    return await submit_timed(call, call.body.operations)
 
 
 async def _render(result: Any, request: Request, call: Call) -> VerbReply:

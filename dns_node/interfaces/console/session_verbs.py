@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Annotated, Final
 
 from dns_node.service.actions.grammar import Kind, form
-from dns_node.service.actions.options import ADDING, DRY_RUN
+from dns_node.service.actions.options import ADDING, DRY_RUN, TIMES
 from dns_node.service.actions.verb import INTERACTIVE, Invocation, Topic, Verb
 
 BEGIN: Final = Verb(
@@ -57,8 +57,8 @@ QUIT: Final = Verb(
 )
 
 
-@form(BEGIN, "", BEGIN.summary, example='BEGIN reason="new web server"', writes=ADDING)
-@form(COMMIT, "", COMMIT.summary, example="COMMIT wait=all", writes=ADDING)
+@form(BEGIN, "", BEGIN.summary, example='BEGIN reason="new web server"', writes=(*ADDING, *TIMES))
+@form(COMMIT, "", COMMIT.summary, example="COMMIT wait=all", writes=(*ADDING, *TIMES))
 @form(ABORT, "", ABORT.summary, example="ABORT", writes=(DRY_RUN,))
 @form(QUIT, "", QUIT.summary, example="QUIT", writes=(DRY_RUN,))
 def control_session() -> Invocation:

@@ -24,7 +24,8 @@ def may_start_early(request: Request | None) -> bool:
     body, options = request.invocation.body, request.options
     if request.invocation.action is not change_records or not isinstance(body, Change):
         return False
-    return body.edit.is_small and not options.is_dry_run and options.operation is None
+    is_plain = not options.is_dry_run and not options.is_timed
+    return body.edit.is_small and is_plain and options.operation is None
 
 
 class StartedLines:

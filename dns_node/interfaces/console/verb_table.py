@@ -16,6 +16,7 @@ from dns_node.interfaces.console import help, session_verbs, synonyms
 from dns_node.interfaces.console.layout import wrap
 from dns_node.interfaces.console.matching import attempts, usage_error
 from dns_node.interfaces.console.other_habits import explain_habit, explain_noun, topic_hint
+from dns_node.interfaces.console.time_phrases import join_times
 from dns_node.service.actions import foreign_terms
 from dns_node.service.actions.action import Action
 from dns_node.service.actions.arguments import TYPE_NAMES
@@ -237,7 +238,8 @@ class VerbTable:
         return False
 
     def _match(self, verb: Verb, words: Sequence[Word]) -> Request:
-        tried = attempts(self.forms[verb.name], words)
+        forms = self.forms[verb.name]
+        tried = attempts(forms, join_times(forms[0], words))
         best, only = tried[0], words[0].raw.lower() if len(words) == 1 else ""
         if best.options.wants_help or only == "?" or (only == "help" and best.values is None):
             topic = session_verbs.show_help([verb.name, *(word.text for word in words)])

@@ -22,6 +22,7 @@ from dns_node.features.records.feature import FEATURE as RECORDS
 from dns_node.features.references.feature import FEATURE as REFERENCES
 from dns_node.features.resolver.feature import FEATURE as RESOLVER
 from dns_node.features.reverse.feature import FEATURE as REVERSE
+from dns_node.features.schedule.feature import FEATURE as SCHEDULE
 from dns_node.features.serving.feature import FEATURE as SERVING
 from dns_node.features.settings import secondary_verb
 from dns_node.features.settings.feature import FEATURE as SETTINGS
@@ -60,6 +61,7 @@ FEATURES: Final = (
     RECORDS,
     RESOLVER,
     REVERSE,
+    SCHEDULE,
     SERVING,
     SETTINGS,
     SETUP,

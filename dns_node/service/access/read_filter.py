@@ -11,7 +11,7 @@ from typing import Final, Protocol
 from msgspec.structs import replace
 
 from dns_node.cluster.operations.needs import Need, plain
-from dns_node.cluster.operations.note_keys import need_of, parse_key, record_key
+from dns_node.cluster.operations.note_keys import SCHEDULE, need_of, parse_key, record_key
 from dns_node.cluster.operations.tenures import read_tenures
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.pool_choices import POOL
@@ -166,7 +166,8 @@ class ReadFilter:
             return True
         if row.settings or row.others or not (row.zones or row.keys):
             return False
-        keys = {each.key for each in row.keys}
+        # The state of a pending change follows its records.
+        keys = {each.key for each in row.keys if not (row.zones and each.key.startswith(SCHEDULE))}
         hidden = [zone for zone in row.zones if not self._may_read_changes(zone)]
         if hidden and len(hidden) == len(row.zones):
             return False

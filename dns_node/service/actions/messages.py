@@ -322,7 +322,22 @@ class ViewOptions(ChangeOptions, kw_only=True):
     view: ViewName | None = None
 
 
-class Change(ChangeOptions, kw_only=True):
+class TimedOptions(ChangeOptions, kw_only=True):
+    """Options for a change of records. It begins *at* a time such as `2027-01-31T18:00:00Z`, by
+    default at once. With *until* or *duration_s*, it is reversed at the end."""
+
+    at: Annotated[str, Meta(max_length=80)] | None = None
+    until: Annotated[str, Meta(max_length=80)] | None = None
+    duration_s: Annotated[int, Meta(ge=1, le=2**31 - 1)] | None = None
+
+
+class RecordOptions(TimedOptions, kw_only=True):
+    """Options for a change of records, and the *view* to change; the default is the base zone."""
+
+    view: ViewName | None = None
+
+
+class Change(TimedOptions, kw_only=True):
     """A list of edits, in any number of zones, that are applied atomically."""
 
     changes: Annotated[list[Edit], Meta(min_length=1, max_length=5000)]
@@ -388,7 +403,8 @@ class Changed(Struct):
     warnings, and *notes* has each of them as the console prints it.
 
     If the request waited for other members, *visible_on*, *not_visible_on* and *unreachable* list
-    them, and *answers_changed* says whether any served records changed.
+    them, and *answers_changed* says whether any served records changed. *scheduled*, if present, is
+    the id of the pending change that the request has made.
     """
 
     revision: int
@@ -402,6 +418,7 @@ class Changed(Struct):
     answers_changed: bool | UnsetType = UNSET
     replaced: list[str] | UnsetType = UNSET
     messages: list[MessageItem] | UnsetType = UNSET
+    scheduled: str | UnsetType = UNSET
 
     def add(self, *added: Message) -> None:
         """Append notes and warnings."""

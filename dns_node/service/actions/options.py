@@ -7,6 +7,7 @@ from typing import Any
 from msgspec import structs
 
 from dns_node.cluster.operations.command import OPERATION_ID_OCTETS
+from dns_node.config.durations import parse_duration
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.utf8 import describe_invalid_utf8
@@ -16,12 +17,15 @@ VIEW, ZONE = "view", "zone"
 NAMES = ("wait", "if-revision", "dry-run", "reason", "operation")
 ADDING = (*NAMES, FORCE, NAME_ONLY)
 """The options of verbs that add records."""
+TIMES = ("at", "for", "until")
+"""The options that say when a change of records begins and ends."""
 DRY_RUN = "dry-run"
 FLAGS = (DRY_RUN, FORCE, NAME_ONLY)
 """The options that take no value."""
 _FIELDS = {
     "wait": "wait", "if-revision": "if_revision", "dry-run": "is_dry_run", "reason": "reason",
     "operation": "operation", FORCE: "is_forced", NAME_ONLY: "is_name_only",
+    "at": "at", "for": "duration_s", "until": "until",
 }  # fmt: skip
 """The field of `Options` that each option sets."""
 REASON_OCTETS_MAX = 1000
@@ -70,6 +74,12 @@ def read_option(name: str, value: str) -> str | int | bytes:
             return min(int(value), REVISION_MAX)
         case "operation":
             return _operation_id(value)
+        case "at" | "until":
+            return value
+        case "for":
+            if not (duration_s := parse_duration(value)):
+                raise bad_line(f'for="{value[:40]}" is not a time like 30s, 5m or 1h30m.')
+            return duration_s
         case "reason":
             return _reason(value)
     return True

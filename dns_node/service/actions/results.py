@@ -3,7 +3,7 @@
 import abc
 from dataclasses import asdict
 from functools import lru_cache
-from typing import Any
+from typing import Any, Final
 
 import msgspec
 from msgspec import UNSET, structs
@@ -21,6 +21,9 @@ from dns_node.service.reports.extent import Extent
 from dns_node.service.requests.read_set import ReadSet, run_optimistically
 from dns_node.service.requests.request import Edits, Options, Request
 from dns_node.wire.names import name_text
+
+SCHEDULED: Final = "scheduled"
+"""The code of the note that has the id of a new pending change."""
 
 _apex_text = lru_cache(maxsize=1024)(name_text)
 
@@ -91,7 +94,7 @@ def options_of(call: Call, wanted: ChangeOptions | None = None) -> Options:
     if call.options is not None:
         return call.options
     wanted = wanted or ChangeOptions()
-    return Options(
+    options = Options(
         wait=wanted.wait,
         if_revision=wanted.if_revision,
         is_dry_run=wanted.dry_run,
@@ -100,6 +103,10 @@ def options_of(call: Call, wanted: ChangeOptions | None = None) -> Options:
         reason=wanted.note,
         operation=call.operation,
     )
+    if isinstance(wanted, messages.TimedOptions):
+        times = {"at": wanted.at, "until": wanted.until, "duration_s": wanted.duration_s}
+        return structs.replace(options, **times)
+    return options
 
 
 def changed(answer: Answer) -> Changed:
@@ -112,6 +119,9 @@ def changed(answer: Answer) -> Changed:
         zones.append(ZoneSerial(_apex_text(apex), None if serial < 0 else serial))
     found = Changed(answer.revision, answer.has_changed, zones)
     found.add(*remarks_on(answer))
+    for note in answer.notes:
+        if note.code == SCHEDULED:
+            found.scheduled = note.values["id"]
     found.extent = describe_extent(answer.extent)
     found.replaced = describe_replaced(answer) or UNSET
     if (seen := answer.visibility) is not None:

@@ -232,7 +232,7 @@ class Update(msgspec.Struct, frozen=True, array_like=True, tag="update"):
 Request = Edits | Undo | BringBack | Update
 
 
-class Options(msgspec.Struct, frozen=True):
+class Options(msgspec.Struct, frozen=True, omit_defaults=True):
     """Options that control how a change is applied.
 
     - *wait*: one of `WAITS`.
@@ -246,6 +246,8 @@ class Options(msgspec.Struct, frozen=True):
     - *is_refresh*: the client repeats this request regularly, so keep it out of the log unless it
       changes something. Only for clients that can't retry by operation id, as with dyndns2.
     - *is_foreign*: the client speaks another server's API, so it does not know how to force.
+    - *at*, *until*, *duration_s*: when the change begins and ends, as the client wrote it. The
+      write path ignores these; see `features/schedule`.
     """
 
     wait: str = "node"
@@ -259,6 +261,14 @@ class Options(msgspec.Struct, frozen=True):
     must_be_served: bool = False
     is_refresh: bool = False
     is_foreign: bool = False
+    at: str | None = None
+    until: str | None = None
+    duration_s: int | None = None
+
+    @property
+    def is_timed(self) -> bool:
+        """Whether the change has a time to begin or to end."""
+        return self.at is not None or self.until is not None or self.duration_s is not None
 
 
 NO_OPTIONS = Options()

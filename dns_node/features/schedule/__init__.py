@@ -1,0 +1,1 @@
+"""Changes of records that are made later, or for a while. DESIGN.md explains how they work."""

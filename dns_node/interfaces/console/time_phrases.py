@@ -1,0 +1,78 @@
+"""Reads the words ``for 2h``, ``at TIME`` and ``until TIME`` after a record as options."""
+
+import re
+from collections.abc import Sequence
+from typing import Final
+
+from dns_node.config.durations import parse_duration
+from dns_node.dns.zone.entered_values import TEXT_TYPES
+from dns_node.interfaces.console.ctl_words import END_OF_OPTIONS
+from dns_node.interfaces.console.line_options import as_option
+from dns_node.service.actions.grammar import Form
+from dns_node.service.actions.options import TIMES, bad_line
+from dns_node.service.actions.tokens import Word
+from dns_node.wire.rdata import type_text
+
+_WORDS_MAX: Final = 24
+"""Only this many words at the end of a line are examined."""
+_TEXT_TYPES: Final = frozenset(map(type_text, TEXT_TYPES))
+_DATE: Final = re.compile(r"\d{4}-\d\d-\d\d")
+
+
+def join_times(form: Form, words: Sequence[Word]) -> Sequence[Word]:
+    """Return the *words* after the verb, in which each time has become one option.
+
+    A text without quotes keeps its words. Raises InputError if it ends like a time, because it
+    would otherwise be published for good.
+    """
+    if TIMES[0] not in form.change_options:
+        return words
+    first = max(len(words) - _WORDS_MAX, 1 if form.patterns[0] else 0)
+    start = next((at for at in range(first, len(words)) if _time_name(words[at])), None)
+    if start is None or any(word.raw == END_OF_OPTIONS for word in words):
+        return words
+    phrases: list[list[Word]] = []
+    for word in words[start:]:
+        last = _time_name(phrases[-1][0]) if phrases else ""
+        is_inner_at = word.raw.lower() == "at" and last in ("at", "until")  # until friday at 9am
+        if last and (is_inner_at or not (_time_name(word) or _is_option(form, word))):
+            phrases[-1].append(word)
+        else:
+            phrases.append([word])
+    data = [word for word in words[:start] if not _is_option(form, word)]
+    is_text = form.verb.has_data and any(word.raw.upper() in _TEXT_TYPES for word in data[1:4])
+    if is_text and not data[-1].raw.endswith('"') and not _is_quoted_by_shell(data[-1]):
+        _refuse_time_as_text(phrases)
+        return words
+    return [*words[:start], *map(_joined, phrases)]
+
+
+def _time_name(word: Word) -> str:
+    """Return the name of the time that *word* begins, or ''."""
+    name = word.raw[:6].lower().partition("=")[0]
+    return name if name in TIMES else ""
+
+
+def _is_option(form: Form, word: Word) -> bool:
+    option = as_option(word)
+    return option is not None and bool(option.dashes or option.name in form.option_names)
+
+
+def _is_quoted_by_shell(word: Word) -> bool:
+    return word.is_from_shell and " " in word.raw
+
+
+def _joined(phrase: list[Word]) -> Word:
+    if len(phrase) == 1:
+        return phrase[0]
+    head = phrase[0].text + (" " if "=" in phrase[0].text else "=")
+    text = head + " ".join(word.text for word in phrase[1:])
+    return Word(text, text, has_open_quote=any(word.has_open_quote for word in phrase))
+
+
+def _refuse_time_as_text(phrases: list[list[Word]]) -> None:
+    for phrase in (each for each in phrases if len(each) > 1):
+        name, _, value = _joined(phrase).text.partition("=")
+        if parse_duration(value) if name.lower() == "for" else _DATE.match(value):
+            hint = f'Write {name}="{value[:40]}", or put the text in double quotes.'
+            raise bad_line(f'"{name} {value[:40]}" would be published as text.', hint)
