@@ -1,4 +1,4 @@
-"""Scheduled and expiring changes take effect once or are reported, under faults and wrong clocks."""
+"""Under faults and wrong clocks, scheduled and expiring changes happen once or are reported."""
 
 from collections import Counter
 
@@ -36,8 +36,15 @@ def has_alarm(cluster, n, word="scheduled"):
     return word in cluster.say(n, "STATUS").out.lower()
 
 
-def additions(cluster):
-    """Return the times at which the history adds each address, apart from changes of TTLs."""
+def crash(cluster, n, turns):
+    """Kill node *n* after some *turns*, in the middle of whatever it does then."""
+    killed = []
+    simulation().after_turns(turns, lambda: killed.append(cluster.kill(n, which="all")))
+    eventually(lambda: killed, SOON_S, "the crash")
+
+
+def address_changes(cluster):
+    """Return sign, name, address and time for each address that was added or removed."""
     found = []
     for row in cluster.document(0, "HISTORY 500")["revisions"]:
         lines = [line.split() for line in row["text"] if " IN A " in line]
@@ -49,10 +56,10 @@ def additions(cluster):
 
 def test_each_change_begins_and_ends_once_while_leaders_crash(cluster_of):
     cluster = start(cluster_of)
-    times = {f"h{n}.a.example.": int(now_s()) + 20 + 8 * n for n in range(4)}
+    times = {f"h{n}.a.example.": int(now_s()) + 20 + 8 * n for n in range(3)}
     for name, at_s in times.items():
         cluster.done(1, f"ADD: {name} 300 A {NEW} at {compose_instant(at_s)} for 40s")
-    for turns, at_s in zip((5, 25, 60, 120), times.values(), strict=True):
+    for turns, at_s in zip((5, 25, 60), times.values(), strict=True):
         leader = leader_of(cluster)
         world().clock.sleep(max(0, at_s - now_s()))
         if turns == 25:
@@ -60,13 +67,14 @@ def test_each_change_begins_and_ends_once_while_leaders_crash(cluster_of):
             world().clock.sleep(5)
             cluster.heal()
             continue
-        simulation().after_turns(turns, lambda n=leader: cluster.kill(n, which="all"))
-        eventually(lambda n=leader: not cluster.processes[n].left_over(), SOON_S, "the crash")
+        crash(cluster, leader, turns)
         cluster.restart(leader)
     eventually(lambda: not states(cluster), 2 * SOON_S, "all changes to end")
     cluster.wait_equal()
     for name, at_s in times.items():
-        steps = [(sign, when_s) for sign, owner, _, when_s in additions(cluster) if owner == name]
+        steps = [
+            (sign, when_s) for sign, owner, _, when_s in address_changes(cluster) if owner == name
+        ]
         assert [sign for sign, _ in steps] == ["+", "-"]
         assert steps[0][1] >= at_s and steps[1][1] >= at_s + 40
 

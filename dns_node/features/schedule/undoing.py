@@ -61,9 +61,10 @@ def follow_undo(change: PendingChange) -> Edits:
     for each in edits.operations:
         if not isinstance(each, PutKey | DeleteKey) or not each.key.startswith(SCHEDULE):
             operations.append(each)
+        elif not is_switch and isinstance(each, PutKey):
+            operations.append(PutState(each.key, each.value))
         elif not is_switch:
-            is_put = isinstance(each, PutKey)
-            operations.append(PutState(each.key, each.value) if is_put else DeleteState(each.key))
+            operations.append(DeleteState(each.key))
     if is_switch:
         steps = Steps(snapshot, pending, contents, view_ids)
         restored = steps.restored_ttls(dict(_put_back(edits)))

@@ -10,7 +10,7 @@ from dns_node.interfaces.console.ctl_words import END_OF_OPTIONS
 from dns_node.interfaces.console.line_options import as_option
 from dns_node.service.actions.grammar import Form
 from dns_node.service.actions.options import TIMES, bad_line
-from dns_node.service.actions.tokens import Word
+from dns_node.service.actions.tokens import Word, quote
 from dns_node.wire.rdata import type_text
 
 _WORDS_MAX: Final = 24
@@ -42,8 +42,12 @@ def join_times(form: Form, words: Sequence[Word]) -> Sequence[Word]:
     data = [word for word in words[:start] if not _is_option(form, word)]
     is_text = form.verb.has_data and any(word.raw.upper() in _TEXT_TYPES for word in data[1:4])
     if is_text and not data[-1].raw.endswith('"') and not _is_quoted_by_shell(data[-1]):
-        _refuse_time_as_text(phrases)
-        return words
+        if (meant := next(filter(_is_clearly_time, phrases), None)) is None:
+            return words
+        if data[-1].raw.upper() not in _TEXT_TYPES:
+            name, _, value = _joined(meant).text[:50].partition("=")
+            hint = f"Write {name}={quote(value)}, or put the text in double quotes."
+            raise bad_line(f'"{name} {value}" would be part of the text.', hint)
     return [*words[:start], *map(_joined, phrases)]
 
 
@@ -70,9 +74,7 @@ def _joined(phrase: list[Word]) -> Word:
     return Word(text, text, has_open_quote=any(word.has_open_quote for word in phrase))
 
 
-def _refuse_time_as_text(phrases: list[list[Word]]) -> None:
-    for phrase in (each for each in phrases if len(each) > 1):
-        name, _, value = _joined(phrase).text.partition("=")
-        if parse_duration(value) if name.lower() == "for" else _DATE.match(value):
-            hint = f'Write {name}="{value[:40]}", or put the text in double quotes.'
-            raise bad_line(f'"{name} {value[:40]}" would be published as text.', hint)
+def _is_clearly_time(phrase: list[Word]) -> bool:
+    name, _, value = _joined(phrase).text.partition("=")
+    is_time = parse_duration(value) if name.lower() == "for" else _DATE.match(value)
+    return len(phrase) > 1 and bool(is_time)

@@ -107,6 +107,12 @@ def test_an_automatic_zone_comes_and_goes_with_a_temporary_record(node):
     assert node.store.shared_snapshot().zone(parse_name("b.test")) is None and node.is_over()
 
 
+def test_an_alias_record_gives_back_the_addresses_that_it_took_over(node):
+    node.do("ADD: www.a.test ALIAS cdn.example.net force for 1h", "REMOVE: a.test TXT for 1h")
+    node.wait(HOUR_S)
+    assert node.has() == (3600, OLD) and node.rdatas("a.test", "TXT") and node.is_over()
+
+
 def test_a_transaction_is_made_and_reversed_as_a_whole(node):
     node.do("COMMENT www.a.test A the shop", "VIEW add lan 10.0.0.0/8", f"ADD: x.b.test A {OLD}")
     before = [node.do(f"EXPORT {each}") for each in ("a.test", "a.test view=lan", "b.test")]
@@ -242,7 +248,8 @@ def test_a_repeated_request_schedules_one_change_with_its_disabled_records(node,
     edit = {"do": "replace", "name": "www.a.test", "type": "A", "records": [], "disabled": [OLD]}
     body = {"changes": [edit], "at": node.after(60), "duration_s": 60}
     replies = [client.ask("POST", "/v1/changes", body, idempotency_key="k")[1] for _ in range(2)]
-    assert [each["scheduled"] for each in replies] == [each.id for each in node.pending()] * 2
+    assert [each.id for each in node.pending()] == [replies[0]["scheduled"]]
+    assert replies[0]["revision"] == replies[1]["revision"]
     node.wait(60)
     assert not node.has() and OLD in str(node.do("EXPORT a.test"))
     node.wait(60)

@@ -15,6 +15,7 @@ import { usePages } from "./list";
 import { Empty, Problems, problemsOf } from "./loading";
 import { isConfirmed } from "./question";
 import { RecordLines } from "./record_lines";
+import { ScheduledChanges } from "./scheduled_changes";
 
 const SHOWN = 6;
 /** As many lines of each change as are needed to know whether there are more. */
@@ -28,6 +29,7 @@ export function Changes({ zone, children }: { zone?: string; children?: Componen
   const automatic = showsAutomatic.value;
   return (
     <div class="scroll">
+      <ScheduledChanges zone={zone} />
       <HistoryFilter zone={zone} name={name}>{children}</HistoryFilter>
       <ChangeList key={`${zone} ${name} ${automatic}`} zone={zone} name={name} automatic={automatic} />
     </div>

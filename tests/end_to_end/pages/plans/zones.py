@@ -42,6 +42,9 @@ PLANS = {
     "guides/records.md": Plan(
         after={"ctl SETTINGS round_robin": "ctl SETTINGS round_robin default"}
     ),
+    "guides/scheduling.md": Plan(
+        own_words={"2027-06-05T22:00Z": "$(date -u -d tomorrow +%FT%RZ)"},
+    ),
     "guides/zone-checks.md": Plan(
         left_out={"$ ctl CHECK": "test_zone_checks.py has an Internet for it"},
     ),
