@@ -8,7 +8,6 @@ from typing import Any, Final
 
 from dns_node.config.block_lists import block_list, blocked_name, service_id
 from dns_node.config.section import read_keys
-from dns_node.config.times import parse_time
 from dns_node.config.typed_values import (
     UNREADABLE,
     ParseContext,
@@ -166,14 +165,9 @@ def instant() -> Shape:
     return Shape(expected, read)
 
 
-def parse_instant(written: str, now: datetime | None = None) -> float:
-    """Return the Unix time of *written*. Raises ValueError.
-
-    With *now*, which has the local time zone, it may be any time that people enter, looking
-    forwards (`parse_time`). Otherwise it is a stored time: RFC 3339, with an offset.
-    """
-    if now is not None:
-        return parse_time(written, now, is_future=True).timestamp()
+def parse_instant(written: str) -> float:
+    """Return the Unix time of the RFC 3339 time *written*. Raises ValueError, also if it has no
+    offset."""
     at = datetime.fromisoformat(written)
     if at.tzinfo is None:
         raise ValueError("the offset from UTC is missing")

@@ -97,6 +97,13 @@ def looks_like_time(text: str) -> bool:
     return True
 
 
+def is_recurring(text: str) -> bool:
+    """Return whether the valid time *text* fits many days, as ``02:00`` and ``friday`` do."""
+    words = text.strip(" \"'").lower()
+    is_near = any(day in words for day in _NEAR_DAYS)
+    return not (is_near or is_iso_time(text) or _distance_ms(words, True) is not None)
+
+
 def is_iso_time(text: str) -> bool:
     """Return whether *text* is a date, or a date and time, as in ISO 8601."""
     return _iso_time(text.strip(" \"'")) is not None

@@ -72,7 +72,7 @@ def test_a_definite_time_is_the_same_in_both_directions(text, expected):
 )
 def test_a_recurring_time_is_the_last_or_the_next_one(text, last, coming):
     assert parse_time(text, NOW) == utc(last)
-    assert parse_instant(text, NOW) == utc(coming).timestamp()
+    assert parse_time(text, NOW, is_future=True) == utc(coming)
 
 
 @pytest.mark.parametrize(

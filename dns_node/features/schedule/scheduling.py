@@ -6,6 +6,7 @@ each record set.
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from datetime import datetime
 from functools import partial
 from typing import Any, Final, cast
 
@@ -19,7 +20,7 @@ from dns_node.cluster.operations.key_values import DeleteKey, PutKey
 from dns_node.cluster.operations.note_keys import parse_key, record_key, split_variant
 from dns_node.cluster.operations.overlays import Hide, InView, PutInOverlay, with_default_ttl
 from dns_node.cluster.operations.records import Add, Remove, Replace
-from dns_node.config.schedules import parse_instant
+from dns_node.config.times import EXAMPLES, is_recurring, parse_time
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
@@ -66,6 +67,7 @@ from dns_node.service.actions.results import (
     options_of,
     submit_typed,
 )
+from dns_node.service.actions.times import local_now
 from dns_node.service.changes.locked_changes import not_made
 from dns_node.service.changes.preparation import ChangeContext
 from dns_node.service.reports.answer import Answer, Done, Refused
@@ -192,19 +194,25 @@ def _place_of_note(key: str) -> Place | None:
     return apex, split_variant(key.split(" ")[1])[1], owner, rrtype
 
 
-def _read_time(call: Call, text: str) -> int:
+def _read_time(text: str, now: datetime, *, is_end: bool = False) -> int:
     try:
-        return int(parse_instant(text) * 1000)
-    except (ValueError, OverflowError):
-        hint = "Write it like 2027-01-31T18:00:00Z."
-        raise ActionError.of(Code.INVALID, f'"{text[:40]}" is not a valid time.', hint) from None
+        at = parse_time(text, now, is_future=True, is_end=is_end)
+    except ValueError as error:
+        raise ActionError.of(Code.INVALID, f"{error}.", EXAMPLES) from None
+    return round(at.timestamp() * 1000)
 
 
 def _read_period(call: Call, options: Options) -> tuple[int, int | None, int]:
     """Return the begin, the end and the present time. Raises ActionError."""
-    now_ms = call.api.store.now_ms()
-    begin_ms = now_ms if options.at is None else _read_time(call, options.at)
-    end_ms = None if options.until is None else _read_time(call, options.until)
+    now_ms, now = call.api.store.now_ms(), local_now(call)
+    begin_ms = now_ms if options.at is None else _read_time(options.at, now)
+    end_ms = None
+    if options.until is not None:
+        # "at saturday 22:00 until 02:00" ends in that night, but "until in 3d" counts from now.
+        begin = datetime.fromtimestamp(begin_ms / 1000, now.tzinfo)
+        end_ms = _read_time(options.until, now, is_end=True)
+        if end_ms <= begin_ms and is_recurring(options.until):
+            end_ms = _read_time(options.until, begin, is_end=True)
     if options.duration_s is not None:
         end_ms = max(begin_ms, now_ms) + 1000 * options.duration_s
     if options.duration_s is not None and options.until is not None:

@@ -1,10 +1,10 @@
 """Reads the words ``for 2h``, ``at TIME`` and ``until TIME`` after a record as options."""
 
-import re
 from collections.abc import Sequence
 from typing import Final
 
 from dns_node.config.durations import parse_duration
+from dns_node.config.times import looks_like_time
 from dns_node.dns.zone.entered_values import TEXT_TYPES
 from dns_node.interfaces.console.ctl_words import END_OF_OPTIONS
 from dns_node.interfaces.console.line_options import as_option
@@ -16,7 +16,6 @@ from dns_node.wire.rdata import type_text
 _WORDS_MAX: Final = 24
 """Only this many words at the end of a line are examined."""
 _TEXT_TYPES: Final = frozenset(map(type_text, TEXT_TYPES))
-_DATE: Final = re.compile(r"\d{4}-\d\d-\d\d")
 
 
 def join_times(form: Form, words: Sequence[Word]) -> Sequence[Word]:
@@ -76,5 +75,5 @@ def _joined(phrase: list[Word]) -> Word:
 
 def _is_clearly_time(phrase: list[Word]) -> bool:
     name, _, value = _joined(phrase).text.partition("=")
-    is_time = parse_duration(value) if name.lower() == "for" else _DATE.match(value)
+    is_time = parse_duration(value) if name.lower() == "for" else looks_like_time(value)
     return len(phrase) > 1 and bool(is_time)

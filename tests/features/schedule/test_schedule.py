@@ -268,6 +268,7 @@ def test_a_repeated_request_schedules_one_change_with_its_disabled_records(node,
         f"ADD: www.a.test A {OLD} for 1h",
         "ADD: www.a.test CNAME a.test at {later}",
         "ADD: new.a.test TXT token for 1h",
+        "ADD: new.a.test TXT token until friday",
         "ZONE remove a.test at={later}",
         "BEGIN\nKV set a b\nCOMMIT for 1h",
     ],
@@ -276,6 +277,20 @@ def test_what_cannot_be_scheduled_is_refused(node, line):
     *first, last = line.format(later=node.after(DAY_S)).split("\n")
     node.do("STATUS", *first)
     assert node.refuses(last)
+
+
+@pytest.mark.parametrize(
+    ("words", "hours"),
+    [
+        ("at tomorrow 22:00 until 02:00", 4),
+        ("at next saturday at 10pm until sunday", 26),
+        ("at in 2d until in 3d", 24),
+    ],
+)
+def test_times_are_read_as_people_write_them(node, words, hours):
+    node.do(f"REPLACE: www.a.test A {NEW} {words}")
+    (pending,) = node.pending()
+    assert pending.end_ms - pending.begin_ms == 1000 * hours * HOUR_S
 
 
 def test_a_dry_run_schedules_nothing(node):
