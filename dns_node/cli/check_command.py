@@ -1,4 +1,4 @@
-"""The command ``dns-node check``, which checks a configuration without starting anything."""
+"""The command ``dns-node check``, which checks a configuration or zone files without a node."""
 
 import os
 from argparse import Namespace
@@ -16,6 +16,7 @@ from dns_node.config.option_parser import add_node_options, new_parser
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.printable import counted, say_report
 from dns_node.features.configuration.acceptance import accept_configuration
 from dns_node.features.configuration.outputs import find_unwritable
@@ -26,16 +27,36 @@ from dns_node.transports.certificate import certificate_warnings
 
 
 def check_command(words: list[str], world: World) -> int:
-    """Check a configuration file; return the exit status."""
+    """Check a configuration with its zone files, or other zone files; return the exit status."""
     parser = new_parser(
         "dns-node check",
-        "Check a configuration and list all mistakes, without starting anything.\n"
+        "Check a configuration with its zone files, or the given zone files and folders.\n"
+        "List all mistakes, without starting anything.\n"
         "Exit status: 0 no mistakes, 78 mistakes.",
     )
     add_node_options(parser)
-    options = parser.parse_args(words)
-    if options.config is None:
-        parser.error("-c FILE is required")
+    parser.add_argument("paths", nargs="*", metavar="PATH", help="a zone file, or a folder of them")
+    options = parser.parse_intermixed_args(words)
+    if options.config is None and not options.paths:
+        parser.error("-c FILE or a PATH is required")
+    if options.config is not None:
+        _check_configuration(options)
+    if options.paths:
+        from dns_node.cli.zone_file_check import check_paths  # slow to import
+
+        zones, warnings = check_paths(options.paths)
+        for line in (*map(warning_line, warnings), _verdict(len(warnings), counted(zones, "zone"))):
+            say_report(line)
+    return 0
+
+
+def _verdict(warnings: int, checked: str) -> str:
+    verdict = f"no mistakes, {counted(warnings, 'warning')}" if warnings else "good"
+    return f"{verdict}, {checked}."
+
+
+def _check_configuration(options: Namespace) -> None:
+    """Print the warnings about the configuration and its zone files; raises InputError."""
     settings, data_dirs, edits = _read_configuration(options)
     problems = [*accept_configuration(settings), *edits, *_check_outputs(settings, data_dirs)]
     settings = in_force(settings, {})
@@ -44,11 +65,13 @@ def check_command(words: list[str], world: World) -> int:
         from dns_node.features.settings.validation import find_ineffective_rules  # slow to import
 
         problems += find_ineffective_rules(settings)
+    if listed := {settings.node(name).zone_files for name in data_dirs} - {()}:
+        from dns_node.cli.zone_file_check import check_listed  # slow to import
+
+        problems += check_listed(sorted(listed, key=repr), settings)
     warnings = [*settings.advice, *map(str, problems), *certificate_warnings(settings)]
-    verdict = f"no mistakes, {counted(len(warnings), 'warning')}" if warnings else "good"
-    for line in (*warnings, f"{verdict}, {counted(len(settings.nodes), 'node')}."):
+    for line in (*warnings, _verdict(len(warnings), counted(len(settings.nodes), "node"))):
         say_report(f"{options.config}: {line}")
-    return 0
 
 
 def _read_configuration(options: Namespace) -> tuple[Settings, dict[str, str], list[Problem]]:

@@ -115,6 +115,15 @@ def zone_contents(named, key, old, new):
     return key.view == named.view and key.kind in ("zone", "records", "hidden", "note", "state")
 
 
+def folder(named, key, old, new):
+    """The zones that have files, in any view. With `prune`, any other zone may go."""
+    zone = key.zone or key.name
+    if named.says("prune") and named.is_new(zone) and not named.after.has_zone(zone):
+        return new is None
+    is_named = not named.words.isdisjoint((zone, f"{zone}.zone"))
+    return is_named and (named.is_new(zone) or key.kind in ("zone", "records", "hidden", "note"))
+
+
 def zone_removal(named, key, old, new):
     """All of the named zone and its delegation, or only the records of the named view."""
     if named.view:
@@ -291,6 +300,7 @@ _CHANGING = {
     pool: "put_pool delete_pool pause resume apply_edit",
     either(zone_contents, former_owners): "load import_zone reload resolve_conflicts",
     either(zone_contents, delegation, former_owners): "create_zone",
+    either(folder, former_owners): "apply_files apply_folder",
     either(zone_contents, rules): "put_block_list",
     zone_removal: "delete_zone delete_differences",
     either(delegation, former_owners): "order_delegation",
@@ -326,6 +336,7 @@ _CHANGING = {
         visit_provider return_from_provider test_webhook approve_removal make_backup delete_backup
         update_some_lists update_lists try_upstreams flush dump_cache load_cache roll_cookies
         delete_member move_leader make_join_token revoke_join_tokens retransfer check_zone
+        export_folder plan_folder plan_files
         hand_over_zones import_server read_entered_set read_pasted_lines read_entered_zone
         read_replacement read_display read_text show_account show_device show_local_name
         show_member show_view show_routes history list_wanted show list_shown export

@@ -450,7 +450,7 @@ class FakeFiles:
     async def load(
         self, path: str, mode: str | None, options: Options = NO_OPTIONS,
         actor: Actor | None = None, note_progress: ProgressCallback = ignore_progress,
-        sent: SentFiles = NOT_SENT,
+        sent: SentFiles = NOT_SENT, **_: object,
     ) -> LoadReport:  # fmt: skip
         """Return what the test said."""
         self.loaded.append((path, mode))

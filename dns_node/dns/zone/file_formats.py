@@ -1,6 +1,7 @@
 """Reads a zone file in either master or legacy format, detected from its contents.
 
-`hosters` recognizes and reads hosters' exports.  Otherwise, the first conclusive line decides:
+`hosters` recognizes and reads hosters' exports, and `table_file` tables.  Otherwise, the first
+conclusive line decides:
 
 - Master file: a line that starts with ``$`` or ``;``, or a SOA whose data is not a list.
 - Legacy format: a ``#`` comment in column 0, or data that is a list, such as ``["mx.example.",
@@ -31,6 +32,7 @@ from dns_node.dns.zone.master_file import read_master_file
 from dns_node.dns.zone.reading_limits import RECORD_CHARACTERS_MAX, ReadBudget
 from dns_node.dns.zone.record_line import INTERNET, is_ttl
 from dns_node.dns.zone.record_template import ZoneTemplate
+from dns_node.dns.zone.table_file import TableDefaults, is_table, read_table
 from dns_node.dns.zone.zone_name import ZoneNaming
 from dns_node.wire.names import ParseError
 from dns_node.wire.rdata import parse_type
@@ -59,6 +61,7 @@ def read_zone_file(
     may_be_legacy: bool = True,
     records: "ZoneRecords | None" = None,
     was_loaded: Callable[[WireName], bool] = lambda zone: False,
+    tables: TableDefaults | None = None,
 ) -> list[ZoneContents]:
     """Return the zones in the file at *path*: one from a master file, one or more from a legacy
     file.
@@ -66,7 +69,7 @@ def read_zone_file(
     *origin* is the zone's name if the configuration gives it.  Included files must be in *zone_dir*
     (None: the directory of the file).  *text* is the result of `read_text`, if the file was already
     read.  If *may_be_legacy* is false, the file is never parsed as a legacy file.  *records* and
-    *was_loaded* are as in `read_master_file`.
+    *was_loaded* are as in `read_master_file`.  With *tables*, the file may also be a table.
 
     Raises InputError with every error in the file, each with ``file:line``; nothing may be loaded
     then.  Raises PostponedError if *allowance* postpones the work.
@@ -74,6 +77,8 @@ def read_zone_file(
     text = read_text(path, allowance) if text is None else text
     allowance = allowance or ReadBudget()
     try:
+        if tables is not None and is_table(path, text):
+            return read_table(path, text, origin, tables, make_template, limits, allowance)
         if is_document(text):
             return [read_document(path, text, origin, limits, allowance)]
         if may_be_legacy and is_legacy(path, text):

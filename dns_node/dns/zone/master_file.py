@@ -376,10 +376,11 @@ class MasterFileReader:
         if self.zone_dir is None:
             raise ParseError("$INCLUDE is not allowed here")
         path = os.path.join(self.include_dir or os.path.dirname(self.path), name)
-        real, root = os.path.realpath(self.place_included(path)), os.path.realpath(self.zone_dir)
+        resolve = self.allowance.sent.resolve
+        real, root = resolve(self.place_included(path)), resolve(self.zone_dir)
         if os.path.commonpath((real, root)) != root:
             raise ParseError(f"$INCLUDE {name} is outside the zone directory {self.zone_dir}")
-        if real in map(os.path.realpath, self.stack):
+        if real in map(resolve, self.stack):
             raise ParseError(f"$INCLUDE {name} is the file itself, or one that includes it")
         if len(self.draft.files) > INCLUDES_MAX:
             raise ParseError(f"$INCLUDE {name}: over {INCLUDES_MAX} files are included")

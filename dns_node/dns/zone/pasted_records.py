@@ -74,25 +74,12 @@ def read_pasted(text: str, zone: WireName, allowance: ReadBudget) -> Pasted:
     Each line that is neither empty nor a comment results in records, a problem or a warning. Raises
     TooLongError if the text exceeds the resource limits in *allowance*.
     """
-    text = re.sub(r"\r\n?|[\u2028\u2029]", "\n", text)
-    reader = _PasteReader(zone, allowance)
-    lines = LogicalLines(text)
-    while lines.at < len(lines.lines) and len(reader.found.problems) < PROBLEMS_MAX:
-        number = lines.at + 1
-        try:
-            reader.read_next(lines)
-        except ParseError as error:
-            reader.refuse(number, lines.lines[number - 1], str(error))
-        lines.at = max(lines.at, number)
-    if lines.at < len(lines.lines):
-        reader.found.problems.append((lines.at + 1, "too many problems; the rest was not read"))
-    for key, comment in read_comments(text, zone).items():
-        if key in reader.found.rrsets:
-            reader.found.rrsets[key].comment = comment
+    reader = PasteReader(zone, allowance)
+    reader.read_all(text)
     return reader.found
 
 
-class _PasteReader(MasterFileReader):
+class PasteReader(MasterFileReader):
     """Parses records with the rules of forms, and directives with those of master files."""
 
     def __init__(self, zone: WireName, allowance: ReadBudget):
@@ -100,13 +87,31 @@ class _PasteReader(MasterFileReader):
         super().__init__(ZoneBuilder(), (None, None), naming, allowance, keeps_lua=False)
         self.draft.start_file("")
         self.found = Pasted(ForeignNames(zone))
-        self._zone = zone
+        self.zone = zone
         self._header: Header | None = None
         self._warned: set[str] = set()
         self._owner_line = 0
         self._stated_zone = ""
 
-    def _warn(self, number: int, text: str) -> None:
+    def read_all(self, text: str) -> None:
+        """Read *text* into `found`; see `read_pasted`."""
+        text = re.sub(r"\r\n?|[\u2028\u2029]", "\n", text)
+        lines = LogicalLines(text)
+        while lines.at < len(lines.lines) and len(self.found.problems) < PROBLEMS_MAX:
+            number = lines.at + 1
+            try:
+                self.read_next(lines)
+            except ParseError as error:
+                self.refuse(number, lines.lines[number - 1], str(error))
+            lines.at = max(lines.at, number)
+        if lines.at < len(lines.lines):
+            self.found.problems.append((lines.at + 1, "too many problems; the rest was not read"))
+        for key, comment in read_comments(text, self.zone).items():
+            if key in self.found.rrsets:
+                self.found.rrsets[key].comment = comment
+
+    def warn(self, number: int, text: str) -> None:
+        """Record a warning about the line *number*, unless an earlier line has the same one."""
         if text not in self._warned:
             self._warned.add(text)
             self.found.warnings.append((number, text))
@@ -121,7 +126,7 @@ class _PasteReader(MasterFileReader):
     def read_next(self, lines: LogicalLines) -> None:
         """Read the next line, and those that parentheses join to it; raises ParseError."""
         line, number = lines.lines[lines.at], lines.at + 1
-        warn = partial(self._warn, number)
+        warn = partial(self.warn, number)
         if _IGNORED_LINE.fullmatch(line):
             return
         self.allowance.take_record(len(line))
@@ -137,15 +142,15 @@ class _PasteReader(MasterFileReader):
             elif header.unknown:
                 warn(f"These columns are left out: {', '.join(header.unknown)}.")
         elif row := self._take_row(lines, number):
-            self._add(row, number, is_zone_file=False)
+            self.add_row(row, number, is_zone_file=False)
         elif is_comment:
             return
         elif line.lstrip().startswith("$"):
             self.directive(self._take(lines, number).lstrip(), number)
         elif row := guess_row(line, warn):
-            if row.name is None and (self.state.owner or self._zone) != self._zone:
+            if row.name is None and (self.state.owner or self.zone) != self.zone:
                 warn("A row without a name gets the name above it. For the zone itself, write @.")
-            self._add(row, number, is_zone_file=row.name is None or line.startswith(row.name))
+            self.add_row(row, number, is_zone_file=row.name is None or line.startswith(row.name))
         else:
             self.record(line if _has_bare_text(line) else self._take(lines, number), number)
 
@@ -157,7 +162,7 @@ class _PasteReader(MasterFileReader):
         if "\0" in text:
             raise ParseError(ZERO_OCTET)
         lines.at = number + text.count("\n")  # A refused row is skipped as a whole.
-        row = read_row(text, self._header, partial(self._warn, number))
+        row = read_row(text, self._header, partial(self.warn, number))
         if row is None:
             lines.at = number - 1
         return row
@@ -172,7 +177,7 @@ class _PasteReader(MasterFileReader):
             lines.at = number  # The lines below get messages of their own.
             raise line
         if first.count(";") > line.count(";"):
-            self._warn(number, "Comments after a semicolon are left out.")
+            self.warn(number, "Comments after a semicolon are left out.")
         return line
 
     def record(self, line: str, place: int) -> None:
@@ -180,20 +185,21 @@ class _PasteReader(MasterFileReader):
         try:
             row = _split_line(line)
         except ParseError:
-            spaced = guess_spaced_row(line, partial(self._warn, place))
+            spaced = guess_spaced_row(line, partial(self.warn, place))
             if spaced is None:
                 raise
             row = spaced
         if row.rrtype in TEXT_TYPES and '"' not in row.value and re.search(r"\s;", row.value):
-            self._warn(place, "The semicolon is taken as a part of the text, not as a comment.")
-        self._add(row, place, is_zone_file=True)
+            self.warn(place, "The semicolon is taken as a part of the text, not as a comment.")
+        self.add_row(row, place, is_zone_file=True)
 
-    def _add(self, row: Row, number: int, *, is_zone_file: bool) -> None:
-        state, warn = self.state, partial(self._warn, number)
-        context = Context(self._zone, state.origin or self._zone, warn, is_zone_file)
+    def add_row(self, row: Row, number: int, *, is_zone_file: bool) -> None:
+        """Add the record in *row*, from the line *number*; raises ParseError."""
+        state, warn = self.state, partial(self.warn, number)
+        context = Context(self.zone, state.origin or self.zone, warn, is_zone_file)
         if not is_zone_file:  # A spreadsheet may name the zone only in its first row.
             self._stated_zone = row.zone or self._stated_zone
-            check_stated_zone(self._stated_zone, self._zone)
+            check_stated_zone(self._stated_zone, self.zone)
         if row.name is not None or state.owner is None:
             state.owner, self._owner_line = b"", number
             state.owner = read_owner(row.name or "", context)

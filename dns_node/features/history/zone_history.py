@@ -36,6 +36,7 @@ from dns_node.service.actions.paging import compose_place, place_of, read_name, 
 from dns_node.service.actions.results import make
 from dns_node.service.actions.rights import to_read_zone
 from dns_node.service.requests.request import BringBack, Edits
+from dns_node.service.signing.zone_signing import is_ours
 from dns_node.service.slices import Slices, find_smallest, in_slices
 from dns_node.store.past_view import PastView, compare_contents
 from dns_node.store.past_zone import PastZone, search_deleted_zones, search_rows
@@ -56,10 +57,13 @@ class FileQuery(Struct, forbid_unknown_fields=True):
     """Parameters for exporting a zone file.
 
     *at* selects a version by revision or time (RFC 3339); the default is the current one. *view*
-    exports the zone as that view sees it; past versions of a view have no signatures."""
+    exports the zone as that view sees it; past versions of a view have no signatures. Without *at*,
+    the records and signatures that the cluster's signer makes are left out, as by `EXPORT`, unless
+    *signatures* is set."""
 
     at: str | None = None
     view: ViewName | None = None
+    signatures: bool = False
 
 
 class DifferenceQuery(Struct, forbid_unknown_fields=True):
@@ -183,7 +187,11 @@ async def _format_records(
         nodes = (_in_view(call, snapshot, zone)[0] if view_name else zone).nodes()
         return ("".join(text.pieces(owner, node)) for owner, node in nodes)
     records = open_zone(snapshot, find_view_sections(call, snapshot), apex, header, view_name)
-    text = ZoneFileFormat(LineFormat(), records.comment_on if call.query.at is None else None)
+    is_current = call.query.at is None
+    is_plain = is_current and not call.query.signatures
+    has_signing = not (is_plain and is_ours(snapshot, apex, header, call.api.store.keys()))
+    comment_on = records.comment_on if is_current else None
+    text = ZoneFileFormat(LineFormat(), comment_on, has_signing=has_signing)
     noted = {name async for name in in_slices(records.noted_names(), call.api.reactor)}
     return format_rows(seen_rows(snapshot, header, view_name), text, noted)
 

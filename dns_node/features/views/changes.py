@@ -1,7 +1,7 @@
 """Replace or clear all of a view's records in a zone.  The changes are planned from the current
 store contents."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from functools import partial
 
@@ -26,17 +26,19 @@ from dns_node.wire.rrset import WireName
 
 async def load_view(
     store: ReplicatedStore, settings: Settings, actor: Actor, options: Options,
-    apex: WireName, view_name: str, wanted: Nodes,
+    view_name: str, wanted: Mapping[WireName, Nodes],
     note_progress: ProgressCallback = ignore_progress,
 ) -> Answer:  # fmt: skip
-    """Give the view called *view_name* exactly the records in *wanted*, in the zone at *apex*.
-    Raises StoreError while the store is closed."""
+    """Give the view called *view_name* exactly the records in *wanted*, by the apex of their
+    zone. Raises StoreError while the store is closed."""
 
     def plan(snapshot: LmdbReader) -> Edits:
         check_view(find_sections(snapshot, settings), view_name)
-        return fill_view(snapshot, apex, view_name, wanted)
+        parts = [fill_view(snapshot, apex, view_name, nodes) for apex, nodes in wanted.items()]
+        operations = tuple(each for part in parts for each in part.operations)
+        return Edits(operations, tuple(each for part in parts for each in part.preconditions))
 
-    return await _change(store, actor, options, apex, plan, note_progress)
+    return await _change(store, actor, options, wanted, plan, note_progress)
 
 
 async def clear_view(
@@ -64,24 +66,25 @@ async def clear_view(
         edits_left = max(0, EDITS_MAX - len(edits.operations))
         return replace(edits, operations=(*edits.operations, *map(DeleteKey, notes[:edits_left])))
 
-    return await _change(store, actor, options, apex, plan)
+    return await _change(store, actor, options, [apex], plan)
 
 
 async def _change(
     store: ReplicatedStore,
     actor: Actor,
     options: Options,
-    apex: WireName | None,
+    apexes: Collection[WireName | None],
     plan: Callable[[LmdbReader], Edits],
     note_progress: ProgressCallback = ignore_progress,
 ) -> Answer:
     # The plan reveals which names exist, so the right to change only some of them is not enough.
-    need = Need("update", None if apex is None else plain(apex))
-    if not actor.may(need, store.now_ms()):
-        why = f"{actor.name} has no right to update {need.zone or 'all zones'}"
-        why += explain_expiry(actor.rules, store.now_ms(), partial(actor.may, need))
-        return Refused.because(Code.FORBIDDEN, why)
-    zones = () if apex is None else (Resource.zone(apex),)
+    for apex in apexes:
+        need = Need("update", None if apex is None else plain(apex))
+        if not actor.may(need, store.now_ms()):
+            why = f"{actor.name} has no right to update {need.zone or 'all zones'}"
+            why += explain_expiry(actor.rules, store.now_ms(), partial(actor.may, need))
+            return Refused.because(Code.FORBIDDEN, why)
+    zones = [Resource.zone(apex) for apex in apexes if apex is not None]
     try:
         return await store.change_as_planned(
             actor, zones, partial(store.plan, actor.name, plan), options, note_progress

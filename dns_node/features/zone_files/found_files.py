@@ -4,6 +4,7 @@ import os
 from collections import deque
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
 from heapq import merge
 from itertools import islice
 from operator import attrgetter
@@ -95,7 +96,7 @@ def find_files(
     for file in files:
         waiting: list[WaitingFile] = []
         is_there, search = False, FileSearch(describe_file_error)
-        for path, status in _expand(os.path.abspath(file.file), search, load):
+        for path, status in _expand(os.path.abspath(file.file), search, load, len(files) == 1):
             is_there = True
             if path in seen or path in found.unchanged:
                 continue
@@ -109,7 +110,7 @@ def find_files(
             else:
                 seen.add(path)
                 waiting.append(_waiting_file(path, origins, stamp, clock))
-        omitted = _omitted_by_both(search, load)
+        omitted = _omitted_by_both(search, load) if is_pattern(file.file) else {}
         _report_omissions(omitted, load)
         if not is_there and not any(each.kind == "unreadable" for each in omitted.values()):
             hint = "" if load.is_asked else "Correct zone_files, or create it."
@@ -197,16 +198,22 @@ def _waiting_file(
     return WaitingFile(path, origins, stamp[2], stamp if is_settled else None)
 
 
-def _expand(name: str, search: FileSearch, load: LoadRun) -> Iterator[tuple[str, Status]]:
+def _expand(
+    name: str, search: FileSearch, load: LoadRun, is_only: bool
+) -> Iterator[tuple[str, Status]]:
     """Yield the path and `Status` of each file that matches the absolute path or pattern *name*,
-    here or at the client. Paths may repeat."""
+    here or at the client. Paths may repeat. *is_only*: the load has no other name."""
     sent = load.sent.sizes
-    if is_pattern(name) and name not in sent and not (load.is_asked and os.path.lexists(name)):
+    if name in sent:
+        yield name, None
+    elif load.sent.is_exclusive:
+        yield from ((path, None) for path in sent if is_only or fnmatchcase(path, name))
+    elif is_pattern(name) and not (load.is_asked and os.path.lexists(name)):
         yield from search.expand(name, _scan_directory)
         yield from ((path, None) for path in sent if not is_copy(path))
         if search.omitted:  # The node may be able to open files in a folder that it can't list.
             yield from ((path, _stat(path)) for path in load.sent.readable)
-    elif sent and not os.access(name, os.R_OK):
+    elif sent and is_only and not os.access(name, os.R_OK):
         yield from ((path, None) for path in sent)  # The path differs from *name* after a ~.
     else:
         yield name, _stat(name)

@@ -1,5 +1,6 @@
 """The parameters and state of one zone file load."""
 
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from dns_node.diagnostics.errors import Problem
@@ -9,8 +10,12 @@ from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
 from dns_node.features.zone_files.listing import Listing
 from dns_node.features.zone_files.report import Findings
 from dns_node.service.jobs import ProgressCallback, ignore_progress
+from dns_node.store.reader import LmdbReader
 from dns_node.wire.rrset import WireName
 from dns_node.wire.soa import is_later
+
+FindForbidden = Callable[[LmdbReader, WireName], Sequence[Problem]]
+"""Returns why the user may not load the zone at an apex; nothing if they may."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +45,7 @@ class LoadRun:
     - *sending*: set if the zone was pushed by a server.
     - *is_forced*: files may replace zones that have other owners.
     - *sent*: the files that the client has sent.
+    - *find_forbidden*: set if the user's rights are limited.
     - *read*: the paths that were read, with their zones.
     - *unchanged*: the paths that were skipped because they are already loaded, with their warnings.
     - *replaced*: the path of the file that replaces each zone, in the mode ``replace``.
@@ -55,6 +61,7 @@ class LoadRun:
     sending: ZonePush | None = None
     is_forced: bool = False
     sent: SentFiles = NOT_SENT
+    find_forbidden: FindForbidden | None = None
     read: dict[str, tuple[WireName, ...]] = field(default_factory=dict)
     unchanged: dict[str, tuple[Problem, ...] | None] = field(default_factory=dict)
     replaced: dict[WireName, str] = field(default_factory=dict)

@@ -1,5 +1,6 @@
 """Loads managed zone files: reads them in a thread, plans on a snapshot, and proposes commands."""
 
+import enum
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
 from dataclasses import replace
@@ -31,21 +32,26 @@ from dns_node.features.zone_files.found_files import WaitingFile, find_files
 from dns_node.features.zone_files.grouping import group_zones
 from dns_node.features.zone_files.import_plan import STAGED_NAMES_MIN
 from dns_node.features.zone_files.listing import Listing
-from dns_node.features.zone_files.load_run import LoadRun, ZonePush
+from dns_node.features.zone_files.load_run import FindForbidden, LoadRun, ZonePush
+from dns_node.features.zone_files.one_revision import describe_excess, join_edits
 from dns_node.features.zone_files.reader import MakeTemplate, ReadZone, ZoneFileReader
 from dns_node.features.zone_files.readings import FileReadings
-from dns_node.features.zone_files.report import LoadReport
+from dns_node.features.zone_files.report import Findings, LoadReport
 from dns_node.service.jobs import ProgressCallback, ignore_progress
 from dns_node.service.reports.answer import Answer, Done, Refused
-from dns_node.service.requests.mass_removal import NO_LOSS
+from dns_node.service.requests.mass_removal import HINT, NO_LOSS
 from dns_node.service.requests.request import Edits
 from dns_node.service.slices import Slices
 from dns_node.store.reader import LmdbReader
 from dns_node.system.threads import run_in_pool
 from dns_node.system.world import World
+from dns_node.wire.names import name_text
 
 PROPOSALS_MAX = 32
 """Maximum number of single-zone imports in flight per load."""
+PREVIEWS_MAX = 4
+"""The same for a dry run, whose imports wait for a thread that takes only a few at once."""
+
 LARGE_PROPOSALS_MAX = 20
 """Maximum number of multi-zone imports in flight. Each waits for the earlier ones, and must still
 finish within the command timeout."""
@@ -72,6 +78,21 @@ Propose = Callable[[Edits], Coroutine[Any, Any, Answer]]
 
 Discard = Callable[[bytes], Awaitable[None]]
 """Deletes the chunks of a large zone already uploaded under the given id; never raises."""
+
+
+class Atomicity(enum.Enum):
+    """Whether a load makes one revision for all its zones, or none."""
+
+    NONE = enum.auto()
+    """Each zone is loaded or refused by itself."""
+    IF_POSSIBLE = enum.auto()
+    """A load that is too large for one revision is treated as with `NONE`, with a warning."""
+    REQUIRED = enum.auto()
+    """A load that is too large for one revision is refused."""
+
+
+_Found = list[tuple[str, list[ReadZone]]]
+"""The paths of files, each with its zones."""
 
 
 async def leave(stage: bytes) -> None:
@@ -123,11 +144,13 @@ class Loader:
         sending: ZonePush | None = None,
         is_forced: bool = False,
         sent: SentFiles = NOT_SENT,
+        atomicity: Atomicity = Atomicity.NONE,
+        find_forbidden: FindForbidden | None = None,
     ) -> LoadReport:
         """Load *files* (globs are expanded), *propose* the differences, and return a report.
 
-        A bad file never raises, and does not affect other files. Concurrent loads are interleaved,
-        but loads of the same file run one after the other.
+        A bad file never raises; *atomicity* says whether it affects other files. Concurrent loads
+        are interleaved, but loads of the same file run one after the other.
 
         - *listed*: the files in the configuration.
         - *is_asked*: the user named *files* explicitly. If false, zones whose files were once
@@ -137,25 +160,31 @@ class Loader:
           written.
         - *sending*: set if the zone was pushed by a server.
         - *is_forced*: a file may replace a zone that has another owner.
-        - *sent*: the client's files for the only item of *files* that the node can't read.
+        - *sent*: the client's files for the *files* that the node can't or may not read.
+        - *find_forbidden*: checks the user's right to each zone before it is compared.
         """
         listing, managed = Listing(listed), Listing(files)
         load = LoadRun(
             zone_dir, mode, may_stage, listing, managed, is_asked, note_progress, sending,
-            is_forced, sent,
+            is_forced, sent, find_forbidden,
         )  # fmt: skip
         waiting = await self._find(files, load)
         if (files_found := len(waiting)) > 1:
             load.note_progress = ignore_progress
         single, slices = DeferredSemaphore(PROPOSALS_MAX), Slices(self._reactor, PROPOSING_S)
         large = DeferredSemaphore(LARGE_PROPOSALS_MAX)
+        if not may_stage:
+            single, large = DeferredSemaphore(PREVIEWS_MAX), DeferredSemaphore(PREVIEWS_MAX)
         under_way: list[Deferred[None]] = []
         of_many: list[Deferred[None]] = []
-        while waiting and not self.reader.is_stopping:
+        ahead: _Found = []
+        if atomicity is not Atomicity.NONE:
+            ahead = await self._load_atomically(waiting, load, propose, atomicity)
+        while ahead or (waiting and not self.reader.is_stopping):
             # Two busy threads, this one's and the store's, would leave the reactor too little time.
             await gatherResults(of_many[:-STORE_AHEAD])
             of_many.clear()
-            found = await self._read(waiting, load)
+            found, ahead = ahead or await self._read(waiting, load), []
             if files_found > 1:
                 note_progress(files_found - len(waiting), files_found)
             left = {path: len(zones) for path, zones in found}
@@ -176,6 +205,72 @@ class Loader:
         await self._in_thread(self._save_readings, load)
         return load.findings.report()
 
+    async def _load_atomically(
+        self, waiting: deque[WaitingFile], load: LoadRun, propose: Propose, atomicity: Atomicity
+    ) -> _Found:
+        """Load the *waiting* files as one revision, or refuse them all.
+
+        If only one zone changes, or the load is too large and need not be atomic, return the files
+        that have been read instead. The caller loads them, and those that are still waiting.
+        """
+        found: _Found = []
+        size, report = _Size(), load.findings
+        while waiting and not self.reader.is_stopping and not size.describe_excess():
+            some = await self._read(waiting, load)
+            found += some
+            size.add((read for _, zones in some for read in zones), load.mode)
+            if waiting:  # Two loads must not wait for each other's files.
+                self._release(path for path, _ in some)
+        reads = [read for _, zones in found for read in zones]
+        if (excess := size.describe_excess()) and atomicity is Atomicity.IF_POSSIBLE:
+            what = f"{excess}, so each zone is loaded or refused by itself, in several revisions."
+            report.warnings.append(Problem("", what))
+            return found
+        if excess:
+            hint = "Load fewer files, or leave out if-revision and operation."
+            report.problems.append(Problem("", f"{excess}.", hint))
+            self._release(file.path for file in waiting if file.timeout > 1)
+            waiting.clear()
+        for read in reads:
+            _note_plan(read, load)
+        if not report.problems and not waiting and size.zones <= 1:
+            return [(path, [r for r in zones if _has_edits(r)]) for path, zones in found]
+        try:
+            if not waiting:
+                await self._import_all(reads, load, propose)
+        finally:
+            self._release(path for path, _ in found)
+        if not report.loaded:  # The good files were not loaded either.
+            report.files = {path: why for path, why in report.files.items() if why}
+        return []
+
+    async def _import_all(self, reads: Sequence[ReadZone], load: LoadRun, propose: Propose) -> None:
+        """Propose the plans of all *reads* as one change, unless the load has a problem. They are
+        planned again if another node changed a zone first."""
+        for tries_left in reversed(range(TRIES_MAX)):
+            reads = list(filter(_has_edits, reads))
+            if load.findings.problems or not reads:
+                return
+            reason = f"zone file {reads[0].key.path} and {len(reads) - 1} more"
+            answer = await propose(join_edits([_edits_of(read) for read in reads], reason))
+            if not isinstance(answer, Refused) or answer.is_temporary:
+                load.findings.add_answer(reads[0].path, answer)
+                return
+            again = await self._in_thread(self._plan_all_again, reads, load)
+            is_same = all(
+                (a.plan, a.conditions) == (r.plan, r.conditions)
+                for a, r in zip(again, reads, strict=True)
+            )
+            if not tries_left or is_same or any(read.plan.is_staged for read in again):
+                _note_joint_refusal(reads, answer, load.findings)
+                return
+            reads = again
+            for read in reads:
+                _note_plan(read, load)
+
+    def _plan_all_again(self, reads: Sequence[ReadZone], load: LoadRun) -> list[ReadZone]:
+        return [self.reader.plan_again(read, load) for read in reads]
+
     def _save_readings(self, load: LoadRun) -> None:
         has_all = not load.is_asked and not self.reader.is_stopping
         self._readings.save(load.has_seen if has_all else None)
@@ -194,9 +289,7 @@ class Loader:
                 break
         return found.waiting
 
-    async def _read(
-        self, waiting: deque[WaitingFile], load: LoadRun
-    ) -> list[tuple[str, list[ReadZone]]]:
+    async def _read(self, waiting: deque[WaitingFile], load: LoadRun) -> _Found:
         """Read the next batch of *waiting* files, or wait until another load releases one."""
         for reader, thread in zip(self.readers, (self._thread, self._slow_thread), strict=True):
             if any(map(reader.may_read, waiting)):
@@ -300,21 +393,12 @@ class Loader:
     async def _import_one(self, read: ReadZone, load: LoadRun, propose: Propose) -> None:
         """Propose one zone's plan, planning again if another node changed the zone first."""
         report, path = load.findings, read.key.path
-        if len(read.contents.comments) > AT_ONCE_MAX and not load.is_forced:
-            what = f"only {AT_ONCE_MAX:,} comments can be loaded at once; nothing was loaded."
-            hint = Hint("With force, the other comments are left out.", page="Remove some.")
-            report.add_problems(path, NeedsForce(path, what, hint))
-            return
         try:
             for tries_left in reversed(range(TRIES_MAX)):
-                if read.plan.warning and read.plan.warning not in report.warnings:
-                    report.warnings.append(read.plan.warning)
-                if read.plan.problem is not None:
-                    report.add_problems(path, read.plan.problem)
+                if not _note_plan(read, load) or not _has_edits(read):
+                    return
                 if read.plan.operation is None:
-                    if read.plan.problem is None and (comments := _comments_of(read)):
-                        edits = Edits(comments, reason=f"zone file {path}")
-                        report.add_answer(path, await propose(edits))
+                    report.add_answer(path, await propose(_edits_of(read)))
                     return
                 answer = await self._propose_import(
                     read, read.plan.operation, propose, load.note_progress
@@ -341,8 +425,7 @@ class Loader:
     async def _propose_import(
         self, read: ReadZone, operation: Import, propose: Propose, note_progress: ProgressCallback
     ) -> Answer:
-        comments, reason = _comments_of(read), f"zone file {read.key.path}"
-        edits = Edits((operation, *comments), read.conditions, reason, read.loss)
+        edits = _edits_of(read)
         if not read.plan.is_staged:
             return await propose(edits)
         stage, key = self._world.rng.randbytes(OPERATION_ID_OCTETS), read.key
@@ -352,10 +435,80 @@ class Loader:
                 stage, key.origin, operation.mode, read.digest, key.node, key.path,
                 operation.has_serial, operation.is_listed,
             )  # fmt: skip
-            answer = await propose(replace(edits, operations=(publish, *comments)))
+            answer = await propose(replace(edits, operations=(publish, *edits.operations[1:])))
         if isinstance(answer, Refused):
             await self._discard(stage)
         return answer
+
+
+class _Size:
+    """Counts what the files of a load change, to tell whether that fits into one revision."""
+
+    def __init__(self) -> None:
+        self.zones = self._rrsets = 0
+        self._apexes: set[bytes] = set()
+        self._obstacle = ""
+
+    def add(self, reads: Iterable[ReadZone], mode: str | None) -> None:
+        """Count *reads*, which are loaded in *mode*."""
+        for read in filter(_has_edits, reads):
+            operation, apex = read.plan.operation, read.key.origin
+            self.zones += 1
+            self._rrsets += len(read.contents.comments)
+            if operation is None:
+                continue
+            self._rrsets += len(operation.adds) + len(operation.removes)
+            # A dry run stages nothing, but has to predict the real load.
+            names = min(len(read.contents.nodes), len(operation.adds))
+            if read.plan.is_staged or names >= STAGED_NAMES_MIN:
+                self._obstacle = f"the large zone {name_text(apex)} needs a revision of its own"
+            elif apex in self._apexes and (mode == "merge" or operation.mode != "new"):
+                self._obstacle = f"one revision can take only one file for {name_text(apex)}"
+            self._apexes.add(apex)
+
+    def describe_excess(self) -> str:
+        """Return why the changes don't fit into one revision, or ''."""
+        return (
+            (self._obstacle or describe_excess(self.zones, self._rrsets)) if self.zones > 1 else ""
+        )
+
+
+def _note_plan(read: ReadZone, load: LoadRun) -> bool:
+    """Report the warning and the problem of *read*. Return whether the zone may be loaded."""
+    report, path, problem = load.findings, read.key.path, read.plan.problem
+    if len(read.contents.comments) > AT_ONCE_MAX and not load.is_forced:
+        what = f"only {AT_ONCE_MAX:,} comments can be loaded at once; nothing was loaded."
+        hint = Hint("With force, the other comments are left out.", page="Remove some.")
+        problem = NeedsForce(path, what, hint)
+    if read.plan.warning and read.plan.warning not in report.warnings:
+        report.warnings.append(read.plan.warning)
+    if problem is not None:
+        report.add_problems(path, problem)
+    return problem is None
+
+
+def _note_joint_refusal(reads: Sequence[ReadZone], refusal: Refused, report: Findings) -> None:
+    """Report the *refusal* of the joint change of *reads*, with files in place of edit numbers."""
+    paths = [read.path for read in reads for _ in _edits_of(read).operations]
+    report.refusal = refusal
+    for each in refusal.problems:
+        path = paths[each.change - 1] if 0 < each.change <= len(paths) else each.where
+        if refusal.code is Code.NEEDS_FORCE:
+            report.problems.append(NeedsForce(path, each.what, HINT))
+        else:
+            report.problems.append(Problem(path, each.what, each.hint))
+
+
+def _has_edits(read: ReadZone) -> bool:
+    return read.plan.problem is None and bool(read.plan.operation or read.contents.comments)
+
+
+def _edits_of(read: ReadZone) -> Edits:
+    """Return the change that loads *read*; a staged zone's rows are missing from it."""
+    operation, reason = read.plan.operation, f"zone file {read.key.path}"
+    if operation is None:
+        return Edits(_comments_of(read), reason=reason, loss=NO_LOSS)
+    return Edits((operation, *_comments_of(read)), read.conditions, reason, read.loss)
 
 
 def _comments_of(read: ReadZone) -> tuple[PutComments, ...]:

@@ -26,15 +26,15 @@ from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.printable import counted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import Panel, upload_path
-from dns_node.dns.zone.reading_limits import FileLimits
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
+from dns_node.dns.zone.table_file import TableDefaults
 from dns_node.features.zone_files.listing import Listing
 from dns_node.features.zone_files.load_run import ZonePush
-from dns_node.features.zone_files.loader import Loader
+from dns_node.features.zone_files.loader import Atomicity, Loader
 from dns_node.features.zone_files.readings import FILE_NAME, FileReadings
 from dns_node.features.zone_files.report import LoadReport
-from dns_node.features.zone_files.view_file import load_view_file
+from dns_node.features.zone_files.view_file import file_limits, load_view_files
 from dns_node.service.alarms import AlarmKind, Alarms, Audience, Place
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.jobs import ProgressCallback, ignore_progress
@@ -99,41 +99,49 @@ class ManagedFiles:
         actor: Actor | None = None,
         note_progress: ProgressCallback = ignore_progress,
         sent: SentFiles = NOT_SENT,
+        *,
+        others: Sequence[str] = (),
+        atomicity: Atomicity = Atomicity.NONE,
     ) -> LoadReport:
-        """Load one zone file, once, for *actor* (None: the node itself).  *mode* is ``merge``,
-        ``replace`` or None; *note_progress* and *sent* are as for `Loader.load`.  Raises
-        StoreError while the store is closed."""
-        files = (ZoneFile(path, None),)
+        """Load the zone files at *path* and at the *others*, once, for *actor* (None: the node
+        itself).  *mode* is ``merge``, ``replace`` or None; the rest is as for `Loader.load`.
+        Raises StoreError while the store is closed."""
+        files = [ZoneFile(each, None) for each in (path, *others)]
         report = await self._load(
-            files, mode, options, actor, is_asked=True, note_progress=note_progress, sent=sent
-        )
-        if not options.is_dry_run and not sent.contents:
+            files, mode, options, actor, is_asked=True, note_progress=note_progress, sent=sent,
+            listed=() if sent.is_exclusive else None, atomicity=atomicity,
+        )  # fmt: skip
+        if not options.is_dry_run and not (sent.contents or sent.is_exclusive):
             known = {path: why for path, why in report.files.items() if path in self._unloaded}
             self._note_unloaded(self._unloaded | known)
         return report
 
     async def load_view(
         self,
-        path: str,
+        paths: Sequence[str],
         view_name: str,
         options: Options,
         actor: Actor,
         note_progress: ProgressCallback = ignore_progress,
         sent: SentFiles = NOT_SENT,
     ) -> LoadReport:
-        """Replace the records that the view *view_name* sees in a zone with the zone file at
-        *path*. Raises StoreError while the store is closed."""
-        origins = Listing(self.files).origins(path)
-        if len(origins) > 1:
-            what = "zone_files lists this file for several zones, and a view takes one at a time."
-            hint = "Load a copy that begins with the zone's $ORIGIN."
-            return LoadReport(problems=(Problem(path, what, hint),))
-        file = ZoneFile(path, origins[0] if origins else None)
-        options = structs.replace(options, reason=options.reason or f"zone file {path}")
+        """Replace the records that the view *view_name* sees in zones with the zone files at
+        *paths*. Raises StoreError while the store is closed."""
+        files, listing = [], Listing(() if sent.is_exclusive else self.files)
+        for path in paths:
+            origins = listing.origins(path)
+            if len(origins) > 1:
+                what = "zone_files lists this file for several zones, and a view takes only one."
+                hint = "Load a copy that begins with the zone's $ORIGIN."
+                return LoadReport(problems=(Problem(path, what, hint),))
+            files.append(ZoneFile(path, origins[0] if origins else None))
+        more = f" and {len(paths) - 1} more" if paths[1:] else ""
+        options = structs.replace(options, reason=options.reason or f"zone file {paths[0]}{more}")
         settings = self._settings()
-        return await load_view_file(
-            self._store, settings, actor, options, file, settings.zone_dir, view_name,
-            self._world.clock, note_progress, sent,
+        return await load_view_files(
+            self._store, settings, actor, options, files,
+            None if sent.is_exclusive else settings.zone_dir, view_name, self._world.clock,
+            note_progress, sent,
         )  # fmt: skip
 
     async def load_text(
@@ -176,8 +184,8 @@ class ManagedFiles:
             await run_in_pool(self._reactor, _write, path, text)
             file = ZoneFile(str(path), name_text(origin))
             if view_name:
-                report = await load_view_file(
-                    self._store, self._settings(), actor, options, file, str(path.parent),
+                report = await load_view_files(
+                    self._store, self._settings(), actor, options, [file], str(path.parent),
                     view_name, self._world.clock, note_progress,
                 )  # fmt: skip
             else:
@@ -278,6 +286,7 @@ class ManagedFiles:
         submit: Submit | None = None,
         sent: SentFiles = NOT_SENT,
         listed: Sequence[ZoneFile] | None = None,
+        atomicity: Atomicity = Atomicity.NONE,
     ) -> LoadReport:
         # A file that equals the zone leads to no change, so the zone must be current.
         if files and (refusal := await self._store.refuse_if_behind()):
@@ -300,9 +309,14 @@ class ManagedFiles:
             )
             return await (submit or partial(self._store.change, by))(whole, options)
 
+        now_ms = self._store.now_ms()
+
+        def find_forbidden(snapshot: LmdbReader, apex: WireName) -> Sequence[Problem]:
+            return find_forbidden_import(snapshot, by, apex, now_ms, is_forced=options.is_forced)
+
         return await self._open_loader(settings).load(
             files,
-            zone_dir or settings.zone_dir,
+            None if sent.is_exclusive else zone_dir or settings.zone_dir,
             mode,
             propose,
             listed=settings.node(self._node_id).zone_files if listed is None else listed,
@@ -312,6 +326,8 @@ class ManagedFiles:
             sending=sending,
             is_forced=options.is_forced,
             sent=sent,
+            atomicity=atomicity,
+            find_forbidden=find_forbidden if sent.is_exclusive else None,
         )
 
     def _open_loader(self, settings: Settings) -> Loader:
@@ -329,11 +345,9 @@ class ManagedFiles:
                 world=self._world,
                 reactor=self._reactor,
             )
-        limits = settings.limits
         for reader in self._loader.readers:
-            reader.limits = FileLimits(
-                limits.zone_file_records, limits.zone_file_mib << 20, limits.zone_file_s
-            )
+            reader.limits = file_limits(settings)
+            reader.tables = TableDefaults(reader.tables.zones, settings.default_ttl_s)
         return self._loader
 
     def _template(self, reader: LmdbReader, apex: WireName) -> ZoneTemplate:

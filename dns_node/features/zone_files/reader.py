@@ -36,6 +36,7 @@ from dns_node.dns.zone.owner import (
 from dns_node.dns.zone.reading_limits import FileLimits, PostponedError, ReadBudget
 from dns_node.dns.zone.record_template import ZoneTemplate
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey
+from dns_node.dns.zone.table_file import TableDefaults
 from dns_node.dns.zone.zone_name import NeedsOrigin
 from dns_node.features.zone_files.found_files import FoundFiles, WaitingFile, note_loaded
 from dns_node.features.zone_files.import_plan import (
@@ -118,6 +119,7 @@ class ZoneFileReader:
         reader.reset()
         self._make_template, self._clock = make_template, clock
         self.limits = FileLimits()
+        self.tables = TableDefaults(reader)
         self._zone_limits = DEFAULT_LIMITS
         """The cluster's limits for zone data, as of the batch that is being read."""
         self.held, self._is_for_slow = held, for_slow
@@ -201,7 +203,7 @@ class ZoneFileReader:
         if load.is_asked:
             report.files[path] = ""
         stamp, before = file.stamp, None
-        if load.mode is None:
+        if load.mode is None and not load.sent.is_exclusive:
             before = self._readings.get(path)
         if before and stamp == before.stamp is not None and self._is_loaded(path, before, load):
             return []
@@ -223,7 +225,8 @@ class ZoneFileReader:
         except (InputError, *FAULTS) as error:
             report.add_problems(path, *_problems_of(error, path, None))
             return []
-        cause = _input_hash(file, text)
+        # The cache is about the node's own files.
+        cause = b"" if load.sent.is_exclusive else _input_hash(file, text)
         if before and cause == before.cause != b"" and self._is_loaded(path, before, load):
             self._readings.put(path, msgspec.structs.replace(before, stamp=stamp))
             return []
@@ -255,7 +258,7 @@ class ZoneFileReader:
         if cause and not failures and all(contents.has_serial for contents in zones.values()):
             digests = tuple((read.key.origin, read.digest) for read in found)
             self._readings.put(path, FileReading(stamp, cause, digests, warnings, was_shared))
-        elif was_shared:
+        elif was_shared and not load.sent.is_exclusive:
             self._readings.put(path, FileReading(None, b"", (), (), was_shared))
         return found
 
@@ -277,11 +280,14 @@ class ZoneFileReader:
             was_loaded=lambda zone: (
                 self._reader.source(SourceKey(self._node_id, path, zone)) is not None
             ),
+            tables=self.tables if load.sending is None else None,
         )
         for contents in zones:
             verify_zone(contents.origin, contents.nodes, path)
+            if not load.is_asked:
+                contents.comments.clear()
         if load.is_asked and len(zones) == 1:
-            zones[0].comments = read_comments(text, zones[0].origin)
+            zones[0].comments |= read_comments(text, zones[0].origin)
         return zones
 
     def _is_unlisted(self, key: SourceKey, load: LoadRun) -> bool:
@@ -343,6 +349,9 @@ class ZoneFileReader:
     def _plan(self, path: str, contents: ZoneContents, load: LoadRun) -> ReadZone:
         key = SourceKey(self._node_id, path, contents.origin)
         digest = contents.nodes.digest()
+        if load.find_forbidden and (forbidden := load.find_forbidden(self._reader, key.origin)):
+            refusal = msgspec.structs.replace(forbidden[0], where=path)
+            return ReadZone(path, key, contents, digest, ImportPlan(None, refusal))
         if load.sending is not None:
             key = SourceKey("", compose_owner(load.sending.owner), contents.origin)
             if self._is_outdated(load.sending, contents, digest):

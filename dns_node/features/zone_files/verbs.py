@@ -1,10 +1,11 @@
 """The LOAD and RELOAD commands: read zone files and report the results."""
 
+import glob
 import os
 from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Annotated, Any, Final, Literal, get_args
 
@@ -15,9 +16,10 @@ from dns_node.diagnostics.errors import InputError, NeedsForce, NeedsReplace, St
 from dns_node.diagnostics.messages import warning_line
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.stored_messages import Note
-from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
+from dns_node.dns.zone.sent_files import NOT_SENT, FileRequest, SentFiles
 from dns_node.features.configuration.acceptance import prepare_reload
 from dns_node.features.delegations.state import offer_delegation
+from dns_node.features.zone_files.loader import Atomicity
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.features.zone_files.report import LoadReport
 from dns_node.service.access.rules import Need
@@ -44,11 +46,15 @@ from dns_node.service.actions.results import (
     changed,
     options_of,
 )
+from dns_node.service.actions.rights import in_some_zone
 from dns_node.service.actions.tokens import Word, raw_text
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.reports.answer import Answer, Done
 from dns_node.service.requests.request import FORCE, NO_OPTIONS, Options
 from dns_node.service.slices import Slices
+from dns_node.system.threads import run_in_pool
+
+_PATH_CHARACTERS_MAX: Final = 4096
 
 _POINTERS: dict[type, str] = {NeedsForce: "/force", NeedsReplace: "/replace"}
 """In JSON, a problem points to the option that overrides it."""
@@ -56,11 +62,14 @@ _POINTERS: dict[type, str] = {NeedsForce: "/force", NeedsReplace: "/replace"}
 
 @dataclass(frozen=True, slots=True)
 class Load:
-    """The arguments of ``LOAD file [merge|replace] [view=name]``."""
+    """The arguments of ``LOAD file... [merge|replace] [view=name] [separately]``. If *path* has
+    several *words*, they are the names of several files, unless *path* itself exists."""
 
     path: str
     mode: str | None
     view_name: str = ""
+    is_separate: bool = False
+    words: Sequence[str] = field(default=(), compare=False)
 
 
 class Loaded(msgspec.Struct):
@@ -79,10 +88,12 @@ class LoadResult(Result):
 
     report: LoadReport
     sent: SentFiles = NOT_SENT
+    has_missing_word: bool = False
+    """Whether the line had several file names, of which one does not exist."""
 
     def has_found(self, path: str) -> bool:
         """Return whether the node or the client has the file at *path*."""
-        return any(self.sent.sizes.values()) or os.path.exists(path)
+        return _exists(path, self.sent)
 
     def document(self) -> Loaded:
         """Return the API result. Raises ActionError if the configuration is invalid, or if there
@@ -113,9 +124,8 @@ async def _render(subject: str, result: LoadResult, call: Call) -> VerbReply:
 async def _render_load(subject: str, result: LoadResult, call: Call[object, Load]) -> VerbReply:
     """Return the reply to LOAD. For a single zone that lacks a delegation, it offers one."""
     reply, answers = await _render(subject, result, call), result.report.answers
-    path = call.body.path
-    if result.report.problems and " " in path and not result.has_found(_resolve(call, path)):
-        hint = f'"{path}" was read as one file name. Write LOAD FILE [merge|replace] [view=NAME].'
+    if result.report.problems and result.has_missing_word:
+        hint = "Each word was read as a file name. Write LOAD FILE... [merge|replace] [view=NAME]."
         return structs.replace(reply, lines=(*reply.lines[:-1], hint, reply.lines[-1]))
     done = answers[0] if len(answers) == 1 and not options_of(call).is_dry_run else None
     if not isinstance(done, Done) or len(done.zones) != 1:
@@ -135,26 +145,33 @@ async def _render_reload(result: LoadResult, call: Call[object, str | None]) -> 
 
 
 class FileVerbs:
-    """The actions that read files on the node's machine."""
+    """The actions that read zone files. Those of an account always come from its client."""
 
     def __init__(self, files: ManagedFiles):
         self._files = files
 
-    @action(right=Need("all"))
+    @action(right=in_some_zone("update"))
     async def load(self, call: Call[object, Load]) -> LoadResult:
-        """Load one zone file."""
-        wanted = call.body
-        path, options = _resolve(call, wanted.path), _measuring(call)
-        sent = await _fetch_unreadable(call, wanted.path)
+        """Load zone files."""
+        wanted, options = call.body, _measuring(call)
+        is_guarded = options.if_revision is not None or options.operation is not None
+        if wanted.is_separate and is_guarded:
+            raise bad_line("separate loads can't share if-revision or operation.")
+        names, sent = await _fetch_named(call, wanted)
+        paths = await run_in_pool(call.api.reactor, lambda: [_resolve(call, n) for n in names])
+        options = structs.replace(options, is_itemized=not wanted.is_separate)
+        how = options, call.actor, call.progress, sent
         if wanted.view_name:
-            report = await self._files.load_view(
-                path, wanted.view_name, options, call.actor, call.progress, sent
-            )
+            report = await self._files.load_view(paths, wanted.view_name, *how)
         else:
+            atomicity = Atomicity.REQUIRED if is_guarded else Atomicity.IF_POSSIBLE
             report = await self._files.load(
-                path, wanted.mode, options, call.actor, call.progress, sent
-            )
-        return LoadResult(report, sent)
+                paths[0], wanted.mode, *how, others=paths[1:],
+                atomicity=Atomicity.NONE if wanted.is_separate else atomicity,
+            )  # fmt: skip
+        last = paths[-1]  # A mistyped mode or option stands at the end.
+        is_there = sent.sizes.get(last) or (not sent.is_exclusive and os.path.exists(last))
+        return LoadResult(report, sent, has_missing_word=len(paths) > 1 and not is_there)
 
     @action(right=Need("all"))
     async def reload(self, call: Call[object, str | None]) -> LoadResult:
@@ -162,7 +179,7 @@ class FileVerbs:
         if call.body is None and options_of(call).is_dry_run:
             return LoadResult(await self._preview(call))
         path = None if call.body is None else _resolve(call, call.body)
-        sent = NOT_SENT if call.body is None else await _fetch_unreadable(call, call.body)
+        sent = NOT_SENT if call.body is None else await fetch_files(call, [call.body])
         report = await self._files.reload(path, _measuring(call), call.actor, call.progress, sent)
         return LoadResult(report, sent)
 
@@ -183,11 +200,36 @@ class FileVerbs:
         return replace(report, settings=(*live, *restart, *map(warning_line, warnings)))
 
 
-async def _fetch_unreadable(call: Call, name: str) -> SentFiles:
-    """Return the client's files for the name or pattern *name* that the node can't read."""
+async def fetch_files(call: Call, names: Sequence[str]) -> SentFiles:
+    """Return the client's files for the *names* or patterns that the node can't read. An account
+    has no right to the node's files, so its client has to send all."""
+    is_exclusive = call.actor.rules is not None
     if call.fetch_files is None:
+        if is_exclusive:
+            raise call.forbidden("read files on the node", lambda at_ms: False)
         return NOT_SENT
-    return await call.fetch_files(name, call.api.settings.limits.zone_file_mib << 20)
+    octets_max = call.api.settings.limits.zone_file_mib << 20
+    sent = await call.fetch_files(FileRequest(names, octets_max, is_exclusive))
+    return replace(sent, is_exclusive=is_exclusive)  # Also if the transfer broke off.
+
+
+async def _fetch_named(call: Call, wanted: Load) -> tuple[Sequence[str], SentFiles]:
+    """Return the names of the files that LOAD is to read, and those that the client has sent."""
+    is_one = len(wanted.words) <= 1
+    if is_one or len(wanted.path) <= _PATH_CHARACTERS_MAX:
+        sent = await fetch_files(call, [wanted.path])
+        if is_one or await run_in_pool(
+            call.api.reactor, _exists, _resolve(call, wanted.path), sent
+        ):
+            return [wanted.path], sent
+    return wanted.words, await fetch_files(call, wanted.words)
+
+
+def _exists(path: str, sent: SentFiles) -> bool:
+    """Return whether the client has *sent* the file or pattern *path*, or the node has it."""
+    if any(sent.sizes.values()):
+        return True
+    return not sent.is_exclusive and (os.path.exists(path) or any(glob.iglob(path)))
 
 
 def _read_path(text: str) -> str:
@@ -201,16 +243,18 @@ def _read_path(text: str) -> str:
 Mode = Literal["merge", "replace"]
 FileName = Annotated[str, Kind("FILE", _read_path, file_names)]
 Unquoted = Annotated[Sequence[Word], Remainder(tuple)]
-"""A file name with spaces, which needs no quotes."""
+"""A file name with spaces, which needs no quotes, or the names of several files."""
 
 _RELOADING: Final = ("wait", "dry-run", "reason", FORCE)
 _LOADING: Final = (*_RELOADING, "if-revision")
 
 LOAD: Final = Verb(
     "LOAD",
-    "load a zone file",
+    "load zone files or tables",
     "A file for a zone that does not exist yet creates it. For one that exists, merge adds the "
     "file's records to it, and replace makes the zone exactly the file.\n\n"
+    "Several files make one revision, or none if one has a mistake. With separately, or if they "
+    "are too many for one revision, each is loaded by itself.\n\n"
     "With view=NAME, the view gets exactly the file; only its differences are stored.",
     rank=90,
     topic=Topic.ZONES,
@@ -228,22 +272,31 @@ RELOAD: Final = Verb(
 
 
 @form(
-    LOAD, "FILE [MODE]", "load a zone file from the node's machine",
+    LOAD, "FILE [MODE]", "load a zone file, a table, or several of them",
     example=("LOAD example.com.zone", "LOAD example.com.zone replace"), writes=_LOADING,
 )  # fmt: skip
-def load_file(file: FileName, mode: Mode | None = None, *, view: View = "") -> Invocation:
-    if view and mode == "merge":
+def load_file(
+    file: FileName, mode: Mode | None = None, *, view: View = "", separately: bool = False
+) -> Invocation:
+    return _invoke_load(Load(file, mode, view, separately))
+
+
+def _invoke_load(wanted: Load) -> Invocation:
+    if wanted.view_name and wanted.mode == "merge":
         raise bad_line(
             "a file can't be merged into a view; it replaces the view's records in that zone."
         )
-    render = partial(_render_load, f"LOAD {file}")
-    return Invocation(FileVerbs.load, body=Load(file, mode, view), render=render)
+    words = wanted.words
+    subject = f"{words[0]} and {len(words) - 1} more" if words[3:] else wanted.path
+    return Invocation(FileVerbs.load, body=wanted, render=partial(_render_load, f"LOAD {subject}"))
 
 
 @form(LOAD, "FILE", writes=_LOADING)
-def load_unquoted(file: Unquoted, *, view: View = "") -> Invocation:
+def load_unquoted(file: Unquoted, *, view: View = "", separately: bool = False) -> Invocation:
     mode = next((each for each in get_args(Mode) if each == file[-1].raw.lower()), None)
-    return load_file(_read_path(raw_text(file[:-1] if mode else file)), mode, view=view)
+    words = file[:-1] if mode else file
+    path, names = _read_path(raw_text(words)), [_read_path(word.text) for word in words]
+    return _invoke_load(Load(path, mode, view, separately, names))
 
 
 @form(
@@ -260,6 +313,8 @@ def reload_unquoted(file: Unquoted) -> Invocation:
 
 
 def _resolve(call: Call, path: str) -> str:
+    if call.actor.rules is not None:  # An account must not learn the paths of this machine.
+        return os.path.normpath(os.path.join("/", call.working_dir, path))
     return os.path.abspath(os.path.join(call.working_dir, os.path.expanduser(path)))
 
 

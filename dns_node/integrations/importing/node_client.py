@@ -286,7 +286,7 @@ class RunningNode:
                 for path, zone in files.items():
                     with open(path, "w", encoding="utf-8") as file:
                         file.writelines(f"{line}\n" for line in _lines(zone))
-                words = ["replace"] * self.is_replacing + self._options()
+                words = ["replace"] * self.is_replacing + ["separately", *self._options()]
                 _, reply = self._send(" ".join(["LOAD", f'"{escape(folder)}/*.zone"', *words]))
             except OSError as error:
                 what = f"it can't be written: {error.strerror}."

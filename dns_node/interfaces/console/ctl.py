@@ -18,7 +18,7 @@ The protocol is one JSON object per line. Requests:
 - ``{"notes": {…}, "replace": …}`` stores imported attributes of zones and details of comments.
 - ``"end": true`` marks the end of a script inside a transaction, and returns the resulting error.
 
-The node replies with ``{"text": …}`` for each output line, then ``{"exit": 0|1|2}``, which includes
+The node replies with ``{"text": …}`` for each output line, then ``{"exit": 0|1|2|4}``. That has
 ``"transaction": true`` while a transaction is open, with ``"failed": true`` once it has failed.
 In a long reply for a script, one text may have several lines.
 If requested, ``{"progress": …}`` is sent every few seconds until then.
@@ -51,7 +51,7 @@ from dns_node.system.world import World
 if TYPE_CHECKING:
     from dns_node.interfaces.console.line_reader import LineReader
 
-DONE, REFUSED, UNKNOWN, NO_NODE = 0, 1, 2, 3
+DONE, REFUSED, UNKNOWN, NO_NODE, DIFFERS = 0, 1, 2, 3, 4
 HISTORY_FILE = "~/.dns-node-history"
 REPLY_TIMEOUT_S = 120.0
 """Timeout for any message from the node. A working node reports progress every few seconds."""
@@ -173,12 +173,12 @@ class _Client:
     def _run_lines(self, script: Iterator[_Line], arguments: Sequence[str]) -> int:
         worst = DONE
         for line in script:
-            worst = max(worst, self._run_from(line, self._request_for(line, arguments)))
+            worst = _worse(worst, self._run_from(line, self._request_for(line, arguments)))
             if not self.last.is_answered:
                 break
         if self.last.is_in_transaction:
             self._run({"line": "", "end": True})
-            worst = max(worst, REFUSED)
+            worst = _worse(worst, REFUSED)
         return worst
 
     def _run_from(self, line: _Line, request: dict[str, Any]) -> int:
@@ -201,7 +201,7 @@ class _Client:
             line.reader.skip(self._taken)
         for text in waiting[: self._taken]:
             if self.last.is_answered:
-                worst = max(worst, self._print_reply(_replies(self._link, self._replies, {})))
+                worst = _worse(worst, self._print_reply(_replies(self._link, self._replies, {})))
                 self._note(text)
         return worst
 
@@ -216,7 +216,7 @@ class _Client:
     def _note(self, text: str) -> None:
         if self.last.is_answered:
             status = self.last.exit_status
-            self._failed.note(text, has_failed=status != DONE, is_unknown=status == UNKNOWN)
+            self._failed.note(text, has_failed=_has_failed(status), is_unknown=status == UNKNOWN)
             self._position = self._position.answer(is_in_transaction=self.last.is_in_transaction)
 
     def summarize(self) -> None:
@@ -263,8 +263,19 @@ class _Client:
         except _NoOutcomeError as error:
             self._output.show({"text": str(error), "stderr": True})
             self.last = _Outcome(UNKNOWN, is_answered=False)
-        self._output.end_reply(has_failed=self.last.is_answered and self.last.exit_status != DONE)
+        self._output.end_reply(
+            has_failed=self.last.is_answered and _has_failed(self.last.exit_status)
+        )
         return self.last.exit_status
+
+
+def _has_failed(status: int) -> bool:
+    return status not in (DONE, DIFFERS)
+
+
+def _worse(one: int, other: int) -> int:
+    """Return the worse of two exit statuses. A plan that differs must not hide a failure."""
+    return max(one, other, key=lambda status: (_has_failed(status), status))
 
 
 def _read_typed_lines(world: World, data_dir: str, client: _Client) -> Iterator[_Line]:
@@ -391,13 +402,12 @@ class _NoOutcomeError(Exception):
 
 
 def _send_files(link: socket.socket, request: dict[str, Any], wanted: dict[str, Any]) -> None:
-    from dns_node.interfaces.console.file_transfer import file_messages
+    from dns_node.interfaces.console.file_transfer import answer_node
 
     peer = link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, struct.calcsize("3I"))
     _, node_uid, _ = struct.unpack("3I", peer)
     line = " ".join([request.get("line", ""), *request.get("arguments", ())])
-    name, octets_max = wanted["send"], wanted["octets_max"]
-    for message in file_messages(line, name, octets_max, node_uid, wanted.get("only")):
+    for message in answer_node(line, wanted, node_uid):
         link.sendall(f"{json.dumps(message)}\n".encode())
 
 

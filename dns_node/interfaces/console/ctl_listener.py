@@ -18,14 +18,14 @@ from twisted.python.failure import Failure
 from dns_node.config.setting_origin import config_path
 from dns_node.diagnostics.errors import user_name
 from dns_node.dns.zone.contents import DisabledRRset
-from dns_node.dns.zone.sent_files import NOT_SENT, SentFiles
+from dns_node.dns.zone.sent_files import NOT_SENT, FileRequest, SentFiles
 from dns_node.features.accounts.verbs import import_account
 from dns_node.features.records.disabled_records import add_disabled
 from dns_node.features.records.imported_notes import plan_notes
 from dns_node.interfaces.console.completion import complete
 from dns_node.interfaces.console.continued_lines import first_whole_lines
 from dns_node.interfaces.console.conversation import Conversation
-from dns_node.interfaces.console.file_requests import fetch_unreadable
+from dns_node.interfaces.console.file_requests import fetch_files
 from dns_node.interfaces.console.final_semicolon import without_final_semicolon
 from dns_node.interfaces.console.json_session import JsonSession
 from dns_node.interfaces.console.layout import Terminal
@@ -146,12 +146,12 @@ class ControlProtocol(LineOnlyReceiver):
             is_bulk = reply.exit_status == DONE and session.talk.terminal is None
             await self._send_in_chunks(reply, may_join_lines=is_bulk)
 
-    async def _fetch_files(self, name: str, octets_max: int) -> SentFiles:
-        """Ask the client for the files *name*. A transfer that breaks off yields no files."""
+    async def _fetch_files(self, wanted: FileRequest) -> SentFiles:
+        """Ask the client for the *wanted* files. A transfer that breaks off yields no files."""
         self._file_lines = DeferredQueue()
         try:
             reactor, write = self._interface.reactor, self.transport.write
-            return await fetch_unreadable(reactor, write, self._file_lines, name, octets_max)
+            return await fetch_files(reactor, write, self._file_lines, wanted)
         except (ValueError, msgspec.ValidationError):
             self.transport.loseConnection()
             return NOT_SENT

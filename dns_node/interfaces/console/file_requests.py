@@ -1,18 +1,21 @@
-"""The node's side of `file_transfer`: asks ``ctl`` for the zone files that the node can't read."""
+"""The node's side of `file_transfer`: asks ``ctl`` for zone files, or has it write them."""
 
 import glob
 import json
 import os
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import msgspec
 from twisted.internet.defer import DeferredQueue
 
-from dns_node.dns.zone.sent_files import SentFiles
+from dns_node.dns.zone.sent_files import FileRequest, SentFiles
 from dns_node.system.file_patterns import Omission
 from dns_node.system.threads import run_in_pool
+
+_NAMES_OCTETS_MAX: Final = 128 << 20
+"""Room for the names in one answer of a client: enough for half a million files."""
 
 
 class _Message(msgspec.Struct, gc=False):
@@ -26,30 +29,38 @@ class _Message(msgspec.Struct, gc=False):
     omission: Omission | None = None
 
 
-async def fetch_unreadable(
-    reactor: Any,
-    write: Callable[[bytes], object],
-    lines: DeferredQueue[bytes],
-    name: str,
-    octets_max: int,
+async def fetch_files(
+    reactor: Any, write: Callable[[bytes], object], lines: DeferredQueue[bytes], wanted: FileRequest
 ) -> SentFiles:
-    """Ask the client which files *name* stands for, and then for those that the node can't read.
+    """Ask the client for the *wanted* files. Unless it is to send all, it is first asked which
+    files the names stand for, and then for those that the node can't read.
 
     The node can't find this out alone, because a sandbox hides files without an error. Raises
-    ValueError or msgspec.ValidationError if the client's *lines* are malformed.
+    ValueError or msgspec.ValidationError if the client's *lines* are malformed or too long.
     """
+    request = {
+        "send": wanted.names[0] if len(wanted.names) == 1 else list(wanted.names),
+        "octets_max": wanted.octets_max,
+        "is_folder": wanted.is_folder,
+        "write": wanted.to_write,
+    }
 
-    async def ask(only: list[str]) -> list[_Message]:
-        write(f"{json.dumps({'send': name, 'octets_max': octets_max, 'only': only})}\n".encode())
-        messages = []
-        while fields := json.loads(await lines.get()):
+    async def ask(only: list[str] | None) -> list[_Message]:
+        write(f"{json.dumps(request | {'only': only})}\n".encode())
+        messages: list[_Message] = []
+        octets_left = wanted.octets_max * 4 // 3 + _NAMES_OCTETS_MAX
+        while fields := json.loads(line := await lines.get()):
+            if (octets_left := octets_left - len(line)) < 0:
+                raise ValueError("the client has sent more than it was asked for")
             messages.append(msgspec.convert(fields, _Message))
         return messages
 
+    if wanted.is_exclusive:
+        return await run_in_pool(reactor, _assemble, await ask(None), None)
     messages = await ask([])
-    if wanted := await run_in_pool(reactor, _choose, name, messages):
-        messages = await ask(wanted)
-    return await run_in_pool(reactor, _assemble, messages, set(wanted))
+    if paths := await run_in_pool(reactor, _choose, wanted.names[0], messages):
+        messages = await ask(paths)
+    return await run_in_pool(reactor, _assemble, messages, set(paths))
 
 
 def _choose(name: str, messages: Sequence[_Message]) -> list[str]:
@@ -63,18 +74,23 @@ def _choose(name: str, messages: Sequence[_Message]) -> list[str]:
     return [path for path in files if not os.access(path, os.R_OK)]
 
 
-def _assemble(messages: Sequence[_Message], wanted: set[str]) -> SentFiles:
+def _assemble(messages: Sequence[_Message], wanted: set[str] | None) -> SentFiles:
+    """Return the *wanted* files in *messages*. None stands for all, and for no others."""
+    resolve = SentFiles(is_exclusive=wanted is None).resolve
     sizes: dict[str, int] = {}
     contents: dict[str, bytes | str] = {}
     chunks: list[bytes] = []
     for message in messages:
         chunks.append(message.data)
-        if message.file in wanted:
-            contents[os.path.realpath(message.file)] = message.error or b"".join(chunks)
+        if message.file and (wanted is None or message.file in wanted):
+            contents[resolve(message.file)] = message.error or b"".join(chunks)
             if message.is_named:
                 sizes[message.file] = sum(map(len, chunks))
         if message.file:
             chunks.clear()
+    if wanted is None:
+        left_out = {each.path: each.omission for each in messages if each.omission}
+        return SentFiles(sizes, contents, omitted=left_out, is_exclusive=True)
     searched = {each.path for each in messages if each.path and each.omission is None}
     omitted: dict[str, Omission] = {}
     for message in messages:

@@ -1,12 +1,18 @@
-"""Sends zone files from ``ctl`` to a node that can't open them, for example in a sandbox.
+"""Sends zone files from ``ctl`` to a node that can't open them, and writes those of an export.
 
 The node asks with ``{"send": NAME, "octets_max": …}``. For each file, ``ctl`` sends any number of
 ``{"data": BASE64}``, and then ``{"file": PATH, "is_named": …, "error": …}``. ``{}`` ends the list.
 With ``"only": [PATH, …]``, all other files are listed without their data. For a pattern,
-``{"path": …, "omission": …}`` reports each path that was left out, or searched (``null``).
+``{"path": …, "omission": …}`` reports each path that was left out, or searched (``null``). NAME may
+be a list of names.
+
+With ``"is_folder": true``, NAME is a folder of zone files, all paths are relative to it, and the
+path ``.`` stands for the folder itself. With ``"write": {PATH: TEXT, …}``, ``ctl`` stores these
+files in the folder, and lists its zone files without their data.
 
 ``ctl`` often has more rights than the node. So it sends only files that the user's line names, and
-those that they include from their own directory.
+those that they include from their own directory. It writes only zone files, and only into the
+folder that the line names.
 """
 
 import base64
@@ -14,13 +20,13 @@ import os
 import re
 import stat
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from pathlib import Path
 from typing import Any, Final
 
 from dns_node.diagnostics.utf8 import TextStream
 from dns_node.system.file_patterns import FileSearch, Omission, is_pattern
+from dns_node.system.zone_folders import is_inside, list_folder, write_zone_file
 
 CHUNK_OCTETS: Final = 192 << 10
 _NOT_TRUSTED: Final = Omission(
@@ -32,18 +38,78 @@ _INCLUDE: Final = re.compile(
 )
 
 
-def file_messages(
-    line: str, name: str, octets_max: int, node_uid: int, only: Iterable[str] | None = None
-) -> Iterator[dict[str, Any]]:
-    """Yield the answer to a node that asks for the files *name* while it runs *line*."""
-    if _is_named(line, name):
-        search = FileSearch(_describe)
-        named = _expand(name, search)
-        wanted = None if only is None else set(only)
-        yield from _contents(named, wanted, octets_max, node_uid)
-        if search.searched or search.omitted:
-            yield from _search_results(search, named, node_uid)
+def answer_node(line: str, wanted: Mapping[str, Any], node_uid: int) -> Iterator[dict[str, Any]]:
+    """Yield the answer to the message *wanted* of a node that runs *line*."""
+    name, octets_max = wanted["send"], wanted["octets_max"]
+    if not wanted.get("is_folder"):
+        yield from file_messages(line, name, octets_max, node_uid, wanted.get("only"))
+        return
+    folder, texts = os.path.abspath(os.path.expanduser(name)), wanted.get("write")
+    try:
+        if not (_is_named(line, name, "plan|apply") if texts is None else _is_target(line, name)):
+            raise OSError("the command does not name this folder")
+        _require_trusted(folder, node_uid)
+        if texts is None:
+            yield from _read_folder(folder, octets_max, node_uid)
+        else:
+            yield from _write_folder(folder, texts, node_uid)
+    except OSError as error:
+        where = f"{error.filename.rstrip('/')}: " if error.filename else ""
+        yield {"path": ".", "omission": Omission("unreadable", where + _describe(error))}
     yield {}
+
+
+def file_messages(
+    line: str,
+    names: str | Sequence[str],
+    octets_max: int,
+    node_uid: int,
+    only: Iterable[str] | None = None,
+) -> Iterator[dict[str, Any]]:
+    """Yield the answer to a node that asks for the files *names* while it runs *line*."""
+    verbs, search = "(?:re)?load|import|apply", FileSearch(_describe)
+    # Searching the line for each of many names would take quadratic time.
+    words = set(re.split(rf"(?i)\b(?:{verbs})\b|$", line, maxsplit=1)[1].split())
+    asked = [names] if isinstance(names, str) else names
+    allowed = (name for name in asked if name in words or _is_named(line, name, verbs))
+    named = list(dict.fromkeys(path for name in allowed for path in _expand(name, search)))
+    yield from _contents(named, None if only is None else set(only), octets_max, node_uid)
+    if search.searched or search.omitted:
+        yield from _search_results(search, named, node_uid)
+    yield {}
+
+
+def _read_folder(folder: str, octets_max: int, node_uid: int) -> Iterator[dict[str, Any]]:
+    """Yield the messages for the zone files in *folder*, and name its other files."""
+    listing = list_folder(folder)
+    named, skipped = (
+        [os.path.join(folder, each) for each in listing.zone_files],
+        set(listing.others),
+    )
+    for path in named:
+        _require_trusted(path, node_uid)
+    for message in _contents(named, None, octets_max, node_uid, folder):
+        if "file" in message:
+            message["file"] = message["file"].removeprefix(os.path.join(folder, ""))
+            skipped.discard(message["file"])
+        yield message
+    for path in sorted(skipped):
+        yield {"path": path, "omission": Omission("skipped")}
+
+
+def _write_folder(folder: str, texts: Mapping[str, str], node_uid: int) -> Iterator[dict[str, Any]]:
+    """Write *texts* into *folder*, and yield the names of all its zone files."""
+    os.makedirs(folder, exist_ok=True)
+    for path, text in texts.items():
+        _require_trusted(os.path.join(folder, path), node_uid)
+        write_zone_file(folder, path, text)
+    for path in list_folder(folder).zone_files:
+        yield {"file": path, "is_named": True}
+
+
+def _require_trusted(path: str, node_uid: int) -> None:
+    if part := _controlled_part(path, node_uid):
+        raise OSError(f"ctl does not use {part}, because the node's user controls it")
 
 
 def _search_results(
@@ -62,11 +128,11 @@ def _search_results(
 
 
 def _contents(
-    named: list[str], wanted: set[str] | None, octets_max: int, node_uid: int
+    named: list[str], wanted: set[str] | None, octets_max: int, node_uid: int, root: str = ""
 ) -> Iterator[dict[str, Any]]:
     """Yield the messages for the *named* files and their includes, with the data of the *wanted*
-    ones (None: all)."""
-    waiting = deque((path, os.path.dirname(path)) for path in named)
+    ones (None: all). Includes must be in *root*, or else in the folder of the named file."""
+    waiting = deque((path, root or os.path.dirname(path)) for path in named)
     named_paths, seen, octets_left = set(named), set(named), octets_max
     while waiting:
         path, folder = waiting.popleft()
@@ -75,6 +141,8 @@ def _contents(
         end = {"file": path, "is_named": path in named_paths, "error": ""}
         is_wanted = wanted is None or path in wanted
         try:
+            if root and not is_inside(path, root):
+                raise OSError("this link leads out of the folder")
             octets = _read(path, octets_left if is_wanted else octets_max)
         except OSError as error:
             yield end | {"error": _describe(error)}
@@ -89,9 +157,15 @@ def _contents(
             waiting.append((included, folder))
 
 
-def _is_named(line: str, name: str) -> bool:
-    verb = r"(?i:\b(?:(?:re)?load|import)\b)"
-    return bool(re.search(rf"""{verb}.*[\s:"']{re.escape(name)}(?:[\s"';]|$)""", line))
+def _is_named(line: str, name: str, verbs: str) -> bool:
+    pattern = rf"""(?i:\b(?:{verbs})\b).*[\s:="']{re.escape(name)}(?:[\s"';]|$)"""
+    return bool(name and re.search(pattern, line))
+
+
+def _is_target(line: str, folder: str) -> bool:
+    """Return whether *line* is an export into *folder*."""
+    pattern = rf"""(?i:\W*export\b.*\sall)\s+"?{re.escape(folder)}"?(?:\s+--\S+)*[\s;]*"""
+    return bool(folder and re.fullmatch(pattern, line))
 
 
 def _describe(error: OSError) -> str:
@@ -138,5 +212,5 @@ def _includes(path: str, octets: bytes, folder: str) -> Iterator[str]:
         return
     for quoted, plain in _INCLUDE.findall(text):
         included = os.path.normpath(os.path.join(os.path.dirname(path), quoted or plain))
-        if Path(os.path.realpath(included)).is_relative_to(os.path.realpath(folder)):
+        if is_inside(included, folder):
             yield included

@@ -15,7 +15,7 @@ from dns_node.interfaces.console.verb_table import Request
 from dns_node.interfaces.refusal_statuses import problem_document
 from dns_node.service.actions.errors import ActionError, from_exception
 from dns_node.service.actions.messages import Changed
-from dns_node.service.actions.replies import DONE, REFUSED, UNKNOWN, VerbReply
+from dns_node.service.actions.replies import DIFFERS, DONE, REFUSED, UNKNOWN, VerbReply
 from dns_node.service.actions.results import document_of
 from dns_node.service.slices import Slices
 
@@ -52,7 +52,8 @@ class JsonSession(Session):
         if document is None:
             return VerbReply()
         is_well = not getattr(document, "problems", ()) and getattr(document, "healthy", True)
-        return VerbReply(await _compose(document, reactor), DONE if is_well else REFUSED)
+        status = DIFFERS if getattr(document, "differs", False) else DONE
+        return VerbReply(await _compose(document, reactor), status if is_well else REFUSED)
 
     async def _document(self, request: Request) -> msgspec.Struct | None:
         """Return the result of *request* as a document, or None if there is nothing to print."""

@@ -68,9 +68,9 @@ LINE_SIZE_OCTETS_MAX = 64 * 1024
 LONG_LINE_OCTETS_MAX = large_text_max(SECONDARIES)
 _LONG_LINES = (
     (re.compile(rf"\s*settings\s+{SECONDARIES}\b", re.IGNORECASE), LONG_LINE_OCTETS_MAX),
-    (re.compile(r"\s*(settings|route)\b", re.IGNORECASE), LARGE_TEXT_MAX),
+    (re.compile(r"\s*(settings|route|load)\b", re.IGNORECASE), LARGE_TEXT_MAX),
 )
-"""The lines that may be longer, because settings and domain sets may be large."""
+"""The lines that may be longer, because settings, domain sets and lists of files may be large."""
 LINES_AT_ONCE = 100
 """Number of reply lines that are formatted before the session may yield to the reactor."""
 _NO_TRANSACTION = "There is no transaction; BEGIN starts one."

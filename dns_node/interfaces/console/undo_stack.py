@@ -1,6 +1,7 @@
 """The changes made in one console session, which UNDO without a revision reverses."""
 
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.plans.actions import Applied
 from dns_node.features.zone_files.verbs import LoadResult
 from dns_node.service.actions.endpoint import NeedsConfirmationError
 from dns_node.service.actions.errors import ActionError
@@ -27,6 +28,8 @@ class UndoStack:
                     del self._revisions[:-REVISIONS_MAX]
             case LoadResult(report) if len(report.answers) == 1:
                 self.note(verb_name, report.answers[0], has_store_changed=has_store_changed)
+            case Applied(answer):
+                self.note(verb_name, answer, has_store_changed=has_store_changed)
             case Unknown() | ActionError(code=Code.OUTCOME_UNKNOWN):
                 self._clear(f"The outcome of the last {verb_name} is not known.")
             case Refused() | NeedsConfirmationError():

@@ -17,6 +17,7 @@ from dns_node.features.key_values.feature import FEATURE as KEY_VALUES
 from dns_node.features.local_names.feature import FEATURE as LOCAL_NAMES
 from dns_node.features.members.feature import FEATURE as MEMBERS
 from dns_node.features.monitoring.feature import FEATURE as MONITORING
+from dns_node.features.plans.feature import FEATURE as PLANS
 from dns_node.features.pools.feature import FEATURE as POOLS
 from dns_node.features.records.feature import FEATURE as RECORDS
 from dns_node.features.references.feature import FEATURE as REFERENCES
@@ -69,6 +70,7 @@ FEATURES: Final = (
     REFERENCES,  # After VIEWS, whose rewrites may create zones.
     ZONE_CHECKS,
     ZONE_FILES,
+    PLANS,
     Feature("secondary_verb", (secondary_verb,)),  # HELP lists it after the other forms of ZONE.
     BACKENDS,
     DIRECTADMIN,

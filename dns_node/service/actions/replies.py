@@ -16,7 +16,7 @@ from dns_node.service.reports.hiding_warnings import describe_hiding
 from dns_node.service.requests.request import NO_OPTIONS, Options
 from dns_node.wire.names import name_text
 
-DONE, REFUSED, UNKNOWN, NO_NODE = 0, 1, 2, 3
+DONE, REFUSED, UNKNOWN, NO_NODE, DIFFERS = 0, 1, 2, 3, 4
 """Exit statuses of ``dns-node ctl``."""
 
 PARSE_ERROR = "Some error prevented parsing line: "

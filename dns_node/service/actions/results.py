@@ -1,7 +1,6 @@
 """Converts action results to JSON documents, and submits changes on behalf of actions."""
 
 import abc
-from dataclasses import asdict
 from functools import lru_cache
 from typing import Any
 
@@ -125,7 +124,8 @@ def describe_extent(extent: Extent | None) -> messages.Extent | None:
     """Return the API representation of the size of a change."""
     if extent is None:
         return None
-    fields = asdict(extent)
+    fields = msgspec.to_builtins(extent)  # `asdict` takes long to copy many lines.
+    del fields["is_complete"]
     for name in ("hidden", "unhidden", "pools"):
         fields[name] = fields[name] or UNSET
     return messages.Extent(**fields)

@@ -21,6 +21,7 @@ from dns_node.cluster.operations.evaluate import evaluate
 from dns_node.cluster.operations.operation import ITEM_OCTETS
 from dns_node.cluster.operations.records import Remove, Replace
 from dns_node.cluster.operations.undo import rollback_command_parts, undo_command_parts
+from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.schema import Settings
 from dns_node.config.setting_origin import Overrides
 from dns_node.diagnostics.errors import InputError, Problem
@@ -121,6 +122,8 @@ def is_quick(snapshot: LmdbSnapshot, request: Request, options: Options) -> bool
     """Return whether `prepare` is fast enough for *request* to run without a separate thread."""
     if not isinstance(request, Edits):
         return False  # Estimating the cost would take as long as preparing.
+    if len(request.operations) > 2 * SMALL_EDITS_MAX:
+        return False  # Even imports, which count as free, add up.
     is_forced = options.is_forced
     is_guarded = not is_forced and request.loss is None and may_remove_much(request.operations)
     is_evaluated = options.is_dry_run or is_guarded
@@ -329,6 +332,11 @@ def _simulate(change: PendingChange, command: Command, given: ChangeContext) -> 
     answer, effects = answer_to(evaluated[0]), evaluated[1]
     if not isinstance(answer, Done) or (history := effects.history) is None:
         return answer
+    if not (history.zones or history.keys or history.settings) and any(
+        isinstance(each, Import) and each.source.node for each in edits.operations
+    ):
+        # Only the stored copy of a file would change, which nobody sees.
+        answer = structs.replace(answer, has_changed=False)
     shown = change.actor.read_filter(change.now_ms)
     accepted = AcceptedChange(
         snapshot, command, snapshot.with_whole_settings(history), change.settings, change.host
@@ -338,7 +346,9 @@ def _simulate(change: PendingChange, command: Command, given: ChangeContext) -> 
     )
     return structs.replace(
         answer,
-        extent=compute_extent(snapshot, history.zones, shown, effects),
+        extent=compute_extent(
+            snapshot, history.zones, shown, effects, is_itemized=options.is_itemized
+        ),
         consequences=(
             *given.validation.warnings(Occasion.DRY_RUN, accepted),
             *find_hiding_ahead(snapshot, history, change.settings, options),

@@ -24,6 +24,9 @@ from dns_node.wire.rrtypes import SOA
 
 FIRST_MAX: Final = 10
 """Maximum number of sample lines for removed records, and likewise for added records."""
+ITEMIZED_MAX: Final = 100_000
+"""The same for an itemized preview."""
+
 _LINE_CHARACTERS_MAX: Final = 200
 _ROWS_AT_ONCE: Final = 1000
 
@@ -44,7 +47,8 @@ class Extent:
     records that were replaced by one of the same name and type. A TTL change counts as a removal
     plus an addition. SOA and signer-generated records are ignored when zones are compared.
 
-    *first* holds sample records, prefixed with ``-`` if removed and ``+`` if added.
+    *first* holds sample records, prefixed with ``-`` if removed and ``+`` if added. If
+    *is_complete*, it has all records.
 
     Records specific to views are counted too. *hidden* and *unhidden* count the (name, type) pairs
     that views start and stop hiding; *pools* counts added, removed and modified pools.
@@ -60,12 +64,14 @@ class Extent:
     hidden: int = 0
     unhidden: int = 0
     pools: int = 0
+    is_complete: bool = False
 
     @property
     def has_more(self) -> bool:
         """Whether the change affects more records than are listed as samples in `first`."""
         come = self.records_added + self.records_created + self.unhidden
-        return max(self.records_removed + self.hidden, come) + self.pools > FIRST_MAX
+        most = max(self.records_removed + self.hidden, come) + self.pools
+        return most > FIRST_MAX and not self.is_complete
 
     def __add__(self, other: "Extent") -> "Extent":
         """Return the extent of both changes together."""
@@ -98,6 +104,7 @@ class _Count:
     unhidden: int = 0
     pools: int = 0
     is_shown: bool = True
+    lines_max: int = FIRST_MAX
     readable: ReadFilter | None = None
     """Decides which RRsets may be samples."""
     apex: WireName = ROOT
@@ -157,21 +164,24 @@ class _Count:
 
     def _add_line(self, sign: str, text: str) -> None:
         if self._needs_sample(sign):
-            self.lines[sign].append(shortened(f"{sign} {text}", _LINE_CHARACTERS_MAX) + self.end)
+            line = f"{sign} {text}"
+            if self.lines_max == FIRST_MAX:
+                line = shortened(line, _LINE_CHARACTERS_MAX)
+            self.lines[sign].append(line + self.end)
 
     def _needs_sample(self, sign: str) -> bool:
-        return self.is_shown and len(self.lines[sign]) < FIRST_MAX
+        return self.is_shown and len(self.lines[sign]) < self.lines_max
 
     def show(
         self, sign: str, owner: WireName, rrset: RRset | None, wanted: frozenset[_Written]
     ) -> None:
-        """Add sample lines for the *wanted* records of *rrset*, up to `FIRST_MAX` lines."""
+        """Add sample lines for the *wanted* records of *rrset*, up to `lines_max` lines."""
         lines = self.lines[sign]
         if rrset is None or not self._needs_sample(sign) or not self._may_read(owner, rrset.rrtype):
             return
         name, head = name_text(rrset.spelled_owner or owner), (rrset.ttl_s, rrset.spelled_owner)
         shown = (rdata for rdata in rrset.written_rdatas if (*head, rdata) in wanted)
-        for rdata in islice(shown, FIRST_MAX - len(lines)):
+        for rdata in islice(shown, self.lines_max - len(lines)):
             text = rrset_text(RRset(rrset.rrtype, rrset.ttl_s, (rdata,)))
             self._add_line(sign, f"{name} {text}")
 
@@ -196,6 +206,8 @@ def compute_extent(
     zones: Iterable[ZoneDiff],
     shown: ReadFilter,
     effects: Effects | None = None,
+    *,
+    is_itemized: bool = False,
 ) -> Extent:
     """Count the zones and records affected by the diffs *zones*. *snapshot* is the store after the
     change or, if the pending writes are passed as *effects*, before it.
@@ -204,7 +216,7 @@ def compute_extent(
     """
     store = ZoneContents(snapshot, effects)
     created = deleted = records_created = of_deleted = 0
-    count = _Count(readable=shown)
+    count = _Count(readable=shown, lines_max=ITEMIZED_MAX if is_itemized else FIRST_MAX)
     for diff in (each for each in zones if shown.may_name_zone(each.apex)):
         before, after = diff.zone_id_before, diff.zone_id_after
         count.is_shown = before == after or shown.may_read_zone(diff.apex)
@@ -225,12 +237,13 @@ def compute_extent(
     return Extent(
         created, deleted, count.added, count.removed + of_deleted, count.changed, records_created,
         (*count.lines["-"], *count.lines["+"]), count.hidden, count.unhidden, count.pools,
+        is_itemized and max(map(len, count.lines.values())) < ITEMIZED_MAX,
     )  # fmt: skip
 
 
 def _show_zone(count: _Count, sign: str, rows: Iterator[tuple[WireName, Node]]) -> None:
     lines = count.lines[sign]
-    while count.is_shown and len(lines) < FIRST_MAX and (row := next(rows, None)) is not None:
+    while count.is_shown and len(lines) < count.lines_max and (row := next(rows, None)) is not None:
         owner, node = row
         for rrtype in sorted(node.keys() - OF_SIGNER - {SOA}):
             count.show(sign, owner, node[rrtype], _records(node[rrtype]))

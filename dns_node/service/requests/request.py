@@ -242,6 +242,7 @@ class Options(msgspec.Struct, frozen=True):
     - *operation*: the operation id when retrying a change whose outcome was unknown; the change is
       applied at most once.
     - *is_measured*: include the change's `Extent` in the answer, as for a dry run.
+    - *is_itemized*: the extent of a dry run lists every record, not only the first ones.
     - *must_be_served*: refuse addresses that no client would get, instead of warning of them.
     - *is_refresh*: the client repeats this request regularly, so keep it out of the log unless it
       changes something. Only for clients that can't retry by operation id, as with dyndns2.
@@ -259,6 +260,7 @@ class Options(msgspec.Struct, frozen=True):
     must_be_served: bool = False
     is_refresh: bool = False
     is_foreign: bool = False
+    is_itemized: bool = False
 
 
 NO_OPTIONS = Options()

@@ -105,7 +105,9 @@ class LoadTest(DialogCase):
             assert "  + new.example.com. 60 A 192.0.2.1" in preview.lines
             assert (await self.ask("SHOW h1.example.com")).lines, "a dry run changes nothing"
             done = await self.ask("LOAD new.zone replace force")
-            assert done.lines[:-1] == preview.lines[:-1]
+            assert sum(line.startswith("  - ") for line in preview.lines) == 41
+            assert done.lines[0] == preview.lines[0]
+            assert set(done.lines[:-1]) - set(preview.lines) == {"  …"}
             assert done.lines[-1].startswith("OK example.com. serial ")
 
         return Deferred.fromCoroutine(story())

@@ -104,7 +104,7 @@ def test_a_view_of_a_signed_zone_is_loaded_from_an_export_and_emptied(signed, tm
     signed.shown = "office"
     (tmp_path / "zone").write_text(signed.text("example.com"))
     for has_changed in (True, False):
-        report = asyncio.run(files.load_view(str(tmp_path / "zone"), "lab", Options(), ME))
+        report = asyncio.run(files.load_view([str(tmp_path / "zone")], "lab", Options(), ME))
         assert report.answers[0].has_changed == has_changed
     assert signed.edited("lab") == signed.edited("office")
     signed.shown = "lab"

@@ -14,6 +14,7 @@ WORKERS = {"servers": [], "zones": [], "anchors": [], "lines": [trace_line("a st
 LINES = [
     ADD, "REMOVE: www.b.example A", "REPLACE: www.a.example A 192.0.2.2", "LOAD a.zone", "RELOAD",
     "ZONES", "SHOW www.a.example", "EXPORT a.example", "STATUS", "MEMBERS",
+    "PLAN zones", "APPLY zones",
     "VIEWS", "HIDE www.a.example view=office", "POOL w.a.example 192.0.2.1", "POOL w.a.example",
     "POOLS", "COMMENT www.a.example A the shop", "LOCAL list", "SERVICE list", "SETUP", "LAN",
     "JOIN-TOKEN 5m", "ROLL-COOKIES", "ROTATE-KEY", "MEMBER show 0",

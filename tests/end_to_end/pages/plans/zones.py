@@ -39,6 +39,12 @@ PLANS = {
         configured=('"zone_files"',),
         left_out={'"zone_files": [{"file": "parked': SHOWN},
     ),
+    "guides/zones-as-code.md": Plan(
+        needs=("git",),
+        before={"$ git init": "export GIT_{AUTHOR,COMMITTER}_{NAME,EMAIL}=reader"},
+        own_words={"UNDO 14": "UNDO $(ctl STATUS | sed -n 's/^revision: //p')"},
+        left_out={"export DNS_NODE_URL": SHOWN},
+    ),
     "guides/records.md": Plan(
         after={"ctl SETTINGS round_robin": "ctl SETTINGS round_robin default"}
     ),
