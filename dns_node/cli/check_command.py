@@ -68,7 +68,8 @@ def _check_configuration(options: Namespace) -> None:
     if listed := {settings.node(name).zone_files for name in data_dirs} - {()}:
         from dns_node.cli.zone_file_check import check_listed  # slow to import
 
-        problems += check_listed(sorted(listed, key=repr), settings)
+        is_here = any(map(os.path.isdir, data_dirs.values()))
+        problems += check_listed(sorted(listed, key=repr), settings, is_here=is_here)
     warnings = [*settings.advice, *map(str, problems), *certificate_warnings(settings)]
     for line in (*warnings, _verdict(len(warnings), counted(len(settings.nodes), "node"))):
         say_report(f"{options.config}: {line}")

@@ -43,16 +43,18 @@ def check_paths(paths: Iterable[str]) -> tuple[int, list[Problem]]:
     return zones, warnings
 
 
-def check_listed(lists: Iterable[Sequence[ZoneFile]], settings: Settings) -> list[Problem]:
+def check_listed(
+    lists: Iterable[Sequence[ZoneFile]], settings: Settings, *, is_here: bool
+) -> list[Problem]:
     """Return the warnings about the zone files in the nodes' *lists*. A file that can't be opened
-    only gets a warning, because it may be on another machine. Raises InputError with all
-    mistakes."""
+    gets one if a node *is_here*, and may otherwise be on another machine. Raises InputError with
+    all mistakes."""
     warnings, problems = list[Problem](), list[Problem]()
     limits = settings.limits
     allowed = FileLimits(limits.zone_file_records, limits.zone_file_mib << 20)
     for path, origins in dict.fromkeys(pair for files in lists for pair in _expand(files)):
         if not os.access(path, os.R_OK):
-            warnings.append(Problem(path, "this zone file can't be read here, and is not checked."))
+            warnings += [Problem(path, "this zone file can't be read here.")] if is_here else []
             continue
         for origin in origins:
             try:
