@@ -280,7 +280,7 @@ class ZoneFileReader:
             was_loaded=lambda zone: (
                 self._reader.source(SourceKey(self._node_id, path, zone)) is not None
             ),
-            tables=self.tables if load.sending is None else None,
+            tables=self._tables_for(load),
         )
         for contents in zones:
             verify_zone(contents.origin, contents.nodes, path)
@@ -289,6 +289,12 @@ class ZoneFileReader:
         if load.is_asked and len(zones) == 1:
             zones[0].comments |= read_comments(text, zones[0].origin)
         return zones
+
+    def _tables_for(self, load: LoadRun) -> TableDefaults | None:
+        """Return the defaults for tables, which come only from zones that the user may load."""
+        if (find_forbidden := load.find_forbidden) is not None:
+            return replace(self.tables, may_read=lambda at: not find_forbidden(self._reader, at))
+        return self.tables if load.sending is None else None
 
     def _is_unlisted(self, key: SourceKey, load: LoadRun) -> bool:
         """Return whether the zone of *key*, which its listed file no longer gives, was taken out of

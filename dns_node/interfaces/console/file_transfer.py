@@ -164,7 +164,7 @@ def _is_named(line: str, name: str, verbs: str) -> bool:
 
 def _is_target(line: str, folder: str) -> bool:
     """Return whether *line* is an export into *folder*."""
-    pattern = rf"""(?i:\W*export\b.*\sall)\s+"?{re.escape(folder)}"?(?:\s+--\S+)*[\s;]*"""
+    pattern = rf"""(?i:\W*export\b.*\sall)\s+["']?{re.escape(folder)}["']?(?:\s+--\S+)*[\s;]*"""
     return bool(folder and re.fullmatch(pattern, line))
 
 
