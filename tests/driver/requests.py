@@ -42,9 +42,11 @@ WORDS = {
 NUMBERS = 1, 60, 600, 86_400
 OWN_STEPS = re.compile(
     r"UNDO|RELOAD|.*/(undo|restore)$|MEMBER remove|DELETE /v1/members|GET /v1/events"
+    r"|EXPORT all"
 )
-"""The requests that have steps of their own, those that take a node away for good, and the one
-whose reply never ends."""
+"""The requests that have steps of their own, those that take a node away for good, the one
+whose reply never ends, and the one whose files would make a later line change what it does not
+name."""
 IN_PROCESS = {
     "accounts", "blocking", "delegations", "devices", "dnssec", "history", "key_values",
     "local_names", "pools", "records", "resolver", "reverse", "settings", "views", "zone_files",
