@@ -16,7 +16,7 @@ from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Refused
 from dns_node.service.requests.request import Actor, actor_of
 
-ON_THE_MACHINE: Final = (FileVerbs.load, FileVerbs.reload, dump_cache, load_cache, note_key_export)
+ON_THE_MACHINE: Final = (FileVerbs.reload, dump_cache, load_cache, note_key_export)
 """The actions that concern files on the node's machine. No rule allows them to an account."""
 
 RunLimited = Callable[[str, Callable[[], Awaitable[Any]]], Awaitable[Any]]

@@ -17,6 +17,7 @@ from twisted.internet.threads import blockingCallFromThread
 
 from dns_node.__main__ import main
 from dns_node.config.http_section import Http
+from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.console.ctl import completions, run_ctl
 from dns_node.interfaces.console.ctl_listener import REQUEST_OCTETS_MAX, ControlListener
 from dns_node.interfaces.console.remote_node import RemoteNode
@@ -24,7 +25,7 @@ from dns_node.interfaces.http.client_request import BODIES, REQUESTS
 from dns_node.interfaces.http.listener import HttpListener
 from dns_node.interfaces.listening import Ports
 from dns_node.transports.server_certificate import FILE_NAME, ServerCertificate
-from tests.interfaces.fake_node import router_of, session_at
+from tests.interfaces.fake_node import features_of, router_of, session_at
 from tests.interfaces.test_listeners import InterfaceTest, in_thread
 from tests.worlds import WORLD
 
@@ -105,6 +106,18 @@ class RemoteTest(InterfaceTest):
         for lines in (["EXPORT secret.example"], [other, other], ["BEGIN", ADD, other, "COMMIT"]):
             assert (await self.ctl(remote, *lines))[0] == 1
         assert self.node.refusals.counts["HTTP"] == 4
+
+    async def test_load_takes_the_clients_files_within_the_accounts_rights(self) -> None:
+        node = self.node
+        where = "0", node.store, lambda: node.settings, node.alarms
+        features_of(node, ManagedFiles(*where, world=node.world, reactor=reactor))
+        remote = await self.account("allow read, update, apex, create on own.example")
+        (self.root / "hosts").write_text("www 60 A 192.0.2.9\n")
+        for zone, status in (("own.example", 0), ("other.example", 1)):
+            apex = "@ 60 SOA a.test. b.test. 1 1 1 1 1\n@ 60 NS a.test.\n"
+            (self.root / zone).write_text(f"$ORIGIN {zone}.\n{apex}$INCLUDE hosts\n")
+            assert (await self.ctl(remote, f"LOAD {self.root / zone}"))[0] == status
+        assert "192.0.2.9" in (await self.admin("SHOW www.own.example"))[0]
 
     async def test_rules_for_http_apply(self) -> None:
         remote = await self.account('"deny create through http; allow all"')
