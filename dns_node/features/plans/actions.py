@@ -16,15 +16,17 @@ from dns_node.dns.zone.reading_limits import ReadBudget
 from dns_node.dns.zone.sent_files import SentFiles
 from dns_node.dns.zone.table_file import TableDefaults
 from dns_node.features.plans.comparison import APPLY_REASON, Comparison, Plan, list_some
-from dns_node.features.plans.edits import compose_edits
+from dns_node.features.plans.edits import compose_edits, put_comments
 from dns_node.features.plans.export import ZoneFiles, export_page
 from dns_node.features.plans.folder import Folder, FolderReader
 from dns_node.features.plans.presentation import ZonePlan, describe_plan
+from dns_node.features.schedule.pending import SetChange
+from dns_node.features.schedule.scheduling import schedule_sets
 from dns_node.features.zone_files.view_file import file_limits
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError, from_answer
-from dns_node.service.actions.messages import Changed, ChangeOptions
+from dns_node.service.actions.messages import Changed, TimedOptions
 from dns_node.service.actions.paging import read_name
 from dns_node.service.actions.replies import remarks_on
 from dns_node.service.actions.results import Result, changed, options_of
@@ -101,11 +103,11 @@ async def plan_files(call: Call[object, PlanRequest]) -> ZonePlan:
     "POST /v1/apply",
     AppliedPlan,
     right=TO_READ,
-    query=ChangeOptions,
+    query=TimedOptions,
     body=ApplyRequest,
     is_long=True,
 )
-async def apply_files(call: Call[ChangeOptions, ApplyRequest]) -> Applied:
+async def apply_files(call: Call[TimedOptions, ApplyRequest]) -> Applied:
     """Make the zones equal a folder of zone files, in one revision or not at all."""
     body, options = call.body, options_of(call, call.query)
     sent = await run_in_pool(call.api.reactor, _as_sent, body.files)
@@ -201,14 +203,29 @@ async def apply(
         if plan_id not in (None, document.id):
             what = "The zones or the files have changed since the plan was made, or prune differs."
             return Refused(Code.CONFLICT, (Problem("", what, "Make a new plan, and review it."),))
-        return planned.edits if document.differs else Done(document.revision, has_changed=False)
+        if not document.differs:
+            return Done(document.revision, has_changed=False)
+        return await _schedule(call, planned.plan, options) if options.is_timed else planned.edits
 
     reason = f"{APPLY_REASON}: {options.reason}" if options.reason else APPLY_REASON
     options = structs.replace(options, reason=reason)
-    answer = await call.api.store.change_as_planned(call.actor, (), plan, options, call.progress)
+    store = call.api.store
+    if options.is_timed:
+        answer = await store.refuse_if_behind() or await plan()
+        assert not isinstance(answer, Edits)
+    else:
+        answer = await store.change_as_planned(call.actor, (), plan, options, call.progress)
     if not isinstance(answer := _without_numbers(answer), Done):
         raise from_answer(answer)
     return Applied(structs.replace(answer, extent=None, replaced=None), document)
+
+
+async def _schedule(call: Call, plan: Plan, options: Options) -> Answer:
+    if not plan.has_only_record_changes:
+        what = "A plan that creates, deletes or replaces whole zones can't be scheduled."
+        raise ActionError.of(Code.INVALID, what, "Apply that part now, and schedule the rest.")
+    sets = [SetChange(*each) for each in plan.changes]
+    return await schedule_sets(call, sets, options, put_comments(plan))
 
 
 def _without_numbers(answer: Answer) -> Answer:

@@ -1,5 +1,6 @@
 """Compares a folder with the stored zones. The result is a `Plan`."""
 
+import re
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -30,6 +31,7 @@ from dns_node.features.plans.authors import (
 )
 from dns_node.features.plans.folder import Folder, ZoneFile
 from dns_node.features.plans.maintained import Maintainer, find_maintainer
+from dns_node.features.plans.scheduled import ScheduledSets
 from dns_node.features.zone_files.one_revision import describe_excess
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.errors import ActionError
@@ -46,7 +48,7 @@ APPLY_REASON: Final = "apply"
 """The beginning of the reason in the history, which tells an applied plan from a drift."""
 
 ID_DIGITS: Final = 32
-_SCHEDULE_REASON: Final = "scheduled change "
+_APPLIED: Final = re.compile(rf"(?:scheduled change \w+: )?{APPLY_REASON}(?::|$)")
 _LISTED_MAX: Final = 10
 _ROWS_AT_ONCE: Final = 2000
 
@@ -98,8 +100,8 @@ class Plan:
 
     @property
     def has_only_record_changes(self) -> bool:
-        """Whether making the *changes* one by one carries out the whole plan."""
-        return not (self.created or self.deleted or self.replaced or self.comments)
+        """Whether no zone is created, deleted or replaced as a whole."""
+        return not (self.created or self.deleted or self.replaced)
 
     def compute_id(self) -> str:
         """Return a digest of all that the plan does, and of the data that it replaces."""
@@ -135,6 +137,7 @@ class Comparison:
         self._snapshot, self._keys, self._shown = snapshot, keys, shown
         self._sections = find_sections(snapshot, settings)
         self._folder, self._prunes = folder, prunes
+        self._scheduled = ScheduledSets(snapshot, settings)
         self._plan = Plan(snapshot.revision())
         self._left_alone: Counter[Maintainer] = Counter()
 
@@ -251,6 +254,9 @@ class Comparison:
     def _add(self, change: RRsetChange, maintainer: Maintainer | None) -> None:
         """Add *change* to the plan, as far as it does not interfere with the *maintainer*."""
         files, old, new = self._folder[change.zone], change.old, change.new
+        if maintainer is None and self._scheduled.provide_for(change.place, new):
+            self._left_alone[Maintainer.SCHEDULE] += 1
+            return
         file = files.get(change.view, files[""])
         if change.rrtype == PTR and _is_marked(file, change.name):
             maintainer, new = Maintainer.REVERSE, None  # Another kind of export has written it.
@@ -276,9 +282,10 @@ class Comparison:
             if find_mark(lines) or rrtype not in file.contents.nodes.get(owner, ()):
                 continue
             stored = without_marks(lines_of(find_comment(self._snapshot, apex, owner, rrtype)))
-            if stored != lines:
+            place = Place(apex, "", owner, rrtype)
+            if stored != lines and place not in self._scheduled.commented:
                 texts = "\n".join(stored), "\n".join(lines)
-                self._plan.comments.append(CommentChange(Place(apex, "", owner, rrtype), *texts))
+                self._plan.comments.append(CommentChange(place, *texts))
 
     def _find_zones_without_files(self) -> None:
         plan, snapshot = self._plan, self._snapshot
@@ -315,9 +322,6 @@ class Comparison:
                 if change.new is None and change.zone not in whole and is_of_client(place, last):
                     self._left_alone[Maintainer.CLIENT] += 1
                     continue
-                if _restores_scheduled_ttl(change, last):
-                    self._left_alone[Maintainer.SCHEDULE] += 1
-                    continue
                 if self._shown.may_read_version(self._snapshot, change.zone, last.row.revision):
                     plan.authors[place] = last
                     if self._is_drift(change, last):
@@ -332,7 +336,7 @@ class Comparison:
         """
         if change.new is not None and comparable(last.before) == comparable(change.new):
             return True
-        if last.row.reason.partition(":")[0] == APPLY_REASON:
+        if _APPLIED.match(last.row.reason):
             return False
         header = self._snapshot.zone(change.zone)
         if header is None or change.zone in self._plan.deleted:
@@ -352,14 +356,6 @@ class Comparison:
         plan.changes = [each for each in plan.changes if (each.zone, each.view) not in kept]
         if names := list_some(f"{view} in {name_text(apex)}" for apex, view in kept):
             plan.notes.append(f"note: views without a file, which prune would empty: {names}")
-
-
-def _restores_scheduled_ttl(change: RRsetChange, last: LastChange) -> bool:
-    """Return whether *change* would only raise a TTL again that a scheduled change has lowered."""
-    old, new = comparable(change.old), comparable(change.new)
-    if old is None or new is None or not last.row.reason.startswith(_SCHEDULE_REASON):
-        return False
-    return old.rdatas == new.rdatas and old.ttl_s < new.ttl_s and comparable(last.before) == new
 
 
 def _is_marked(file: ZoneFile, owner: WireName) -> bool:

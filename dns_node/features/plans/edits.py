@@ -51,7 +51,7 @@ def compose_edits(
             parts.append(_replace_zone(snapshot, apex, header, changes, keys))
         else:
             parts.append(_change_records(apex, header, changes))
-    edits = join_edits([*parts, Edits(tuple(_put_comments(plan)))], APPLY_REASON)
+    edits = join_edits([*parts, Edits(tuple(put_comments(plan)))], APPLY_REASON)
     require_fit(0, sum(each.count_items() - 1 for each in edits.operations), len(edits.operations))
     return edits
 
@@ -101,7 +101,8 @@ def _change_view(apex: WireName, view: str, changes: Sequence[RRsetChange]) -> E
     return Edits((put,), tuple(OverlayHas(apex, view, c.name, c.rrtype, c.old) for c in changes))
 
 
-def _put_comments(plan: Plan) -> Iterator[PutComments]:
+def put_comments(plan: Plan) -> Iterator[PutComments]:
+    """Yield the edits of the comments in *plan*."""
     for apex, group in groupby(plan.comments, lambda each: each.place.apex):
         comments = tuple((each.place.owner, each.place.rrtype, each.new) for each in group)
         for at in range(0, len(comments), AT_ONCE_MAX):

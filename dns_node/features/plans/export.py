@@ -17,6 +17,7 @@ from dns_node.dns.zone.zone_text import ColumnFormat
 from dns_node.features.plans.authors import Place, find_client_records
 from dns_node.features.plans.folder import ignore_line
 from dns_node.features.plans.maintained import Maintainer, find_maintainer
+from dns_node.features.plans.scheduled import ScheduledSets
 from dns_node.features.plans.view_files import view_lines
 from dns_node.features.records.export_remarks import remark_on_export
 from dns_node.features.records.row_text import ZoneFileFormat
@@ -27,7 +28,7 @@ from dns_node.service.signing.zone_signing import is_ours
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.system.zone_folders import SUFFIX, VIEWS
 from dns_node.wire.names import name_text
-from dns_node.wire.rrset import Node, WireName
+from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import SOA
 
 PAGE_RECORDS: Final = 100_000
@@ -71,9 +72,9 @@ def export_page(
         if records >= PAGE_RECORDS:
             page.next = name_text(apex)
             break
-    of_clients = find_client_records(snapshot, zones)
+    of_clients, scheduled = find_client_records(snapshot, zones), ScheduledSets(snapshot, settings)
     for apex, header in zones.items():
-        zone = _ZoneExport(snapshot, apex, header, of_clients)
+        zone = _ZoneExport(snapshot, apex, header, of_clients, scheduled)
         name = _file_name(apex)
         page.files[name] = "".join(zone.base_text(settings, keys))
         for overlay in view_overlays(header):
@@ -87,14 +88,23 @@ def _file_name(apex: WireName) -> str:
     return (name if len(name) <= _NAME_CHARACTERS_MAX else sha256(apex).hexdigest()) + SUFFIX
 
 
+def _present(node: Mapping[int, RRset | None]) -> Node:
+    return {rrtype: rrset for rrtype, rrset in node.items() if rrset}
+
+
 class _ZoneExport:
     """Formats the zone at *apex*, without the records *of_clients* and other maintained ones."""
 
     def __init__(
-        self, snapshot: LmdbSnapshot, apex: WireName, header: ZoneHeader, of_clients: set[Place]
+        self,
+        snapshot: LmdbSnapshot,
+        apex: WireName,
+        header: ZoneHeader,
+        of_clients: set[Place],
+        scheduled: ScheduledSets,
     ):
         self._snapshot, self._apex, self._header = snapshot, apex, header
-        self._of_clients = of_clients
+        self._of_clients, self._scheduled = of_clients, scheduled
         self._top = snapshot.node(header.zone_id, apex) or {}
         self._columns = ColumnFormat(self._top[SOA].spelled_owner or apex)
         self._left_out: set[Maintainer] = set()
@@ -109,7 +119,7 @@ class _ZoneExport:
         records = ZoneRecords(snapshot, apex, header)
         form = ZoneFileFormat(self._columns, records.comment_on)
         yield f"{self._columns.first_line}\n"
-        for owner, node in snapshot.walk(header.zone_id):
+        for owner, node in self._walk("", header.zone_id):
             node = without_signing(node) if is_signed_here else node
             yield from form.pieces(owner, node if is_whole else self._entered("", owner, node))
         yield from (f"{line}\n" for line in remark_on_export(snapshot, settings, records) if line)
@@ -121,11 +131,18 @@ class _ZoneExport:
         """Return the file of *view*, whose rows have *zone_id*; '' if it needs none."""
         lines = [
             line
-            for owner, node in self._snapshot.walk(zone_id)
+            for owner, node in self._walk(view, zone_id)
             for line in view_lines(owner, self._entered(view, owner, node), self._columns)
         ]
         lines += self._ignored[view]
         return "\n".join([self._columns.first_line, *lines, ""]) if lines else ""
+
+    def _walk(self, view: str, zone_id: int) -> Iterator[tuple[WireName, Node]]:
+        """Yield the stored nodes, without lowered TTLs and temporary changes."""
+        lasting = self._scheduled.lasting_nodes(self._apex, view)
+        for owner, node in self._snapshot.walk(zone_id):
+            yield owner, _present(node | lasting.pop(owner)) if owner in lasting else node
+        yield from ((owner, _present(node)) for owner, node in lasting.items())
 
     def _entered(self, view: str, owner: WireName, node: Node) -> Node:
         """Return the RRsets of *node* that people maintain."""

@@ -35,7 +35,7 @@ class Maintainer(enum.Enum):
     ACME = "ACME challenges"
     REVERSE = "PTR records that follow addresses"
     CLIENT = "records from DNS UPDATE and dyndns2"
-    SCHEDULE = "TTLs that scheduled changes have lowered"
+    SCHEDULE = "record sets that scheduled changes will take care of"
     IGNORED = "records that a file ignores"
 
     @property

@@ -23,7 +23,7 @@ from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.grammar import Kind, form
-from dns_node.service.actions.options import DRY_RUN, NAMES
+from dns_node.service.actions.options import DRY_RUN, NAMES, TIMES
 from dns_node.service.actions.replies import DIFFERS, DONE, VerbReply, reply_to
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.verb import Invocation, Topic, Verb
@@ -53,7 +53,8 @@ APPLY: Final = Verb(
     "All zones change in one revision, or none does. What DHCP servers, ACME clients and the "
     "cluster maintain is left alone. With prune, zones and views that have no file lose their "
     "records.\n\n"
-    "plan= takes the saved output of PLAN, or its id, and refuses any other change than that.",
+    "plan= takes the saved output of PLAN, or its id, and refuses any other change than that. "
+    "With at, for or until, the change is made later, or for a while.",
     rank=144,
     topic=Topic.ZONES,
 )
@@ -90,7 +91,7 @@ def plan_line(folder: FileName, *, prune: bool = False) -> Invocation:
 
 @form(
     APPLY, "FOLDER", "make all changes in one revision",
-    example=("APPLY zones", "APPLY zones plan=plan.txt"), writes=(*NAMES, FORCE),
+    example=("APPLY zones", "APPLY zones plan=plan.txt"), writes=(*NAMES, FORCE, *TIMES),
 )  # fmt: skip
 def apply_line(
     folder: FileName, *, prune: bool = False, plan: SavedPlan | None = None

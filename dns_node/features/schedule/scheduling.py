@@ -4,7 +4,7 @@ The change is tried as a dry run. What it would do is then stored as the old and
 each record set.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
@@ -111,9 +111,11 @@ async def make_timed(call: Call, edits: Edits, wanted: TimedOptions) -> Changed:
     return changed(await schedule_edits(call, edits, options))
 
 
-async def schedule_sets(call: Call, sets: Sequence[SetChange], options: Options) -> Answer:
-    """Schedule the changes of up to `SETS_MAX` record *sets* in existing zones as one change, for
-    the times in *options*. It is refused unless each set has its old records now.
+async def schedule_sets(
+    call: Call, sets: Sequence[SetChange], options: Options, comments: Iterable[PutComments] = ()
+) -> Answer:
+    """Schedule the changes of up to `SETS_MAX` record *sets* in existing zones, and *comments*, as
+    one change, for the times in *options*. It is refused unless each set has its old records now.
 
     The record sets are canonical and unsigned. Raises ActionError as `schedule_edits` does.
     """
@@ -121,7 +123,7 @@ async def schedule_sets(call: Call, sets: Sequence[SetChange], options: Options)
     ordered = sorted(sets, key=lambda each: each.rrtype == HIDDEN)
     operations = tuple(write(each, each.new, names_zone=True) for each in ordered)
     conditions = tuple(has_records(each.place, each.old) for each in sets)
-    return await schedule_edits(call, Edits(operations, conditions), options)
+    return await schedule_edits(call, Edits((*operations, *comments), conditions), options)
 
 
 async def schedule_edits(call: Call, edits: Edits, options: Options) -> Answer:

@@ -184,6 +184,15 @@ class Steps:
             if rrset and side and is_low and is_ours:
                 yield each, rrset.with_ttl(side.ttl_s)
 
+    def lasting(
+        self, earlier: Mapping[Place, RRset | None]
+    ) -> Iterator[tuple[SetChange, RRset | None]]:
+        """Yield the sets that nobody else has changed, with the records that they would have
+        without this change. The records in *earlier* count instead of the stored ones."""
+        self._current |= {place: earlier[place] for place in self._current if place in earlier}
+        for each in filter(self._is_as_expected, self._contents.sets):
+            yield each, self._after_end(each) if self._pending.has_begun else each.old
+
     def write(self, each: SetChange, rrset: RRset | None, *, keeps_zone: bool = False) -> Operation:
         """Return the operation that stores *rrset*. It names the zone only if it has to, because
         an automatic zone would then no longer go with its last record."""

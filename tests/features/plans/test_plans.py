@@ -152,13 +152,6 @@ def test_an_export_protects_a_lease_whatever_the_history_says_later(exported):
     assert_settled(exported)
 
 
-def test_a_ttl_that_a_scheduled_change_has_lowered_stays(exported):
-    exported.do('REPLACE: www.a.test 30 A 192.0.2.1 reason="scheduled change 7"')
-    assert_settled(exported)
-    exported.do("REPLACE: www.b.test 30 A 192.0.2.1")
-    assert exported.run("PLAN zones").exit_status == DIFFERS
-
-
 def test_a_file_can_ignore_names(exported):
     exported.do("ADD: pc.dhcp.a.test A 10.0.0.7", "ADD: dhcp.a.test A 10.0.0.8")
     Path(A).write_text(f"{Path(A).read_text()}; dns-node: ignore *.dhcp\n")
