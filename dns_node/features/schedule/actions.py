@@ -21,6 +21,7 @@ from dns_node.features.schedule.pending import (
     read_pending,
 )
 from dns_node.features.schedule.steps import Steps, describe_place, may_edit
+from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -108,6 +109,8 @@ async def cancel_scheduled(call: Call[ChangeOptions]) -> Answer:
     are, and lowered TTLs are restored."""
     store, actor, settings = call.api.store, call.actor, call.api.settings
     now_ms = store.now_ms()
+    if not any(actor.may_in_some_zone(verb, now_ms) for verb in ("update", "apex")):
+        call.require(Need("update"))
 
     def work(snapshot: LmdbSnapshot) -> Edits:
         pending, view_ids = _find(snapshot, call), find_view_ids(snapshot, settings)

@@ -235,6 +235,8 @@ def describe_diff(diff: KeyDiff) -> Iterator[str]:
         yield f"The scheduled change {before.id} is no longer pending"
     elif after and not before:
         yield f"Scheduled the change {after.id} {after.period}"
+    elif after and after.problem:
+        yield f"The scheduled change {after.id} has failed"
     elif after:
         lowered = ", with lowered TTLs" if after.is_lowered else ""
         yield f"The scheduled change {after.id} is {after.state}{lowered}"

@@ -42,12 +42,13 @@ def join_times(form: Form, words: Sequence[Word]) -> Sequence[Word]:
     data = [word for word in words[:start] if not _is_option(form, word)]
     is_text = form.verb.has_data and any(word.raw.upper() in _TEXT_TYPES for word in data[1:4])
     if is_text and not data[-1].raw.endswith('"') and not _is_quoted_by_shell(data[-1]):
-        if (meant := next(filter(_is_clearly_time, phrases), None)) is None:
+        # Only a removal can do without data.
+        is_needed = data[-1].raw.upper() in _TEXT_TYPES and form.verb.name != "REMOVE"
+        if is_needed or (meant := next(filter(_is_clearly_time, phrases), None)) is None:
             return words
-        if data[-1].raw.upper() not in _TEXT_TYPES:
-            name, _, value = _joined(meant).text[:50].partition("=")
-            hint = f"Write {name}={quote(value)}, or put the text in double quotes."
-            raise bad_line(f'"{name} {value}" would be part of the text.', hint)
+        name, _, value = _joined(meant).text[:50].partition("=")
+        hint = f"Write {name}={quote(value)}, or put the text in double quotes."
+        raise bad_line(f'"{name} {value}" would be part of the text.', hint)
     return [*words[:start], *map(_joined, phrases)]
 
 

@@ -108,7 +108,7 @@ def test_an_automatic_zone_comes_and_goes_with_a_temporary_record(node):
 
 
 def test_an_alias_record_gives_back_the_addresses_that_it_took_over(node):
-    node.do("ADD: www.a.test ALIAS cdn.example.net force for 1h", "REMOVE: a.test TXT for 1h")
+    node.do("ADD: www.a.test ALIAS cdn.example.net force for 1h", "REMOVE: a.test TXT for=1h")
     node.wait(HOUR_S)
     assert node.has() == (3600, OLD) and node.rdatas("a.test", "TXT") and node.is_over()
 
@@ -268,6 +268,7 @@ def test_a_repeated_request_schedules_one_change_with_its_disabled_records(node,
         f"ADD: www.a.test A {OLD} for 1h",
         "ADD: www.a.test CNAME a.test at {later}",
         "ADD: new.a.test TXT token for 1h",
+        "REMOVE: a.test TXT for 1h",
         "ZONE remove a.test at={later}",
         "BEGIN\nKV set a b\nCOMMIT for 1h",
     ],
