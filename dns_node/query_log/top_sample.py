@@ -66,7 +66,8 @@ def compute_top(
     queries: ``clients`` and ``names`` from the samples in *asked*, and ``blocked`` names from the
     samples in *blocked*. The *ignored* queries are left out.
 
-    If any query was blocked, a fourth table ``blocks`` has the latest ones, as "NAME CLIENT".
+    If any query was blocked, a fourth table ``blocks`` has the latest ones, as "NAME CLIENT". If
+    ``names`` can't hold all sampled names, ``other_names`` has the rest, for the traffic of zones.
     """
     if ignored is not None:
         asked, blocked = _without(asked, ignored), _without(blocked, ignored)
@@ -74,11 +75,14 @@ def compute_top(
     for weight, queries in asked:
         for address, _ in queries:
             clients[address] += weight
+    names = _count_names(asked)
     tables = {
         "clients": dict(clients.most_common(REPORTED)),
-        "names": _top_names(asked),
-        "blocked": _top_names(blocked),
+        "names": _as_table(names[:REPORTED]),
+        "blocked": _as_table(_count_names(blocked)[:REPORTED]),
     }
+    if names[REPORTED:]:
+        tables["other_names"] = _as_table(names[REPORTED:])
     if blocks := _latest_blocks(blocked):
         tables["blocks"] = blocks
     return tables
@@ -104,10 +108,15 @@ def _without(samples: list[Sample], ignored: Ignored) -> list[Sample]:
     ]  # fmt: skip
 
 
-def _top_names(samples: Iterable[Sample]) -> dict[str, int]:
+def _count_names(samples: Iterable[Sample]) -> list[tuple[bytes, int]]:
+    """Return the names with their estimated numbers of queries, the most frequent first."""
     names: Counter[bytes] = Counter()
     for weight, queries in samples:
         for _, question in queries:
             if name := first_name(question):
                 names[name] += weight
-    return {name_text(name): number for name, number in names.most_common(REPORTED)}
+    return names.most_common()
+
+
+def _as_table(names: list[tuple[bytes, int]]) -> dict[str, int]:
+    return {name_text(name): number for name, number in names}

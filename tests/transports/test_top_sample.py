@@ -44,6 +44,7 @@ def test_a_frequent_name_stands_out_among_random_ones_that_take_turns_with_it(wo
     assert top["names"]["www.example."] == pytest.approx(1500, rel=0.3)
     assert top["clients"]["127.0.0.1"] == pytest.approx(3000, rel=0.2)
     assert len(top["names"]) <= 100
+    assert sum((top["names"] | top["other_names"]).values()) == top["clients"]["127.0.0.1"]
 
 
 def test_the_switch_drops_the_sample_and_takes_no_other(data_directory):

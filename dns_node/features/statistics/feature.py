@@ -8,12 +8,13 @@ from dns_node.features.statistics.log_alarms import LogAlarms
 from dns_node.features.statistics.query_log import QueryActions
 from dns_node.features.statistics.readings import OwnStatistics
 from dns_node.features.statistics.traffic import TrafficStatistics
+from dns_node.features.statistics.zone_traffic import ZoneTraffic
 from dns_node.service.features import Feature
 
 FEATURE = Feature(
     "statistics",
     (
         actions, TrafficStatistics, StatisticsActions, OwnStatistics, MemberReadings,
-        ClusterLog, LogAlarms, QueryActions, queries_verb,
+        ClusterLog, LogAlarms, QueryActions, queries_verb, ZoneTraffic,
     ),
 )  # fmt: skip

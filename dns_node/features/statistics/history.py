@@ -49,9 +49,16 @@ ENTRIES: Final = 40
 KEY_SIZE_MAX: Final = 255
 """Maximum length of a top list key. Names that exceed it because of escapes are omitted."""
 
+ZONES_MAX: Final = 2000
+"""Maximum number of zones whose queries are kept for one hour, and reported."""
+_ZONE_SPAN: Final = SPANS["24h"]
+
 _Number = Annotated[int, Meta(ge=0, le=2**53)]
 _Numbers = Annotated[
     dict[Annotated[str, Meta(max_length=KEY_SIZE_MAX)], _Number], Meta(max_length=GROWING_ENTRIES)
+]
+_ZoneNumbers = Annotated[
+    dict[Annotated[str, Meta(max_length=KEY_SIZE_MAX)], _Number], Meta(max_length=ZONES_MAX)
 ]
 _Value = TypeVar("_Value")
 
@@ -144,9 +151,22 @@ class Counted(Struct):
 
 class Ranked(Struct):
     """The history of the top lists. *tops* is keyed by the name of the span, then by the start of
-    the time step (Unix time)."""
+    the time step (Unix time). *zones* has the queries for each hosted zone, by the hour."""
 
     tops: dict[SpanName, dict[int, Top]] = {}
+    zones: dict[int, _ZoneNumbers] = {}
+
+    def add_zones(self, now_s: float, queries: Mapping[str, int]) -> None:
+        """Add the *queries* for each zone at *now_s*."""
+        step_s = _ZONE_SPAN.top_step_s
+        start_s = _start(now_s, step_s)
+        self.zones[start_s] = _busiest([self.zones.get(start_s, {}), queries])
+        _bound(self.zones, _ZONE_SPAN.length_s // step_s, now_s)
+
+    def sum_zones(self, now_s: float) -> dict[str, int]:
+        """Return the queries for each zone in the 24 hours before *now_s*, or up to one more."""
+        since_s = now_s - _ZONE_SPAN.length_s - _ZONE_SPAN.top_step_s
+        return _busiest(each for at_s, each in self.zones.items() if since_s < at_s <= now_s)
 
     def add(self, now_s: float, top: Top) -> bool:
         """Add *top* at *now_s*; return whether any entry was added or dropped. Call this even
@@ -165,6 +185,7 @@ class Ranked(Struct):
 
     def forget_names(self) -> None:
         """Erase client addresses and query names from all top lists."""
+        self.zones = {}
         for tops in self.tops.values():
             _change(tops, Top.without_names)
 
@@ -179,6 +200,8 @@ class Report(Struct):
     has_names: bool
     blocks: Annotated[list[Block], Meta(max_length=BLOCKS_MAX)] = []
     """The recent blocks, if they were asked for."""
+    zones: _ZoneNumbers | None = None
+    """The estimated queries of the last day by zone, if they were asked for and `has_names`."""
 
 
 def find_starts(name: SpanName, now_s: float) -> range:
@@ -197,6 +220,13 @@ def make_report(
     tops = ranked.tops.get(name, {})
     top = add_tops((tops[at_s] for at_s in tops if starts[0] - top_step_s < at_s <= now_s), ENTRIES)
     return Report(counted.since_s, steps, top if has_names else top.without_names(), has_names)
+
+
+def _busiest(tables: Iterable[Mapping[str, int]]) -> dict[str, int]:
+    total = Counter[str]()
+    for each in tables:
+        total.update(each)
+    return {zone: n for zone, n in total.most_common(ZONES_MAX) if len(zone) <= KEY_SIZE_MAX}
 
 
 def _start(at_s: float, step_s: int) -> int:

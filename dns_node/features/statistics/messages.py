@@ -16,6 +16,7 @@ class Question(Struct, frozen=True):
     span: SpanName
     now_s: Annotated[int, Meta(ge=0, le=2**53)]
     wants_blocks: bool = False
+    wants_zones: bool = False
 
 
 _Message = TypeVar("_Message", bound=Struct)

@@ -81,19 +81,22 @@ class Recorder:
         """Return whether `RECORD_S` seconds have passed since the last call of `record`."""
         return self._steady_s() - self._ranked_s >= RECORD_S
 
-    async def record(self, *, is_answering: bool = True) -> None:
+    async def record(self, *, is_answering: bool = True) -> list[Mapping[str, int]]:
         """Add the workers' counts and top lists since the last call to the history. Idle workers
         are not woken. If the node is not serving (*is_answering* is false) and has counted nothing,
-        the time counts as downtime."""
+        the time counts as downtime. Return all sampled names with their estimated queries."""
         self._ranked_s = self._steady_s()
         self._count(is_answering=is_answering)
         tops = []
         blocks: list[str] = []
+        sampled: list[Mapping[str, int]] = []
         queries = self._before["queries_udp"] + self._before["queries_tcp"]
         if self._keeps_names and self._has_changed("top", queries):
             replies = await self._ask(TakeTop())
             tops += [msgspec.convert(reply, Top) for reply in replies.values()]
             blocks = [key for reply in replies.values() for key in reply.get("blocks", ())]
+            for reply in replies.values():
+                sampled += (reply.get("names", {}), reply.get("other_names", {}))
         self._add_blocks(blocks if self._keeps_names else [])
         is_time = self._ranked_s - self._servers_s >= SERVERS_S
         if is_time and self._has_changed("upstreams", self._before["upstream_queries"]):
@@ -103,6 +106,17 @@ class Recorder:
         # The setting may have changed while waiting for the workers.
         top = top if self._keeps_names else top.without_names()
         self._has_new_top |= self._ranked.add(self._now_s(), top)
+        return sampled
+
+    def add_zones(self, queries: Mapping[str, int]) -> None:
+        """Add the recent *queries* for each hosted zone to the history."""
+        if queries and self._keeps_names:
+            self._ranked.add_zones(self._now_s(), queries)
+            self._has_new_top = True
+
+    def sum_zones(self, now_s: float) -> dict[str, int]:
+        """Return the queries for each zone in the day before *now_s*."""
+        return self._ranked.sum_zones(now_s)
 
     def _add_blocks(self, keys: list[str]) -> None:
         now_s = self._now_s()

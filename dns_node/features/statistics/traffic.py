@@ -1,7 +1,9 @@
 """Schedules the recording and saving of this node's traffic, and exchanges reports with peers."""
 
 import logging
-from collections.abc import Iterable
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -10,7 +12,7 @@ import msgspec
 
 from dns_node.cluster.members.local_member import LocalMember
 from dns_node.config.devices_section import Sender
-from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.features.statistics.cluster_statistics import MemberStatistics
 from dns_node.features.statistics.files import TrafficFiles
 from dns_node.features.statistics.history import Report
@@ -21,8 +23,10 @@ from dns_node.query_log.ignored_queries import ClientSet, Ignored
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
+from dns_node.service.slices import in_slices
 from dns_node.service.workers import Workers
 from dns_node.system.threads import run_in_pool
+from dns_node.wire.names import name_text, parse_name
 
 _log = logging.getLogger("dns_node.statistics")
 
@@ -59,8 +63,21 @@ class TrafficStatistics:
     async def _record(self) -> None:
         self._is_unrecorded = True
         is_answering = len(self._workers.absent()) < len(self._workers)
-        await self._recorder.record(is_answering=is_answering)
+        sampled = await self._recorder.record(is_answering=is_answering)
         self._is_unrecorded = False
+        if any(sampled):
+            with suppress(StoreError):  # A closed store has an alarm of its own.
+                self._recorder.add_zones(await self._count_by_zone(sampled))
+
+    async def _count_by_zone(self, sampled: list[Mapping[str, int]]) -> dict[str, int]:
+        """Return the queries for the *sampled* names, by the closest hosted zone of each."""
+        queries = Counter[bytes]()
+        names = (each for table in sampled for each in table.items())
+        with self._api.store.snapshot() as snapshot:
+            async for name, number in in_slices(names, self._reactor):
+                if zone := snapshot.enclosing_zone(parse_name(name)):
+                    queries[zone[0]] += number
+        return {name_text(apex): number for apex, number in queries.items()}
 
     @task(
         "saving the statistics", interval_s=1.0, has_work=lambda self: self._recorder.is_save_due()
@@ -97,6 +114,8 @@ class TrafficStatistics:
         ignored = Ignored(settings.logging, settings.devices)
         uncounted = ClientSet(settings.logging.uncounted_clients, settings.devices)
         report.top = report.top.without(ignored, uncounted)
+        if question.wants_zones and report.has_names:
+            report.zones = self._recorder.sum_zones(question.now_s)
         if question.wants_blocks and report.has_names:
             report.blocks = [
                 block
