@@ -13,6 +13,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import parse_owner_key
 from dns_node.features.records.display import add_display
 from dns_node.features.records.edits import records_of
+from dns_node.features.records.networks import check_networks, has_address
 from dns_node.features.records.search import RowFilter, is_type, select_zones
 from dns_node.features.records.zone_records import (
     BASE,
@@ -23,7 +24,7 @@ from dns_node.features.records.zone_records import (
     find_zone_of,
     open_zone,
 )
-from dns_node.features.records.zones import find_zone
+from dns_node.features.records.zones import find_zone, to_read_in_zone
 from dns_node.features.transfers.secondary_listing import AWAITED, SecondaryListing
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import Access, action
@@ -31,7 +32,6 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Limit, RecordSet, RecordSets, ViewName
 from dns_node.service.actions.paging import read_name, read_parameter
-from dns_node.service.actions.rights import to_read_zone
 from dns_node.service.known_views import find_sections, view_overlays, visibility_in
 from dns_node.service.requests.view_zones import search_view_zones
 from dns_node.service.slices import Slices
@@ -59,7 +59,8 @@ class RecordQuery(msgspec.Struct, forbid_unknown_fields=True):
 
     Each word of *search* must occur in the name, the data or the comment (ignoring case), or equal
     the type. A type name in capitals matches only the type. Internationalized names and text also
-    match in their Unicode form.
+    match in their Unicode form. A network, as a word or as *content*, matches the addresses in it,
+    and an address matches in any spelling.
     """
 
     name: Annotated[str, Meta(max_length=255)] = ""
@@ -91,12 +92,12 @@ class RecordListing:
     @action(
         "GET /v1/zones/{zone}/rrsets",
         RecordSets,
-        right=to_read_zone,
+        right=to_read_in_zone,
         query=RecordQuery,
         is_search=True,
     )
     async def list_records(self, call: Call[RecordQuery]) -> RecordSets:
-        """List the records of a zone in canonical order."""
+        """List those records of a zone that the account may read, in canonical order."""
         query = call.query
         with call.api.store.snapshot() as snapshot:
             if self._secondaries.header(snapshot, call.name("zone")) is AWAITED:
@@ -111,6 +112,7 @@ class RecordListing:
                 query.view or "",
                 is_differences_only=query.differences,
                 has_disabled=query.disabled,
+                shown=call.read_filter(),
             )
             found, last = await _search(call, [(zone, read_name(query.after))], _row_filter(query))
         views = [] if query.view else [overlay.name for overlay in view_overlays(header)]
@@ -130,8 +132,8 @@ def find_view_sections(call: Call[HasView], snapshot: LmdbReader) -> Sequence[Vi
 
 @action("GET /v1/records", RecordSets, right=Access.FILTERED, query=RecordQuery, is_search=True)
 async def search_records(call: Call[RecordQuery]) -> RecordSets:
-    """List the records of all zones that the account may read. A page may be empty and still have a
-    `next` value; continue the search from there."""
+    """List the records that the account may read, in all zones. A page may be empty and still have
+    a `next` value; continue the search from there."""
     after = read_parameter("after", _parse_place, call.query.after)
     with call.api.store.snapshot() as snapshot:
         wanted = _row_filter(call.query)
@@ -142,6 +144,7 @@ async def search_records(call: Call[RecordQuery]) -> RecordSets:
 
 def _row_filter(query: RecordQuery) -> RowFilter:
     rrtype = read_parameter("type", parse_type, query.type)
+    check_networks(f"{query.search} {query.content}")
     return RowFilter(query.search, query.name, query.content, rrtype)
 
 
@@ -173,14 +176,19 @@ def _readable_zones(
     following = (
         search_view_zones(snapshot, first)
         if is_only
-        else select_zones(snapshot, wanted, shown.may_read_zone, first)
+        else select_zones(snapshot, wanted, shown.may_read_in_zone, first)
     )
     for zone in chain(begun, following):
-        if zone is None or zone[0] in hidden or not shown.may_read_zone(zone[0]):
+        if zone is None or zone[0] in hidden or not shown.may_read_in_zone(zone[0]):
             yield None
             continue
         records = ZoneRecords(
-            snapshot, *zone, view_name, is_differences_only=is_only, has_disabled=query.disabled
+            snapshot,
+            *zone,
+            view_name,
+            is_differences_only=is_only,
+            has_disabled=query.disabled,
+            shown=shown,
         )
         yield records, name if zone[0] == first else None
 
@@ -240,9 +248,10 @@ def _match(
         if missing or query.content:
             data = _searched_data(zone, owner, each, records, is_unicode=is_unicode)
             text = "\n".join([*data, zone.comment_on(owner, rrset.rrtype)]).lower()
-            if not all(word in text for word in missing):
+            if not all(word in text or has_address(" ".join(data), word) for word in missing):
                 continue
-            if query.content and not any(query.content in record for record in data):
+            content = query.content
+            if content and not any(content in one or has_address(one, content) for one in data):
                 continue
         yield describe_records(zone, owner, each, records)
 

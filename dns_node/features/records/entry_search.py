@@ -12,6 +12,7 @@ from dns_node.config.schedules import Period, describe_days
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import in_force
 from dns_node.config.views_section import ViewSection
+from dns_node.features.records.networks import check_networks, has_address
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -45,7 +46,7 @@ class FoundEntries(Struct):
 
 class EntryQuery(Struct, forbid_unknown_fields=True):
     """Each word of *search* must occur in an entry's name, detail, view or device, ignoring case.
-    *view* leaves out the entries of other views."""
+    A network matches the addresses in it. *view* leaves out the entries of other views."""
 
     search: Annotated[str, Meta(max_length=1000)] = ""
     limit: Limit = 100
@@ -58,7 +59,8 @@ async def search_entries(call: Call[EntryQuery]) -> FoundEntries:
     query = call.query
     with call.api.store.snapshot() as snapshot:
         settings = in_force(call.api.settings, dict(snapshot.settings()))
-    words = [_search_term(word) for word in query.search.split()]
+    check_networks(query.search)
+    words = {word: _search_term(word) for word in query.search.split()}
     found: list[FoundEntry] = []
     slices = Slices(call.api.reactor)
     for entry in _entries(settings, call.api.store.now_ms() / 1000):
@@ -66,7 +68,7 @@ async def search_entries(call: Call[EntryQuery]) -> FoundEntries:
         if query.view and entry.view not in (None, query.view):
             continue
         text = _searched_text(entry)
-        if all(word in text for word in words):
+        if all(term in text or has_address(text, word) for word, term in words.items()):
             if len(found) == query.limit:
                 return FoundEntries(found, has_more=True)
             found.append(entry)

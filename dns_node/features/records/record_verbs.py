@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Annotated, Final
 
+from dns_node.cluster.operations.needs import plain
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import effective_value
@@ -24,9 +25,10 @@ from dns_node.features.records.zone_records import (
     open_zone,
 )
 from dns_node.features.transfers.awaited_zones import awaited_message
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.access.rules import Need
 from dns_node.service.actions import messages
-from dns_node.service.actions.action import action
+from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.arguments import (
     PresentType,
     View,
@@ -99,7 +101,9 @@ EXPORT: Final = Verb(
 )
 
 
-def find_shown(snapshot: LmdbSnapshot, settings: Settings, wanted: Show) -> ZoneRecords | None:
+def find_shown(
+    snapshot: LmdbSnapshot, settings: Settings, wanted: Show, shown: ReadFilter | None = None
+) -> ZoneRecords | None:
     """Return the zone that holds the *wanted* records, or None. Raises InputError if the view does
     not exist or cannot see the zone."""
     name = wanted.view_name
@@ -107,10 +111,28 @@ def find_shown(snapshot: LmdbSnapshot, settings: Settings, wanted: Show) -> Zone
     found = find_zone_of(snapshot, sections, wanted.owner, wanted.rrtype, name, wanted.zone)
     if found is not None:
         is_only = wanted.is_differences_only
-        return open_zone(snapshot, sections, *found, name, is_differences_only=is_only)
+        return open_zone(snapshot, sections, *found, name, is_differences_only=is_only, shown=shown)
     if name:
         check_view(sections, name)
     return None
+
+
+def _find_readable(call: Call[Show], snapshot: LmdbSnapshot) -> ZoneRecords | None:
+    """Like `find_shown`, for the account of *call*. Raises ActionError if it may read nothing of
+    what it asks for."""
+    wanted, shown, settings = call.query, call.read_filter(), call.api.settings
+    if not shown.may_read_all:
+        owner, rrtype, view_name = wanted.owner, wanted.rrtype, wanted.view_name
+        sections = find_sections(snapshot, settings) if view_name else ()
+        found = find_zone_of(snapshot, sections, owner, rrtype, view_name, wanted.zone)
+        apex = wanted.zone or (found[0] if found else None)
+        is_allowed = apex is not None and (
+            (rrtype == AXFR and shown.may_read_in_zone(apex))
+            or (rrtype is None and shown.has_right_at(apex, owner, "read"))
+        )
+        if not is_allowed:
+            call.require(Need("read", plain(apex) if apex else None, plain(owner), rrtype))
+    return find_shown(snapshot, settings, wanted, shown)
 
 
 @form(
@@ -142,13 +164,13 @@ def note_local_name(call: Call, snapshot: StoreSnapshot, owner: WireName) -> Ite
             yield Detail(f"note: this is a local name; see LOCAL show {name[:-1]} and HELP LOCAL")
 
 
-@action(right=Need("read"))
+@action(right=Access.CHECKED_INSIDE)
 async def show(call: Call[Show]) -> VerbReply:
     """Print the records at one name in master-file form (AXFR: of the whole zone)."""
     value = call.query
     name = name_text(value.owner)
     with call.api.store.snapshot() as snapshot:
-        zone = find_shown(snapshot, call.api.settings, value)
+        zone = _find_readable(call, snapshot)
         if zone is None:
             which = "" if value.zone is None else f" {name_text(value.zone)}"
             missing = f"no zone{which} here holds {name}; ZONE list shows the zones"
@@ -161,7 +183,9 @@ async def show(call: Call[Show]) -> VerbReply:
             if octets > SHOWN_OCTETS_MAX and value.rrtype is None:
                 lines.append(f"; there may be more: SHOW {name} TYPE prints one type in full")
                 break
-        remarks = tuple(_remarks(zone, value))
+        remarks = (
+            tuple(_remarks(zone, value)) if call.read_filter().may_read_zone(zone.apex) else ()
+        )
     if lines:
         return VerbReply((*lines, *remarks))
     apex = name_text(zone.apex)
@@ -176,13 +200,13 @@ async def show(call: Call[Show]) -> VerbReply:
     return VerbReply((what, *remarks), REFUSED)
 
 
-@action(right=Need("read"))
+@action(right=Access.CHECKED_INSIDE)
 async def list_shown(call: Call[Show]) -> messages.RecordSets:
     """Return the records that SHOW selects, for JSON output."""
     wanted = call.query
     rrsets, slices = [], Slices(call.api.reactor)
     with call.api.store.snapshot() as snapshot:
-        zone = find_shown(snapshot, call.api.settings, wanted)
+        zone = _find_readable(call, snapshot)
         for owner, marked in () if zone is None else zone.select(wanted.owner, wanted.rrtype):
             await slices.rest()
             assert zone is not None

@@ -17,6 +17,7 @@ from dns_node.cluster.operations.note_keys import parse_key
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.node_row import parse_rdatas, sole_type_mark, type_mark
 from dns_node.dns.zone.snapshot import ZoneHeader
+from dns_node.features.records.networks import parse_network, row_pattern
 from dns_node.store.layout import compose_zone_key, parse_zone, parse_zone_key
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import NOTE_PREFIX
@@ -201,6 +202,9 @@ class _Word:
             unicode = _UnicodePart(max((each for each in labels if not each.isascii()), key=len))
             self.is_in_key, self._is_in_octets = unicode.is_in_key, unicode.is_in_data
         self._tests = _data_tests(text)
+        if network := parse_network(word):
+            self._address = row_pattern(network)
+            self._tests |= dict.fromkeys((rrtypes.TXT, rrtypes.SPF), _anything)
         if self.rrtype is not None:
             self._tests[self.rrtype] = _anything
         self._skipped = frozenset(rrtype for rrtype, test in self._tests.items() if test is None)

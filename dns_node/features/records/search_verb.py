@@ -7,12 +7,17 @@ from typing import Annotated, Final
 from msgspec import structs
 
 from dns_node.features.records.actions import RecordQuery, search_records
-from dns_node.features.records.entry_search import EntryQuery, FoundEntry, search_entries
+from dns_node.features.records.entry_search import (
+    EntryQuery,
+    FoundEntries,
+    FoundEntry,
+    search_entries,
+)
+from dns_node.features.records.networks import has_address
 from dns_node.features.records.zone_records import HIDDEN
 from dns_node.features.records.zones import octets_in
 from dns_node.features.transfers.secondary_listing import AWAITED, SecondaryListing
-from dns_node.service.access.rules import Need
-from dns_node.service.actions.action import action
+from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.arguments import Number, View, owner_names
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.grammar import Kind, form
@@ -32,7 +37,8 @@ SEARCH: Final = Verb(
     "SEARCH",
     "find records, local names, devices and blocking rules",
     "Each word must occur in the name, the data or the comment, in any case. A type in capitals "
-    "matches only that type. All zones and the views' own records are searched; view=NAME searches "
+    "matches only that type, and a network matches the addresses in it. "
+    "All zones and the views' own records are searched; view=NAME searches "
     f"what that view sees. The default limit is {DEFAULT_LIMIT} record sets, and as many "
     "local names, devices and rules. A secondary zone that has not been transferred yet is found "
     "by its name.",
@@ -79,12 +85,14 @@ class Search:
     def __init__(self, secondaries: SecondaryListing):
         self._secondaries = secondaries
 
-    @action(right=Need("read"))
+    @action(right=Access.FILTERED)
     async def search_everywhere(self, call: Call[RecordQuery]) -> SearchResults:
-        """Return the first matching records, entries and awaited zones."""
+        """Return the first matching records, entries and awaited zones that may be shown."""
         records, limit = await _search_zones(call), call.query.limit
         query = EntryQuery(call.query.search, limit, call.query.view)
-        found = await search_entries(Call(call.api, call.actor, query=query))
+        found = FoundEntries([], has_more=False)
+        if call.read_filter().may_read_all:
+            found = await search_entries(Call(call.api, call.actor, query=query))
         awaited = await self._search_awaited(call)
         return SearchResults(
             records.rrsets,
@@ -101,10 +109,12 @@ class Search:
         with call.api.store.snapshot() as snapshot:
             await self._secondaries.follow(snapshot)
             zones = self._secondaries.search(snapshot, octets_in(words[0]))
+            shown = call.read_filter()
             return [
                 name_text(apex)
                 async for apex, header in in_slices(zones, call.api.reactor)
                 if header is AWAITED and all(word in name_text(apex) for word in words)
+                if shown.may_read_in_zone(apex)
             ]
 
 
@@ -144,13 +154,18 @@ def _narrow(rrset: RecordSet, words: Sequence[str]) -> None:
     """Remove the records of *rrset* that lack one of the *words* that were found in its data."""
     elsewhere = f"{rrset.name} {rrset.type} {rrset.comment or ''}".lower()
     data = " ".join((*rrset.records, *(rrset.disabled or ()))).lower()
-    for word in (each for each in words if each in data and each not in elsewhere):
-        pattern = re.escape(word)
-        if reverse_name(word) and not word.endswith(":"):  # 192.0.2.1 does not find 192.0.2.10.
-            pattern = rf"\b{pattern}\b" if word[0] != ":" else rf"{pattern}\b"
-        has_word = re.compile(pattern, re.IGNORECASE).search
-        rrset.records = list(filter(has_word, rrset.records))
-        rrset.disabled = rrset.disabled and list(filter(has_word, rrset.disabled))
+    for word in words:
+        if word not in elsewhere and (word in data or has_address(data, word)):
+            rrset.records = _with_word(rrset.records, word)
+            rrset.disabled = rrset.disabled and _with_word(rrset.disabled, word)
+
+
+def _with_word(records: Sequence[str], word: str) -> list[str]:
+    pattern = re.escape(word)
+    if reverse_name(word) and not word.endswith(":"):  # 192.0.2.1 does not find 192.0.2.10.
+        pattern = rf"\b{pattern}\b" if word[0] != ":" else rf"{pattern}\b"
+    has_word = re.compile(pattern, re.IGNORECASE).search
+    return [each for each in records if has_word(each) or has_address(each, word)]
 
 
 def _entry_line(entry: FoundEntry) -> str:

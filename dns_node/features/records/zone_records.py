@@ -28,12 +28,13 @@ from dns_node.dns.zone.overlay import seen_node
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.records.search import RowFilter
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.known_views import check_view, view_overlays, visibility_in
 from dns_node.service.reading import find_holder, rrsets_of
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import is_subdomain, name_text
 from dns_node.wire.rrset import Node, RRset, WireName
-from dns_node.wire.rrtypes import AAAA, ANY, AXFR, SOA, A
+from dns_node.wire.rrtypes import AAAA, ANY, AXFR, NSEC, NSEC3, SOA, A
 
 State = Literal["own", "base", "hidden"]
 OWN: Final = "own"
@@ -57,7 +58,8 @@ class ZoneRecords:
     """Reads the zone at *apex* as the view *view_name* sees it ('': the base zone).
 
     With *is_differences_only*, records inherited from the base zone are left out.  With
-    *has_disabled*, an RRset whose records are all disabled is included as an empty RRset.
+    *has_disabled*, an RRset whose records are all disabled is included as an empty RRset. With
+    *shown*, only the RRsets that pass this filter are listed.
     """
 
     def __init__(
@@ -69,7 +71,9 @@ class ZoneRecords:
         *,
         is_differences_only: bool = False,
         has_disabled: bool = False,
+        shown: ReadFilter | None = None,
     ):
+        self._shown = None if shown is None or shown.may_read_zone(apex) else shown
         self._has_disabled = has_disabled
         self._snapshot, self._is_differences_only = snapshot, is_differences_only
         self.apex, self.header, self.view_name = apex, header, view_name
@@ -157,6 +161,13 @@ class ZoneRecords:
             )
         if self._has_disabled and self._has_notes:
             found = self._with_disabled(owner, found)
+        if self._shown is not None:
+            found = [
+                each
+                for each in found
+                if each.rrset.rrtype not in (NSEC, NSEC3)  # They reveal their neighbours.
+                and self._shown.may_read(self.apex, owner, each.rrset.rrtype)
+            ]
         if self._is_differences_only:
             return [m for m in found if m.state != BASE and m.rrset.rrtype not in OF_SIGNER]
         return found
@@ -166,7 +177,24 @@ class ZoneRecords:
     ) -> Iterator[tuple[list[bytes], list[Marked] | None]]:
         """Yield the names following *after* in canonical order: ([owner key], RRsets) for a name
         that may match *wanted*, and (owner keys, None) for names that certainly don't. That
-        list may be empty, so that the caller can pause."""
+        list may be empty, so that the caller can pause. It has no name without readable records."""
+        if self._shown is None:
+            return self._search(wanted, after)
+        return self._search_subtree(wanted, after, self._shown.readable_subtree(self.apex))
+
+    def _search_subtree(
+        self, wanted: RowFilter, after: WireName | None, top: WireName
+    ) -> Iterator[tuple[list[bytes], list[Marked] | None]]:
+        starts = filter(None, (after, self._snapshot.predecessor(self.header.zone_id, top)))
+        prefix = owner_key(top)
+        for keys, marked in self._search(wanted, max(starts, key=owner_key, default=None)):
+            if keys and keys[0][: len(prefix)] > prefix:
+                return
+            yield (keys, marked) if marked else ([], None)
+
+    def _search(
+        self, wanted: RowFilter, after: WireName | None
+    ) -> Iterator[tuple[list[bytes], list[Marked] | None]]:
         overlay = self._overlay
         needs_notes = self._has_disabled or wanted.looks_at_data
         keys = (yield from self._noted_keys(wanted, after)) if needs_notes else []
@@ -290,6 +318,7 @@ def open_zone(
     *,
     is_differences_only: bool = False,
     has_disabled: bool = False,
+    shown: ReadFilter | None = None,
 ) -> ZoneRecords:
     """Return the records of the zone at *apex* for a view ('': the base zone).
 
@@ -311,6 +340,7 @@ def open_zone(
         view_name,
         is_differences_only=is_differences_only,
         has_disabled=has_disabled,
+        shown=shown,
     )
 
 

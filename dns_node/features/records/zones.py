@@ -6,7 +6,7 @@ from functools import partial
 from typing import Annotated, Literal
 
 import msgspec
-from msgspec import UNSET, Meta
+from msgspec import UNSET, Meta, UnsetType
 
 from dns_node.cluster.operations.note_keys import ttls_key
 from dns_node.diagnostics.refusal_codes import Code
@@ -16,8 +16,11 @@ from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.records.lowered_ttls import read_lowering
 from dns_node.features.records.zone_times import ZoneTimes
+from dns_node.features.statistics.zone_traffic import ZoneTraffic
 from dns_node.features.transfers.awaited_zones import awaited_message
 from dns_node.features.transfers.secondary_listing import SecondaryListing
+from dns_node.service.access.read_filter import ReadFilter
+from dns_node.service.access.rules import Need
 from dns_node.service.access.zone_access import NO_ACCESS, ZoneAccess, existing_keys, read_access
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
@@ -56,14 +59,27 @@ class ZoneQuery(msgspec.Struct, forbid_unknown_fields=True):
     limit: Limit = 100
 
 
+class ZoneDetails(Zone):
+    """A `Zone` with its traffic. *estimated_queries* covers about the last 24 hours, and is absent
+    if no node keeps top lists. *traffic_is_partial* is true if a node's figures are missing."""
+
+    estimated_queries: int | UnsetType = UNSET
+    traffic_is_partial: bool | UnsetType = UNSET
+
+
+def to_read_in_zone(call: Call) -> list[Need]:
+    """Require the right to read at least some records of the zone in the path."""
+    return [] if call.read_filter().may_read_in_zone(call.name("zone")) else to_read_zone(call)
+
+
 def _search(
     call: Call[ZoneQuery],
     snapshot: LmdbReader,
     listing: SecondaryListing,
     after: WireName | None = None,
 ) -> Iterator[_Found | None]:
-    """Yield, in name order, the matching zones that the account may read. Yields None for each
-    skipped zone, so that the caller can pause."""
+    """Yield, in name order, the matching zones in which the account may read. Yields None for
+    each skipped zone, so that the caller can pause."""
     query = call.query
     wanted = unicodedata.normalize("NFC", query.search.strip().lower())
     shown = call.read_filter()
@@ -76,7 +92,7 @@ def _search(
             is_right = not wanted or wanted in name_text(apex) or wanted in display_name(apex)
             if is_right and query.source is not None:
                 is_right = query.source == _source(apex, owner_of(header))[0]
-            if is_right and shown.may_read_zone(apex):
+            if is_right and shown.may_read_in_zone(apex):
                 yield zone
                 continue
         yield None
@@ -98,12 +114,13 @@ def _source(apex: WireName, owner: Owner) -> tuple[str, str | None]:
 class ZoneListing:
     """Lists and describes zones, with the times of their last changes."""
 
-    def __init__(self, zone_times: ZoneTimes, secondaries: SecondaryListing):
-        self._zone_times, self._secondaries = zone_times, secondaries
+    def __init__(self, zone_times: ZoneTimes, secondaries: SecondaryListing, traffic: ZoneTraffic):
+        self._zone_times, self._secondaries, self._traffic = zone_times, secondaries, traffic
 
     @action("GET /v1/zones", Zones, right=Access.FILTERED, query=ZoneQuery, is_search=True)
     async def list_zones(self, call: Call[ZoneQuery]) -> Zones:
-        """List the zones that the account may read."""
+        """List the zones in which the account may read. If it may read only some records of a
+        zone, `records` is 0, and the facts about the whole zone are left out."""
         with call.api.store.snapshot() as snapshot:
             await self._zone_times.follow(snapshot)
             await self._secondaries.follow(snapshot)
@@ -126,13 +143,14 @@ class ZoneListing:
         """Return a page sorted by a numeric column. There is no index, so every zone is scanned."""
         query = call.query
         sign, after = -1 if query.descending else 1, read_place(query.after)
+        shown = call.read_filter()
 
         def places() -> Iterator[tuple[tuple[int, bytes], _Found] | None]:
             for zone in _search(call, snapshot, self._secondaries):
                 if zone is None:
                     yield None
                     continue
-                place = place_of(sign * self._number(call, *zone), zone[0])
+                place = place_of(sign * self._number(query.sort, shown, *zone), zone[0])
                 yield (place, zone) if after is None or place > after else None
 
         found = await find_smallest(places(), query.limit + 1, call.api.reactor)
@@ -142,20 +160,27 @@ class ZoneListing:
             page.next = compose_place(number, apex)
         return page
 
-    def _number(self, call: Call[ZoneQuery], apex: WireName, header: ZoneHeader) -> int:
-        match call.query.sort:
+    def _number(self, sort: str, shown: ReadFilter, apex: WireName, header: ZoneHeader) -> int:
+        match sort:
             case "serial":
                 return header.serial
+            case _ if not shown.may_read_zone(apex):
+                return 0
             case "records":
                 return header.records
         return self._zone_times.changed_at_ms(apex) or 0
 
     async def _describe(self, call: Call, snapshot: LmdbReader, zones: list[_Found]) -> list[Zone]:
         private, described = find_private(snapshot, call.api.settings), []
-        states = await self._secondaries.describe(snapshot, zones, call.read_filter())
+        shown = call.read_filter()
+        states = await self._secondaries.describe(snapshot, zones, shown)
         async for apex, header in in_slices(zones, call.api.reactor):
-            described.append(self._describe_zone(call, snapshot, apex, header, private))
-            described[-1].secondary = states.get(apex, UNSET)
+            zone = self._describe_zone(call, snapshot, apex, header, private)
+            if shown.may_read_zone(apex):
+                zone.secondary = states.get(apex, UNSET)
+            else:
+                zone.records, zone.changed_at_ms, zone.pools = 0, None, UNSET
+            described.append(zone)
         return described
 
     def _describe_zone(
@@ -190,15 +215,26 @@ class ZoneListing:
                 zone.sender = Sender(owner.account, owner.hostname, owner.username)
         return zone
 
-    @action("GET /v1/zones/{zone}", Zone, right=to_read_zone)
-    async def show_zone(self, call: Call) -> Zone:
-        """Return the serial, the size and the source of a zone."""
+    @action("GET /v1/zones/{zone}", ZoneDetails, right=to_read_in_zone)
+    async def show_zone(self, call: Call) -> ZoneDetails:
+        """Return the serial, the size, the source and the estimated traffic of a zone. An account
+        that may read only some of its records gets no more than in the list of zones."""
+        found = await self._details(call)
+        if call.read_filter().may_read_zone(call.name("zone")):
+            traffic = await self._traffic.estimate()
+            if traffic.estimated_queries is not None:
+                found.estimated_queries = traffic.estimated_queries.get(found.name, 0)
+                found.traffic_is_partial = bool(traffic.missing_nodes) or UNSET
+        return found
+
+    async def _details(self, call: Call) -> ZoneDetails:
         with call.api.store.snapshot() as snapshot:
             apex = call.name("zone")
             header = self._secondaries.header(snapshot, apex) or find_zone(call, snapshot)[1]
             await self._zone_times.follow(snapshot)
-            (found,) = await self._describe(call, snapshot, [(apex, header)])
-            if snapshot.value(ttls_key(apex)) is not None:
+            (zone,) = await self._describe(call, snapshot, [(apex, header)])
+            found = ZoneDetails(*msgspec.structs.astuple(zone))
+            if snapshot.value(ttls_key(apex)) and call.read_filter().may_read_zone(apex):
                 read = partial(read_lowering, apex=apex, now=call.api.store.signing_time())
                 lowering = await call.api.store.plan(call.actor.name, read)
                 found.old_ttls_expire_at_ms = lowering.expire_at_ms or UNSET

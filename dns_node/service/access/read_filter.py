@@ -5,6 +5,7 @@ size of a change to it, are also shown to accounts that may change the zone.
 """
 
 from collections.abc import Iterable
+from contextlib import suppress
 from functools import cached_property
 from typing import Final, Protocol
 
@@ -13,10 +14,13 @@ from msgspec.structs import replace
 from dns_node.cluster.operations.needs import Need, plain
 from dns_node.cluster.operations.note_keys import need_of, parse_key, record_key
 from dns_node.cluster.operations.tenures import read_tenures
+from dns_node.config.patterns import matches
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.pool_choices import POOL
+from dns_node.service.access.rules import Rule, plain_pattern
 from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff
 from dns_node.store.rows import StoreSnapshot
+from dns_node.wire.names import ROOT, ParseError, ancestors, is_subdomain, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import ANY, PTR
 
@@ -29,6 +33,10 @@ class Rights(Protocol):
     @property
     def name(self) -> str:
         """The account's name, as the history records it."""
+
+    @property
+    def rules(self) -> tuple[Rule, ...] | None:
+        """The account's rules; None allows everything."""
 
     def may(self, need: Need, now_ms: int) -> bool:
         """Return whether all of *need* is allowed."""
@@ -65,8 +73,39 @@ class ReadFilter:
 
     def may_read_in_zone(self, apex: WireName) -> bool:
         """Return whether some records of the zone at *apex* may be shown."""
+        if self.may_read_zone(apex):
+            return True
         need = Need("read", plain(apex))
-        return self.may_read_zone(apex) or self._rights.may_somewhere(need, self._now_ms)
+        return self._has_partial_rules and self._rights.may_somewhere(need, self._now_ms)
+
+    @cached_property
+    def _has_partial_rules(self) -> bool:
+        return any(rule.names or rule.types for rule in self._rights.rules or ())
+
+    def _reading_rules(self) -> list[Rule]:
+        allowing = (rule for rule in self._rights.rules or () if not rule.is_denial)
+        return [rule for rule in allowing if not rule.verbs.isdisjoint(("read", "all"))]
+
+    def named_zones(self) -> frozenset[WireName] | None:
+        """Return the only zones that may be readable, or None if the rules don't name them all."""
+        names = [zone for rule in self._reading_rules() for zone in rule.zones or ("*",)]
+        if self.may_read_all or any("*" in each or "\\" in each for each in names):
+            return None
+        return frozenset(map(_subtree_of, names))
+
+    def readable_subtree(self, apex: WireName) -> WireName:
+        """Return a name at or below which all readable records of the zone at *apex* are, so that
+        a list need not read the rest of a large zone."""
+        zone = plain(apex)
+        tops = [
+            _subtree_of(pattern)
+            for rule in self._reading_rules()
+            if any(matches(each, zone) for each in rule.zones or ("*",))
+            for pattern in rule.names or ("*",)
+        ]
+        tops = [top for top in tops if is_subdomain(top, apex) or is_subdomain(apex, top)] or [apex]
+        common = next(n for n in ancestors(tops[0]) if all(is_subdomain(top, n) for top in tops))
+        return max(common, apex, key=len)
 
     def may_read(self, apex: WireName, owner: WireName, rrtype: int = ANY) -> bool:
         """Return whether the records of *rrtype* at *owner* in the zone at *apex* may be shown. A
@@ -180,6 +219,15 @@ class ReadFilter:
             return True
         edited = edited_rrsets(zone) if zone.zone_id_before == zone.zone_id_after else []
         return bool(edited) and all(self.may_read(zone.apex, e.owner, e.rrtype) for e in edited)
+
+
+def _subtree_of(pattern: str) -> WireName:
+    """Return a name at or below which all names are that match the *pattern* of a rule."""
+    _, star, end = plain_pattern(pattern).rpartition("*")
+    if "\\" not in pattern:
+        with suppress(ParseError):
+            return parse_name((end.partition(".")[2] if star else end) or ".")
+    return ROOT
 
 
 def edited_rrsets(zone: ZoneDiff) -> list[RRsetDiff]:
