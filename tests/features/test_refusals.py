@@ -162,7 +162,7 @@ def test_every_action_for_limited_accounts_has_a_request(node):
             called.append(route[0])
         elif not line.startswith(("PANEL ", "UPDATE ")):
             invocation = node.session.table.parse(line.replace("$last-", "")).invocation
-            called.append((invocation.for_json or invocation).action.__name__)
+            called += [each.action.__name__ for each in (invocation, invocation.for_json) if each]
     missing = []
     for declared, run in ACTIONS:
         pattern = re.compile(re.sub(r"\{\w+\}", "[^/]+", declared.route or run.__name__))

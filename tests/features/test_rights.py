@@ -30,6 +30,7 @@ from dns_node.service.features import declarations
 from dns_node.service.requests.request import Actor
 from dns_node.transfers.secondary_zone_state import CopyState
 from tests.driver.scopes import SCOPES
+from tests.features.statistics.test_zone_traffic import record
 from tests.interfaces.fake_node import FakeNode, ask, session_at
 from tests.interfaces.http.conftest import Client
 
@@ -245,6 +246,8 @@ REFUSED = {
 FILTERED = {
     "GET /v1/zones": Case([READ]),
     "GET /v1/records": Case([READ]),
+    "GET /v1/dangling-records": Case([READ]),
+    "GET /v1/statistics/zones": Case([READ]),
     "GET /v1/dnssec": Case([READ]),
     "GET /v1/history": Case([READ]),
     "GET /v1/deleted-zones": Case([READ]),
@@ -288,7 +291,7 @@ LINES = {
     "add_secondary_zone": ("ZONE add-secondary new.example 192.0.2.53", SETTINGS),
     "zones": ("ZONES", READ_ALL),
     "show": (f"SHOW {WWW}", READ),
-    "search_everywhere": ("SEARCH www", READ_ALL),
+    "search_everywhere": ("SEARCH www", READ),
     "list_shown": (f"SHOW {WWW}", READ),
     "export": (f"EXPORT {ZONE}", READ),
     "load": ("LOAD some.zone", ADMINISTRATOR),
@@ -300,7 +303,7 @@ LINES = {
 """The actions without a route, by their names: a line that calls each, and rules that lack its
 right."""
 
-FILTERED_LINES = {"list_wanted"}
+FILTERED_LINES = {"list_wanted", "search_everywhere"}
 
 ACTIONS = [(declared, run) for declared, run, _ in declarations(FEATURES, Action)]
 
@@ -318,12 +321,14 @@ class Cluster:
             f"ADD: {ZONE} TXT kept",
             f"ADD: view=lan lan.{ZONE} A 10.0.0.1",
             f"POOL {POOL} {POOL_MEMBER}",
+            f"ADD: alias.{ZONE} CNAME gone.{ZONE}.",
             "KV SET color blue",
             f"ADD: {WWW} A 192.0.2.1",
         ):
             reply = ask(console, line)
             assert reply.exit_status == 0, reply
         node.features.get(SecondaryZones).states = lambda: (CopyState(f"{ZONE}."),)
+        record(node, {"names": {f"{WWW}.": 1}})
         job = node.jobs.start("owner", f"POST /v1/zones/{ZONE}/dnssec", lambda _: Deferred())
         self.path = PATH | {"revision": self.revision(), "id": job.number}
 

@@ -6,7 +6,7 @@ name, the service names, and the first ones of the zone. The zones that a bulk l
 to CHECK and to the daily check.
 """
 
-from collections.abc import Coroutine, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import chain, islice, product
 from typing import Final
@@ -16,10 +16,9 @@ from dns_node.dns.zone.find import names_below
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.dns.zone.snapshot import ZoneSnapshot
-from dns_node.features.zone_checks.checker import has_host_names
-from dns_node.features.zone_checks.contents import is_followed
+from dns_node.features.zone_checks.contents import has_host_names, is_followed
 from dns_node.features.zone_checks.findings import Finding, UncheckedError
-from dns_node.features.zone_checks.lookups import zones_around
+from dns_node.features.zone_checks.lookups import run_at_once, zones_around
 from dns_node.features.zone_checks.name_servers import check_server_name
 from dns_node.features.zone_checks.records import check_rrset
 from dns_node.features.zone_checks.references import Part, index_of
@@ -75,14 +74,14 @@ def _find_in_zone(
     targets = [each.owner for each in diffs if _may_break_references(apex, each, has_wildcards)]
     if not owners and not targets:
         return
-    before, after = None, _version(change, zone, view, is_after=True)
+    before, after = None, version_of(change, zone, view, is_after=True)
     referring = _search_references(change, after, targets) if targets else ()
     # The name servers that a new zone gets from the settings have a warning of their own.
     skipped = (apex, NS) if zone.diff and not zone.zone_id_before else None
     for owner in dict.fromkeys(chain(owners, targets, islice(referring, RRSETS_MAX))):
         for rrtype in after.node_at(apex, owner):
             if (owner, rrtype) != skipped and (found := _mistakes(after, owner, rrtype)):
-                before = before or _version(change, zone, view, is_after=False)
+                before = before or version_of(change, zone, view, is_after=False)
                 known = set(_mistakes(before, owner, rrtype))
                 yield from (((owner, rrtype), each) for each in found if each not in known)
 
@@ -111,9 +110,10 @@ def _may_break_references(apex: WireName, diff: RRsetDiff, has_wildcards: bool) 
     return diff.rrtype == TXT and any(is_followed(apex, diff.owner, each) for each in sides)
 
 
-def _version(
+def version_of(
     change: RecordChange, zone: ZoneDiff, view: OverlayDiff | None, *, is_after: bool
 ) -> ZoneVersion:
+    """Return *zone* as it is before or after *change*, perhaps with the records of a *view*."""
     snapshot = change.snapshot
     zone_id = zone.zone_id_after if is_after else zone.zone_id_before
     if zone.zone_id_before == zone.zone_id_after:
@@ -156,7 +156,7 @@ def _mistakes(zone: ZoneVersion, owner: WireName, rrtype: int) -> list[Finding]:
     place = parent(owner) if rrtype == NS and owner != zone.apex else owner
     if rrset is None or not zone.is_served(place):
         return []
-    return [each for each in _run(_check(zone, owner, rrset)) if each.is_mistake]
+    return [each for each in run_at_once(_check(zone, owner, rrset)) if each.is_mistake]
 
 
 async def _check(zone: ZoneVersion, owner: WireName, rrset: RRset) -> list[Finding]:
@@ -165,12 +165,3 @@ async def _check(zone: ZoneVersion, owner: WireName, rrset: RRset) -> list[Findi
         with suppress(UncheckedError):
             findings += check_server_name(zone.apex, server, *await zone.addresses(server))
     return findings
-
-
-def _run(check: Coroutine[object, None, list[Finding]]) -> list[Finding]:
-    """Return the result of a *check* whose lookups never wait."""
-    try:
-        check.send(None)
-    except StopIteration as end:
-        return list(end.value)
-    raise AssertionError("a lookup inside one zone does not wait")

@@ -5,8 +5,6 @@ from typing import Any, Final
 
 from dns_node.cluster.event import Event
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.owner import BlockList, OwnCatalog, owner_of
-from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.resolver.learnt_keys import LearntKeys
 from dns_node.features.zone_checks.acknowledgements import (
     read_acknowledged,
@@ -14,7 +12,8 @@ from dns_node.features.zone_checks.acknowledgements import (
     store_acknowledgement,
     to_acknowledge,
 )
-from dns_node.features.zone_checks.contents import read_contents
+from dns_node.features.zone_checks.contents import has_host_names, read_contents
+from dns_node.features.zone_checks.dangling import find_dangling_pointers
 from dns_node.features.zone_checks.findings import (
     Finding,
     FindingKind,
@@ -28,7 +27,9 @@ from dns_node.features.zone_checks.internet import Internet
 from dns_node.features.zone_checks.lookups import Lookups, is_internal_zone, zones_around
 from dns_node.features.zone_checks.reachability import check_reachability
 from dns_node.features.zone_checks.records import check_records
+from dns_node.features.zone_checks.spelling import is_address
 from dns_node.resolver.upstreams.own_addresses import OwnAddresses
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
@@ -42,11 +43,6 @@ from dns_node.wire.rrset import WireName
 RUNNING_MAX: Final = 8
 RUNNING_PER_ACCOUNT_MAX: Final = 2
 CACHED_S: Final = 300.0
-
-
-def has_host_names(header: ZoneHeader) -> bool:
-    """Return whether a zone can be checked, which block lists and the catalog zone can't."""
-    return not isinstance(owner_of(header), BlockList | OwnCatalog)
 
 
 class ZoneChecker:
@@ -65,7 +61,7 @@ class ZoneChecker:
         """Check whether the Internet can reach the zone, and look for mistakes in its records.
         Changes nothing, and may take 40 seconds."""
         apex = call.name("zone")
-        findings, queries = await self._check_for_user(apex, call.actor.name)
+        findings, queries = await self._check_for_user(call)
         with self._api.store.snapshot() as snapshot:
             acknowledged = read_acknowledged(snapshot, apex)
         return summarize(apex, self._api.node_id, findings, queries, acknowledged)
@@ -79,14 +75,15 @@ class ZoneChecker:
     async def acknowledge_finding(self, call: Call[ChangeOptions]) -> Answer:
         """Accept a finding, so that it counts neither for the verdict nor for alarms. This checks
         the zone again, and may take 40 seconds."""
-        findings, _ = await self._check_for_user(call.name("zone"), call.actor.name)
+        findings, _ = await self._check_for_user(call)
         found = next((each for each in findings if each.id == call.path["id"]), None)
         if found is None:
             what = "The zone has no finding with this id now."
             raise ActionError.of(Code.NOT_FOUND, what, "Check the zone again.")
         return await store_acknowledgement(call, found)
 
-    async def _check_for_user(self, apex: WireName, account: str) -> tuple[list[Finding], int]:
+    async def _check_for_user(self, call: Call[object]) -> tuple[list[Finding], int]:
+        apex, account = call.name("zone"), call.actor.name
         if (
             self._running[account] >= RUNNING_PER_ACCOUNT_MAX
             or self._running.total() >= RUNNING_MAX
@@ -95,19 +92,25 @@ class ZoneChecker:
             raise ActionError.of(Code.RATE_LIMITED, what, hint)
         self._running[account] += 1
         try:
-            findings, queries = await self.check(apex, account)
+            findings, queries = await self.check(apex, account, shown=call.read_filter())
         finally:
             self._running -= Counter([account])
         self.checked.emit(apex, findings)
         return findings, queries
 
     async def check(
-        self, apex: WireName, account: str, *, may_cache: bool = False
+        self,
+        apex: WireName,
+        account: str,
+        *,
+        may_cache: bool = False,
+        shown: ReadFilter | None = None,
     ) -> tuple[list[Finding], int]:
         """Return all findings for the zone at *apex*, the most severe first, and the number of
         queries sent. *account* is charged for slow reads. Raises ActionError if there is no such
         zone, and StoreError if the store may be behind. With *may_cache*, the check may use what
-        other such checks have learnt within `CACHED_S`."""
+        other such checks have learnt within `CACHED_S`. The targets of PTR records are looked up
+        only in the cluster's own zones, and only if they pass *shown*."""
         store, settings = self._api.store, self._api.settings
         await store.catch_up()
         with store.snapshot() as snapshot:
@@ -118,10 +121,15 @@ class ZoneChecker:
         contents = await store.plan(
             account, lambda snapshot: read_contents(zones_around(snapshot, apex, visibility), apex)
         )
+        pointers: list[Finding] = []
+        if is_address(apex):
+            pointers = await store.plan(
+                account, lambda snapshot: find_dangling_pointers(snapshot, visibility, shown, apex)
+            )
         if is_internal_zone(apex, visibility):
             lookups = Lookups(self._reactor, store, settings, apex, None)
             findings = await check_records(self._reactor, apex, contents, lookups)
-            return by_severity([_describe_internal(apex), *findings]), 0
+            return by_severity([_describe_internal(apex), *findings, *pointers]), 0
         places = ((each.host, each.port) for each in self._api.launch.node.query_loc)
         own = OwnAddresses(places, self._api.clock)
         internet = Internet(self._api.world, self._reactor, settings, own, self._keys.rows)
@@ -135,7 +143,7 @@ class ZoneChecker:
             findings += await check_records(self._reactor, apex, contents, lookups)
         finally:
             internet.close()
-        return by_severity(findings), internet.queries
+        return by_severity(findings + pointers), internet.queries
 
 
 def _describe_internal(apex: WireName) -> Finding:

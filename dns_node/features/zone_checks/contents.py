@@ -5,6 +5,7 @@ from itertools import islice
 from typing import Final
 
 from dns_node.dns.zone.find import find_cut
+from dns_node.dns.zone.owner import BlockList, OwnCatalog, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
 from dns_node.features.zone_checks.dmarc import is_meant_as_dmarc
 from dns_node.features.zone_checks.spelling import is_misspelled
@@ -36,6 +37,11 @@ class Contents:
     is_whole: bool
 
 
+def has_host_names(header: ZoneHeader) -> bool:
+    """Return whether a zone can be checked, which block lists and the catalog zone can't."""
+    return not isinstance(owner_of(header), BlockList | OwnCatalog)
+
+
 def read_contents(zones: ZoneSnapshot, apex: WireName) -> Contents:
     """Return the RRsets of the zone at *apex* that are followed or misspelled, except those
     that a delegation or another zone hides. Slow for a large zone."""
@@ -50,7 +56,7 @@ def read_contents(zones: ZoneSnapshot, apex: WireName) -> Contents:
             has_work = is_followed(apex, owner, rrset) or is_misspelled(apex, owner, rrset)
             # The NS records of a delegation belong to the zone above it.
             place = parent(owner) if rrset.rrtype == NS and owner != apex else owner
-            if has_work and header and _is_served(zones, apex, header, place):
+            if has_work and header and is_served(zones, apex, header, place):
                 rrsets.append((owner, rrset))
     rrsets.sort(key=lambda each: _RANKS.get(each[1].rrtype, -1))
     return Contents(rrsets, is_whole)
@@ -64,7 +70,8 @@ def is_followed(apex: WireName, owner: WireName, rrset: RRset) -> bool:
     return rrset.rrtype in _RANKS and (rrset.rrtype, owner) != (NS, apex)
 
 
-def _is_served(zones: ZoneSnapshot, apex: WireName, header: ZoneHeader, owner: WireName) -> bool:
+def is_served(zones: ZoneSnapshot, apex: WireName, header: ZoneHeader, owner: WireName) -> bool:
+    """Return whether neither a delegation nor another zone hides *owner*."""
     closest = zones.enclosing_zone(owner)
     is_in_zone = closest is not None and closest[0] == apex
     return is_in_zone and find_cut(zones, apex, header, owner) is None

@@ -15,7 +15,8 @@ from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.printable import counted
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.zone_checks.acknowledgements import read_acknowledged
-from dns_node.features.zone_checks.checker import ZoneChecker, has_host_names
+from dns_node.features.zone_checks.checker import ZoneChecker
+from dns_node.features.zone_checks.contents import has_host_names
 from dns_node.features.zone_checks.findings import Finding, FindingKind, host_text
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.alarm_groups import AlarmGroup

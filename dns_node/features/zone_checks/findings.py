@@ -50,6 +50,7 @@ class FindingKind(enum.Enum):
     MX_DANGLING = "mx_dangling"
     SRV_DANGLING = "srv_dangling"
     NS_DANGLING = "ns_dangling"
+    PTR_DANGLING = "ptr_dangling"
     CHILD_GLUE_MISSING = "child_glue_missing"
     INVALID_HOST_NAME = "invalid_host_name"
     FINAL_DOT_MISSING = "final_dot_missing"
@@ -83,6 +84,7 @@ _SEVERITIES: Final[dict[FindingKind, Severity]] = {
     FindingKind.SERVER_RESTRICTED: "warning",
     FindingKind.SERIAL_BEHIND: "warning",
     FindingKind.SERIAL_AHEAD: "warning",
+    FindingKind.PTR_DANGLING: "warning",
     FindingKind.TARGET_IS_ALIAS: "warning",
     FindingKind.INVALID_HOST_NAME: "warning",
     FindingKind.FINAL_DOT_MISSING: "warning",

@@ -26,7 +26,7 @@ from dns_node.features.zone_checks.spf import check_spf, is_meant_as_spf
 from dns_node.service.slices import Slices
 from dns_node.wire.names import ROOT, is_subdomain, labels, parse_name
 from dns_node.wire.rrset import RRset, WireName
-from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, MX, NS, SRV, TXT, A
+from dns_node.wire.rrtypes import AAAA, ALIAS, CNAME, DNAME, MX, NS, PTR, SRV, TXT, A
 
 CONCURRENCY: Final = 8
 TARGETS_MAX: Final = 50_000
@@ -36,6 +36,7 @@ _DANGLING: Final = {
     MX: FindingKind.MX_DANGLING,
     SRV: FindingKind.SRV_DANGLING,
     NS: FindingKind.NS_DANGLING,
+    PTR: FindingKind.PTR_DANGLING,
 }
 _NULL_MX: Final = b"\0\0" + ROOT
 _REVERSE: Final = (parse_name("in-addr.arpa."), parse_name("ip6.arpa."))
@@ -111,7 +112,7 @@ async def _check_target(
         return []
     if rrtype == NS and is_subdomain(target, owner):
         return _check_glue(apex, owner, target, lookups)
-    check = _check_alias if rrtype in (CNAME, DNAME) else _check_host
+    check = _check_alias if rrtype in (CNAME, DNAME) else check_host
     try:
         return await check(apex, owner, rrtype, target, lookups)
     except UncheckedError as error:
@@ -166,9 +167,10 @@ async def _check_alias(
     return [finding(FindingKind.ALIAS_DANGLING, "targets", owner, text, hint)]
 
 
-async def _check_host(
+async def check_host(
     apex: WireName, owner: WireName, rrtype: int, target: WireName, lookups: BaseLookups
 ) -> list[Finding]:
+    """Check that a record's *target* has an address. Raises UncheckedError."""
     found = await lookups.any_address(target)
     points = f"{subject_of(owner, rrtype)} points to {host_text(target)}"
     if not found.rdatas:

@@ -94,11 +94,11 @@ def _host_targets(owner: WireName, rrset: RRset) -> list[WireName]:
     rrtype = rrset.rrtype
     if rrtype in (SVCB, HTTPS):  # Priority 0 makes the record an alias (RFC 9460 section 2.4.2).
         return [target_in(rrtype, rdata) for rdata in rrset.rdatas if any(rdata[:2])]
-    is_host = rrtype in (NS, MX, SRV, SOA) or (rrtype == PTR and _is_address(owner))
+    is_host = rrtype in (NS, MX, SRV, SOA) or (rrtype == PTR and is_address(owner))
     return targets_of(rrset) if is_host else []
 
 
-def _is_address(owner: WireName) -> bool:
+def is_address(owner: WireName) -> bool:
     """Return whether *owner* is in a reverse zone, and not for DNS-SD (RFC 6763 section 11)."""
     return any(is_subdomain(owner, each) for each in _REVERSE) and b"_dns-sd" not in labels(owner)
 
@@ -107,7 +107,7 @@ def check_final_dot(
     apex: WireName, owner: WireName, rrtype: int, target: WireName
 ) -> list[Finding]:
     """Return a finding if *target* lacked its final dot, even if a wildcard makes it exist."""
-    is_in_reverse_zone = rrtype == PTR and _is_address(owner) and _may_lack_dot(target, apex)
+    is_in_reverse_zone = rrtype == PTR and is_address(owner) and _may_lack_dot(target, apex)
     if not (is_in_reverse_zone or _repeats_zone(target, apex)):
         return []
     text = f"{subject_of(owner, rrtype)} points to {host_text(target)}."

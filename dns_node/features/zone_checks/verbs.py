@@ -6,6 +6,7 @@ from typing import Annotated, Final
 from dns_node.diagnostics.printable import counted
 from dns_node.features.zone_checks import acknowledgements
 from dns_node.features.zone_checks.checker import ZoneChecker
+from dns_node.features.zone_checks.dangling import DanglingRecords, list_dangling
 from dns_node.features.zone_checks.findings import Acknowledgement, ZoneCheck
 from dns_node.service.actions.arguments import Zone
 from dns_node.service.actions.endpoint import Call
@@ -25,11 +26,17 @@ CHECK: Final = Verb(
     "follows CNAME, DNAME, ALIAS, NS, MX, SRV, SPF and DMARC records. It also finds invalid host "
     "names and missing final dots. A check changes nothing. To accept a finding and end its alarm, "
     "acknowledge it by the id in brackets.\n\n"
+    "CHECK dangling examines all zones, but only the targets that are in zones of the cluster.\n\n"
     "The exit status is 1 if there are mistakes, and otherwise 2 if something could not be "
     "checked.",
     rank=375,
     topic=Topic.ZONES,
 )
+
+
+@form(CHECK, "dangling", "list the records that point to missing names", example="CHECK dangling")
+def check_dangling() -> Invocation:
+    return Invocation(list_dangling, render=_render_dangling)
 
 
 @form(CHECK, "ZONE", "look for mistakes, which may take 40 seconds", example="CHECK example.com")
@@ -69,6 +76,24 @@ def unacknowledge_finding(zone: Zone, finding: FindingId) -> Invocation:
 def list_acknowledged(zone: Zone) -> Invocation:
     path = {"zone": name_text(zone)}
     return Invocation(acknowledgements.list_acknowledged, path, render=_render_acknowledged)
+
+
+def _render_dangling(report: DanglingRecords, call: Call) -> VerbReply:
+    lines = [
+        f"{each.zone}{f' (view {each.view})' if each.view else ''}: "
+        f"{each.finding.text} [{each.finding.id}]"
+        for each in report.records
+    ]
+    if omitted := report.count - len(report.records):
+        lines.append(f"and {counted(omitted, 'more record')}")
+    if report.unchecked:
+        lines.append(
+            f"not checked: {counted(report.unchecked, 'record set')} with targets elsewhere, "
+            "which CHECK ZONE looks up"
+        )
+    found = counted(report.count, "dangling record")
+    summary = f"OK checked {counted(report.zones, 'zone')}: {found}"
+    return VerbReply((*lines, summary), REFUSED if report.count else DONE)
 
 
 def _render_acknowledged(found: acknowledgements.Acknowledgements, call: Call) -> VerbReply:

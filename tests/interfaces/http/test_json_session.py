@@ -21,6 +21,7 @@ LINES = [
     "FLUSH type MX", "CACHE", "NTA", "POLICY", "UPSTREAMS", "KV SET key value", "SETTINGS",
     "ACCOUNT deploy viewer", "DNSSEC a.example",
     "LOGIN", "HELP", "SEARCH example", "DROP a.example", "ABORT", "COMMIT",
+    "CHECK dangling",
     "MOVE-LEADER 1", "JOIN-TOKEN many edge", "REVOKE-TOKENS",
     "RETRANSFER a.example", "BLOCKING", "BLOCK ads.example", "ALLOW shop.example",
     "DEVICE set TV 192.0.2.20", "DEVICE", "QUERIES", "ZONE", "LIST", "VIEW", "ROUTE",
