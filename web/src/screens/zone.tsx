@@ -13,18 +13,22 @@ import { SecondaryState } from "../parts/secondary_zone";
 import { RecordTable } from "../table/record_table";
 import { SignButton, ZoneSigning } from "../parts/signing";
 import { ZoneCheck } from "../parts/zone_check";
+import { isPartlyReadable, trafficHint, type ZoneDetails } from "../parts/zone_facts";
 import { StateBadges, ZoneStates } from "../parts/zone_states";
 import { describe } from "../preview";
 import { nameOf } from "../reading";
 import { link, open, route } from "../route";
 import { t } from "../texts";
+import { texts as allZones } from "../texts/all_zones";
 import { texts } from "../texts/secondary_zone";
 import { knownViews } from "../views";
 
 const TABS = ["records", "text", "history", "dnssec", "check", "settings"] as const;
 
 /** Return the tabs that *zone* has. Before its first transfer, a secondary zone has no records. */
-function tabsOf({ secondary, records }: Zone): (typeof TABS)[number][] {
+function tabsOf(zone: Zone): (typeof TABS)[number][] {
+  const { secondary, records } = zone;
+  if (isPartlyReadable(zone)) return ["records", "history"];
   if (!secondary) return [...TABS];
   return records ? TABS.filter((tab) => tab !== "text") : ["records", "history", "settings"];
 }
@@ -34,9 +38,10 @@ export function ZoneScreen({ name }: { name: string }) {
   const [, , part = "records", ...rest] = route.value;
   const view = part === "view" ? rest.shift() : undefined;
   const [wanted, filter = ""] = [part === "view" ? "records" : part, ...rest];
-  const zone = useLoad(() => get<Zone>(`/v1/zones/${encodeURIComponent(name)}`), [name, changes.value[0]?.revision]);
+  const zone = useLoad(() => get<ZoneDetails>(`/v1/zones/${encodeURIComponent(name)}`), [name, changes.value[0]?.revision]);
   useRefresh(Boolean(zone.value?.secondary), zone);
   const tabs = zone.value ? tabsOf(zone.value) : [];
+  const hasRecords = zone.value && (zone.value.records > 0 || isPartlyReadable(zone.value));
   const tab = tabs.find((each) => each === wanted) ?? "records";
   return (
     <Contents of={zone}>
@@ -49,11 +54,13 @@ export function ZoneScreen({ name }: { name: string }) {
                 {found.signed ? t.zone.withSignatures(found.records) : t.count(found.records, "record")} · {t.zones.serial} {found.serial}
               </span>
             )}
+            {isPartlyReadable(found) && <span class="dim">{allZones.partlyReadable}</span>}
+            {found.estimated_queries !== undefined && <span class="dim" title={trafficHint(found.traffic_is_partial)}>{allZones.traffic.ofZone(found.estimated_queries)}</span>}
             <StateBadges zone={found} />
             {found.signed && <span class="badge signed">{t.zones.signed}</span>}
             {tab === "records" && !view && !found.signed && tabs.includes("dnssec") && may("apex", found.name) && <SignButton key={found.name} zone={found.name} />}
             {found.private_to && <span class="badge">{t.views.privateTo(found.private_to.join(", "))}</span>}
-            {tab === "records" && found.records > 0 && <ViewChoice zone={found} view={view} />}
+            {tab === "records" && hasRecords && <ViewChoice zone={found} view={view} />}
             <nav class="tabs" aria-label={t.parts}>
               {tabs.map((each) => (
                 <a key={each} href={link("zones", name, each)} aria-current={tab === each ? "page" : undefined}>
@@ -63,9 +70,10 @@ export function ZoneScreen({ name }: { name: string }) {
             </nav>
           </header>
           {(tab === "records" || tab === "settings") && <SecondaryState zone={found} />}
-          {tab === "records" && found.records > 0 && <RecordTable key={route.value} zone={found.name} view={view} version={`${found.serial} ${lastChange(found.name)}`} filter={filter} isSigned={Boolean(found.signed)} isSecondary={found.source === "secondary"} />}
+          {tab === "records" && hasRecords && <RecordTable key={route.value} zone={found.name} view={view} version={`${found.serial} ${lastChange(found.name)}`} filter={filter} isSigned={Boolean(found.signed)} isSecondary={found.source === "secondary"} />}
           {tab === "text" && <ZoneText zone={found.name} version={`${found.serial} ${lastChange(found.name)}`} />}
-          {tab === "history" && <History zone={found.name} at={filter} isSecondary={Boolean(found.secondary)} />}
+          {tab === "history" && isPartlyReadable(found) && <Changes zone={found.name} />}
+          {tab === "history" && !isPartlyReadable(found) && <History zone={found.name} at={filter} isSecondary={Boolean(found.secondary)} />}
           {tab === "dnssec" && <ZoneSigning zone={found.name} />}
           {tab === "check" && <ZoneCheck key={found.name} zone={found.name} />}
           {tab === "settings" && <ZoneSettings found={found} onChange={zone.reload} />}

@@ -1,6 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { get, may, readsAll, type Zone, type Zones as Page, type Status } from "../api";
 import { changes, isConnected } from "../live";
+import { DanglingRecords } from "../parts/dangling_records";
 import { DeletedZones } from "../parts/deleted_zones";
 import { ImportZones } from "../parts/import_zones";
 import { List, usePages } from "../parts/list";
@@ -9,9 +10,11 @@ import { NewZone } from "../parts/new_zone";
 import { time } from "../parts/revision";
 import { SecondaryFailure } from "../parts/secondary_zone";
 import { StateBadges } from "../parts/zone_states";
+import { type Estimates, isPartlyReadable, trafficHint } from "../parts/zone_facts";
 import { nameOf } from "../reading";
 import { link } from "../route";
 import { t } from "../texts";
+import { texts } from "../texts/all_zones";
 import { knownViews } from "../views";
 
 type Sort = "name" | "records" | "changed";
@@ -31,6 +34,7 @@ export function Zones() {
   const [search, setSearch] = useState("");
   const [isNew, setNew] = useState(false);
   const [isImporting, setImporting] = useState(false);
+  const [isChecking, setChecking] = useState(false);
   const [isDeleted, setDeleted] = useState(false);
   // The status does not count zones that await their first transfer.
   const [listed, setListed] = useState(0);
@@ -46,6 +50,7 @@ export function Zones() {
         <button class="quiet" aria-pressed={isDeleted} onClick={() => setDeleted(!isDeleted)}>
           {t.zones.deleted}
         </button>
+        <button class="quiet" onClick={() => setChecking(true)}>{texts.dangling.title}</button>
         {may("create") && <button class="quiet" onClick={() => setImporting(true)}>{t.imports.open}</button>}
         {may("settings") && !knownViews.value.length && <a href={link("views")}>{t.screens.views}</a>}
         {may("create") && (
@@ -56,6 +61,7 @@ export function Zones() {
       </header>
       {isDeleted ? <DeletedZones search={search} /> : <AllZones key={isImporting} search={search} version={version} onListed={setListed} />}
       {isImporting && <ImportZones onClose={() => setImporting(false)} />}
+      {isChecking && <DanglingRecords onClose={() => setChecking(false)} />}
       {isNew && <NewZone onClose={() => setNew(false)} />}
     </section>
   );
@@ -69,6 +75,7 @@ function AllZones({ search, version, onListed }: { search: string; version: stri
     const { zones, next } = await get<Page>("/v1/zones", { search, sort, descending, after, limit: 500 });
     return { rows: zones, next: next ?? null };
   }, [search, sort], `${version} ${refreshes}`);
+  const traffic = useLoad(() => get<Estimates>("/v1/statistics/zones"), []).value;
   useEffect(() => void (search || onListed(pages.rows.length)), [pages.rows]);
   // The checks of secondary zones are not among the changes that the node announces.
   useRefresh(pages.rows.some((zone) => zone.secondary), { problems: pages.problems, reload: () => setRefreshes((count) => count + 1) });
@@ -78,9 +85,10 @@ function AllZones({ search, version, onListed }: { search: string; version: stri
         <Head label={t.zones.name} is={sort === "name"} onClick={() => setSort("name")} />
         <Head label={t.zones.records} is={sort === "records"} onClick={() => setSort("records")} />
         <span>{t.zones.serial}</span>
+        <span title={trafficHint(traffic?.missing_nodes.length)}>{texts.traffic.heading}</span>
         <Head label={t.zones.changed} is={sort === "changed"} onClick={() => setSort("changed")} />
       </div>
-      <List pages={pages} label={t.zones.title} empty={search ? t.zones.none : `${readsAll() ? t.zones.empty : t.zones.noneOfYours} ${may("create") ? t.zones.begin : ""}`} row={(zone) => <Row key={zone.name} zone={zone} />} />
+      <List pages={pages} label={t.zones.title} empty={search ? t.zones.none : `${readsAll() ? t.zones.empty : t.zones.noneOfYours} ${may("create") ? t.zones.begin : ""}`} row={(zone) => <Row key={zone.name} zone={zone} queries={traffic?.estimated_queries} />} />
     </>
   );
 }
@@ -93,7 +101,8 @@ function Head(props: { label: string; is: boolean; onClick: () => void }) {
   );
 }
 
-function Row({ zone }: { zone: Zone }) {
+function Row({ zone, queries }: { zone: Zone; queries: Estimates["estimated_queries"] | undefined }) {
+  const isWhole = !isPartlyReadable(zone);
   return (
     <a class="row zone-row" href={link("zones", zone.name)}>
       <span class="data">
@@ -103,8 +112,9 @@ function Row({ zone }: { zone: Zone }) {
         {zone.private_to && <span class="badge" title={t.views.privateTo(zone.private_to.join(", "))}>{t.views.private}</span>}
         <SecondaryFailure zone={zone} />
       </span>
-      <span>{zone.records.toLocaleString("en")}</span>
+      <span>{isWhole && zone.records.toLocaleString("en")}</span>
       <span>{zone.records > 0 && zone.serial}</span>
+      <span>{isWhole && queries && texts.traffic.about(queries[zone.name] ?? 0)}</span>
       <span class="dim">{zone.changed_at_ms ? time(zone.changed_at_ms) : ""}</span>
     </a>
   );
