@@ -12,7 +12,7 @@ from dns_node.dns.zone.record_line import parse_ttl
 from dns_node.features.records import zone_states
 from dns_node.features.records.change_verbs import change_records
 from dns_node.features.records.lowered_ttls import expiry_text
-from dns_node.features.records.zones import ZoneListing, ZoneQuery
+from dns_node.features.records.zones import ZoneDetails, ZoneListing, ZoneQuery
 from dns_node.features.transfers.secondary_listing import SecondaryListing
 from dns_node.features.views.actions import ClearQuery, delete_differences
 from dns_node.features.views.privacy import publish_zone, unpublish_zone
@@ -263,16 +263,19 @@ def _explain_host(error: Exception, call: Call[object, messages.NewZone]) -> Ver
     return VerbReply((caution, *refused(name, *reasons).lines), REFUSED)
 
 
-def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
+def _render_zone(zone: ZoneDetails, call: Call) -> Iterator[str]:
     expiry = expiry_text(zone.old_ttls_expire_at_ms) if zone.old_ttls_expire_at_ms else ""
     source = _CLUSTER if zone.source in ("http", compose_owner(RELEASED)) else zone.source
+    is_whole = call.read_filter().may_read_zone(parse_name(zone.name))
+    records = "0" if is_whole else f"SHOW {zone.name} AXFR prints those that you may read"
     facts = {
         "zone": zone.name,
         "suspended": "yes" if zone.suspended else "",
         "because": zone.unlisted_file and f"{zone.unlisted_file} is no longer listed. {RESUME}",
         "TTLs": expiry and f"lowered; the old ones run out of caches by {expiry}",
         "serial": str(zone.serial),
-        "records": f"{zone.records} (EXPORT {zone.name} prints them)" if zone.records else "0",
+        "records": f"{zone.records} (EXPORT {zone.name} prints them)" if zone.records else records,
+        "traffic": _traffic_text(zone),
         "source": zone.file or source,
         **(_secondary_facts(zone.secondary) if zone.secondary else {}),
         "signed": "yes" if zone.signed else "no",
@@ -282,6 +285,13 @@ def _render_zone(zone: messages.Zone, call: Call) -> Iterator[str]:
         **(_grant_facts(zone.grants) if isinstance(zone.grants, messages.ZoneGrants) else {}),
     }
     return (f"{label:<12}{value}" for label, value in facts.items() if value)
+
+
+def _traffic_text(zone: ZoneDetails) -> str:
+    if not isinstance(zone.estimated_queries, int):
+        return ""
+    partial = "; the figures of some nodes are missing" if zone.traffic_is_partial else ""
+    return f"{zone.estimated_queries:,} queries in 24 hours (an estimate from a sample{partial})"
 
 
 def _secondary_facts(state: messages.SecondaryZoneState) -> dict[str, str | None]:

@@ -5,6 +5,7 @@ import asyncio
 from dns_node.features.statistics.history import ZONES_MAX, Ranked
 from dns_node.features.statistics.messages import Question
 from dns_node.features.statistics.traffic import TrafficStatistics
+from tests.features.local_names.test_actions import do
 from tests.interfaces.http.conftest import Client
 
 
@@ -28,6 +29,7 @@ def test_each_sampled_name_counts_for_its_closest_zone(node, client):
     assert found["estimated_queries"] == {"a.test.": 13, "sub.a.test.": 2}
     for zone, queries in (("a", 13), ("quiet", 0)):
         assert client.ask("GET", f"/v1/zones/{zone}.test")[1]["estimated_queries"] == queries
+    assert " 13 " in do(node, "ZONE show a.test")
     tenant = Client(node, "allow read on sub.a.test", "allow read names x.a.test", name="tenant")
     assert tenant.ask("GET", "/v1/statistics/zones")[1]["estimated_queries"] == {"sub.a.test.": 2}
     assert "estimated_queries" not in tenant.ask("GET", "/v1/zones/a.test")[1]
