@@ -7,6 +7,7 @@ of changes reads the zone only once. A single change parses only the rows that c
 import re
 from bisect import bisect_left, insort
 from collections.abc import Iterator
+from contextlib import suppress
 from itertools import islice
 from typing import Final
 
@@ -19,7 +20,7 @@ from dns_node.store.history import RRsetDiff, ZoneDiff
 from dns_node.store.layout import zone_id_prefix
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.recent_history import RecentHistory
-from dns_node.wire.names import labels
+from dns_node.wire.names import ParseError, labels, parse_name
 from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import TXT
 
@@ -168,6 +169,16 @@ class ReferenceIndex:
                 for each in _references_in(key, rrtype, rdata):
                     insort(self._references, each)
         self._unparsed = self._unparsed or {}  # An emptied dictionary keeps its size.
+
+
+def names_in(rrtype: int, rdata: bytes) -> set[WireName]:
+    """Return the names that a record points to, including those in the text of an SPF record."""
+    names = {target_in(rrtype, rdata)} if rrtype in TARGET_AT else set()
+    if rrtype == TXT and is_meant_as_spf(rdata):
+        for each in _DOMAIN.findall(text_of(rdata).encode()):
+            with suppress(ParseError):
+                names.add(parse_name(each.decode()))
+    return names
 
 
 def _references_in(key: bytes, rrtype: int, rdata: bytes) -> list[_Reference]:

@@ -56,6 +56,7 @@ from dns_node.service.requests.mass_removal import (
     removes_little,
 )
 from dns_node.service.requests.request import (
+    OWN_INTERFACES,
     Actor,
     BringBack,
     Edits,
@@ -334,8 +335,9 @@ def _simulate(change: PendingChange, command: Command, given: ChangeContext) -> 
         snapshot, command, snapshot.with_whole_settings(history), change.settings, change.host
     )
     reviewed = RecordChange(
-        snapshot, history, change.settings, given.clock, is_thorough=True, effects=effects
-    )
+        snapshot, history, change.settings, given.clock, is_thorough=True, effects=effects,
+        shown=shown if change.actor.interface in OWN_INTERFACES else None,
+    )  # fmt: skip
     return structs.replace(
         answer,
         extent=compute_extent(snapshot, history.zones, shown, effects),

@@ -134,9 +134,9 @@ class Reports:
                 found += find_hiding(
                     snapshot, row, settings, is_name_only=options.is_name_only, reported=reported
                 )
-            found += self._validation.mistakes(change)
-            if is_detailed:
-                shown = actor.read_filter(now_ms)
+            shown = actor.read_filter(now_ms) if is_detailed else None
+            found += self._validation.mistakes(structs.replace(change, shown=shown))
+            if shown is not None:
                 replaced = find_replaced(snapshot, row, shown, options, settings)
             has_effect = None
             if options.wait != "node" and actor.interface != "dns":

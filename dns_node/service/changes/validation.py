@@ -24,6 +24,7 @@ from dns_node.config.schema import Settings
 from dns_node.config.setting_origin import Overrides
 from dns_node.diagnostics.messages import Hint
 from dns_node.dns.dnssec.validity import SigningTime
+from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.changes.derivation import DERIVED_LOCK, DerivedEdits, Inputs
 from dns_node.service.features import Feature, Function, declarations, declare
 from dns_node.service.reports.answer import Refused
@@ -102,7 +103,8 @@ class AcceptedChange(msgspec.Struct, frozen=True):
 class RecordChange(msgspec.Struct, frozen=True):
     """The argument of a review. *snapshot* is the store after the change in *history* or, in a dry
     run, before its pending *effects*. *is_thorough* allows some milliseconds more. *recent* is
-    the cache that a series of small changes shares."""
+    the cache that a series of small changes shares. *shown* is the author's read filter, for a
+    review that counts records; it is None unless a person reads the reply."""
 
     snapshot: LmdbSnapshot
     history: HistoryRow
@@ -111,6 +113,7 @@ class RecordChange(msgspec.Struct, frozen=True):
     is_thorough: bool
     effects: Effects | None = None
     recent: RecentHistory | None = None
+    shown: ReadFilter | None = None
 
 
 class Stage(Enum):
