@@ -342,7 +342,7 @@ class ZoneTable:
         with call.api.store.snapshot() as snapshot:
             await self._secondaries.follow(snapshot)
             shown, found = call.read_filter(), self._secondaries.search(snapshot)
-            zones = [z async for z in in_slices(found, reactor) if shown.may_read_zone(z[0])]
+            zones = [z async for z in in_slices(found, reactor) if shown.may_read_in_zone(z[0])]
             states = await self._secondaries.describe(snapshot, zones, shown)
             private = find_private(snapshot, call.api.settings)
             async for apex, zone in in_slices(zones, reactor):
@@ -355,7 +355,8 @@ class ZoneTable:
                     source += " (suspended: its file is no longer listed; see ZONE show)"
                 elif zone.is_suspended:
                     source += " (suspended)"
-                rows.append((name_text(apex), str(zone.serial), str(zone.records), source))
+                records = str(zone.records) if shown.may_read_zone(apex) else "-"
+                rows.append((name_text(apex), str(zone.serial), records, source))
                 widths = list(map(max, widths, map(len, rows[-1])))
         lines = in_slices(table(heads, rows, widths), reactor)
         return VerbReply(tuple([line async for line in lines]))
