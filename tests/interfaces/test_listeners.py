@@ -90,7 +90,7 @@ class SlowFiles(FakeFiles):
         super().__init__()
         self.finished: Deferred[None] = Deferred()
 
-    async def load(self, *arguments: Any) -> LoadReport:
+    async def load(self, *arguments: Any, **options: Any) -> LoadReport:
         """Do a quarter, and wait."""
         *_, note_progress, _ = arguments
         note_progress(1, 4)

@@ -91,6 +91,8 @@ class Site:
         zones = json.loads(await self.http("GET", ZONES))
         zone = next(each for each in zones if each["name"] == self.apex)
         yield "PowerDNS", await self.http("GET", f"{zone['url']}/export")
+        yield "GET signed", await self.http("GET", f"{self.url}?signatures=true")
+        yield "GET view signed", await self.http("GET", f"{self.url}?view=office&signatures=true")
 
     async def load(self, way: str, text: str, options: str = "") -> None:
         path = self.folder / "other.example.zone"
@@ -176,14 +178,17 @@ class OwnExportTest(FileCase):
             await site.fill(rng)
             if is_signed := seed % 7 in (1, 4):
                 await site.run(f"DNSSEC {apex} on force")
+            files = json.loads(await site.http("GET", "/v1/zone-files"))["files"]
+            plan = await site.http("POST", "/v1/plan", {"files": files, "prune": True})
+            assert not json.loads(plan)["differs"], plan
             exports = {name: text async for name, text in site.exports()}
             for number, (name, text) in enumerate(exports.items(), seed):
                 view, way = "office" if "view" in name else "", LOADS[number % len(LOADS)]
-                expected = site.records(view, not is_signed or name.startswith("GET"))
+                expected = site.records(view, not is_signed or name.endswith((" at", " signed")))
                 with closing(Site(self.folder, apex)) as other:
                     await other.load(way, text)
                     assert other.records() == expected, (name, way)
-                    if is_signed and name == "GET":  # For the other node, it is signed elsewhere.
+                    if is_signed and name == "GET signed":  # The other node has no keys for it.
                         await other.load("LOAD", await other.run(f"EXPORT {apex}"), "replace")
                         assert other.records() == expected
                     if name in ("EXPORT", "GET") and way != "RELOAD":
