@@ -133,12 +133,13 @@ def test_dropped_zones_that_can_be_restored_count_as_history(tmp_path):
         store.do(*adds, candidates=candidates("example.com"))
         store.do(DropZone(apex))
     history = sum(len(value) for _, value in store.reader.rows_of("history"))
-    trim = find_trim(store.reader, LIMITS, NOW_MS, (), 2 * history)
-    assert trim is not None
-    store.do(trim)
-    while store.writer.collect_garbage(100):
-        pass
-    store.reader.renew()
+    assert find_trim(store.reader, LIMITS, NOW_MS, (), 2 * history) is not None
+    for _ in range(2):  # A zone's size is estimated from LMDB's pages, which a trim rearranges.
+        if trim := find_trim(store.reader, LIMITS, NOW_MS, (), 2 * history):
+            store.do(trim)
+        while store.writer.collect_garbage(100):
+            pass
+        store.reader.renew()
     assert find_trim(store.reader, LIMITS, NOW_MS, (), 2 * history) is None
     assert 0 < len(list(store.reader.rows_of("dead"))) < 2 * NEWEST_KEPT
     store.close()
