@@ -180,7 +180,9 @@ def check(node, kind, line):
     assert (refusal is None) == (kind in ("shows", "passes")), text
     assert bool(MARK.search(text)) == (kind in ("quotes", "shows")), text
     assert {name: said for name, (_, said) in replies.items() if MARK.search(said)} == {}
-    if kind == "quotes" and not re.search("/undo|/delegation", line):  # These are for readers.
+    if kind == "quotes" and not re.search(
+        "/undo|/delegation|/plan", line
+    ):  # These are for readers.
         assert replies["writer"][0] == refusal, replies["writer"]
     with node.store.snapshot() as snapshot:
         made = [snapshot.history(each + 1) for each in range(before, snapshot.revision())]

@@ -248,7 +248,7 @@ FILTERED = {
     "GET /v1/zones": Case([READ]),
     "GET /v1/records": Case([READ]),
     "GET /v1/dnssec": Case([READ]),
-    "GET /v1/history": Case([READ]),
+    "GET /v1/history": Case([READ], query="limit=1000"),
     "GET /v1/deleted-zones": Case([READ]),
     "GET /v1/zone-files": Case([READ]),
     "GET /v1/pools": Case([READ]),
