@@ -136,6 +136,9 @@ PLANS = {
     ),
     "reference/configuration.md": Plan(
         before={
+            "$ dns-node check": "mkdir -p zone-files;"
+            " zone_file example.com >zone-files/example.com.zone;"
+            " zone_file example.org >exported.txt",
             "DNS_NODE_QUERY_LOC": "systemctl stop dns-node; ln -s /opt/dns-node/bin/dns-node .",
         },
         after={"DNS_NODE_QUERY_LOC": "systemctl start dns-node"},
