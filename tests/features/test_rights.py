@@ -254,7 +254,7 @@ FILTERED = {
     "GET /v1/dangling-records": Case([READ]),
     "GET /v1/statistics/zones": Case([READ]),
     "GET /v1/dnssec": Case([READ]),
-    "GET /v1/history": Case([READ]),
+    "GET /v1/history": Case([READ], query="limit=1000"),
     "GET /v1/history/csv": Case([READ]),
     "GET /v1/history/json": Case([READ]),
     "GET /v1/deleted-zones": Case([READ]),
