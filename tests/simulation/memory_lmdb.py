@@ -158,6 +158,9 @@ class Cursor:
         self._key = bytes(key) if is_there else None
         return is_there
 
+    def get(self, key):
+        return self.value() if self.set_key(key) else None
+
     def first(self):
         return self._at(0)
 
