@@ -16,6 +16,7 @@ from urllib.parse import SplitResult, quote, urlsplit
 from dns_node.config.secret_input import SecretSpec, read_secret
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.system.world import World
+from dns_node.transports.client_tls import client_context
 
 PATH: Final = "/v1/ctl"
 PROTOCOL_NAME: Final = "dns-node-ctl"
@@ -125,11 +126,10 @@ def _is_loopback(host: str | None) -> bool:
 def _tls_context(ca_file: str | None) -> ssl.SSLContext:
     """Return a context that trusts the certificates in *ca_file*, or else those of the system."""
     try:
-        context = ssl.create_default_context(cafile=ca_file)
+        context = client_context(ca_file=ca_file)
     except OSError as error:
         why = "it has no certificate" if isinstance(error, ssl.SSLError) else error.strerror
         raise InputError([Problem(ca_file or "", f"cannot be used: {why}.")]) from None
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     if ca_file and not context.cert_store_stats()["x509_ca"]:
         # Without an authority, only these very certificates pass. A node's own certificate does not
         # have all the names under which the node can be reached.
