@@ -141,7 +141,7 @@ class _ZoneExport:
         """Yield the stored nodes, without lowered TTLs and temporary changes."""
         lasting = self._scheduled.lasting_nodes(self._apex, view)
         for owner, node in self._snapshot.walk(zone_id):
-            yield owner, _present(node | lasting.pop(owner)) if owner in lasting else node
+            yield owner, _present({**node, **lasting.pop(owner)}) if owner in lasting else node
         yield from ((owner, _present(node)) for owner, node in lasting.items())
 
     def _entered(self, view: str, owner: WireName, node: Node) -> Node:

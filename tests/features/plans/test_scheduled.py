@@ -67,7 +67,7 @@ def test_temporary_changes_are_neither_exported_nor_taken_back(me):
     me.do(
         "ADD: www.a.test A 192.0.2.7 for 1h",
         "ADD: www.a.test A 192.0.2.8 for 2h",
-        "REMOVE: old.a.test TXT for 2h",
+        "REMOVE: old.a.test TXT for=2h",
         "REPLACE: www.b.test A 192.0.2.9 at in 400s for 1d",
     )
     for seconds in (1, 400, HOUR_S, DAY_S):
