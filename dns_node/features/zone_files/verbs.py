@@ -128,7 +128,8 @@ async def _render_load(subject: str, result: LoadResult, call: Call[object, Load
         hint = "Each word was read as a file name. Write LOAD FILE... [merge|replace] [view=NAME]."
         return structs.replace(reply, lines=(*reply.lines[:-1], hint, reply.lines[-1]))
     done = answers[0] if len(answers) == 1 and not options_of(call).is_dry_run else None
-    if not isinstance(done, Done) or len(done.zones) != 1:
+    # The offer names the parent zone.
+    if not isinstance(done, Done) or len(done.zones) != 1 or not call.read_filter().may_read_all:
         return reply
     store, offer = call.api.store, []
     with suppress(StoreError), store.snapshot() as snapshot:  # The change is already made.

@@ -1,6 +1,7 @@
 """The checks and limits of a console session that an account has opened over HTTP."""
 
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from typing import Any, Final
 
 from dns_node.diagnostics.errors import DnsNodeError
@@ -48,7 +49,8 @@ class RemoteAccount:
         row = self._api.store.shared_snapshot().account(actor.name)
         if row is None or (row.identity, row.token_hash) != (actor.account, actor.proof):
             raise SessionEndedError("The token is not valid any more.")
-        return actor_of(actor.name, row, actor.interface, actor.address, actor.proof)
+        current = actor_of(actor.name, row, actor.interface, actor.address, actor.proof)
+        return replace(current, has_console=True)
 
     async def run(self, request: Request, call: Call, work: Callable[[], Awaitable[Any]]) -> Any:
         """Return the result of *work*, which carries out *request*. As over HTTP, reads share a

@@ -120,7 +120,7 @@ class Reports:
 
     async def _examine(self, actor: Actor, answer: Done, options: Options) -> Done:
         """Add to *answer* what follows from its history row, in another thread if that is slow."""
-        settings, is_thorough = self._settings(), actor.interface in _CONSOLES
+        settings, is_thorough = self._settings(), actor.has_console or actor.interface in _CONSOLES
         is_detailed = actor.interface in OWN_INTERFACES
         # Only rules depend on the time.
         now_ms = self._now_ms() if is_detailed and (actor.reader or actor).rules is not None else 0

@@ -46,6 +46,8 @@ class Actor:
 
     *read_set* holds what the request has read so far, if it started without catching up. The write
     path verifies these reads before it decides a change of this actor.
+
+    *has_console* is true for an account that runs console lines over HTTP.
     """
 
     interface: str
@@ -57,6 +59,7 @@ class Actor:
     grantors: tuple[str, ...] = ()
     reader: "Actor | None" = None
     read_set: ReadSet | None = field(default=None, compare=False)
+    has_console: bool = field(default=False, compare=False)
 
     def __str__(self) -> str:
         return f"{self.name} ({self.interface})"
@@ -69,7 +72,7 @@ class Actor:
     def with_reads(self, read_set: ReadSet) -> "Actor":
         """Return this actor with *read_set*. This is much faster than `dataclasses.replace`."""
         identity = self.interface, self.name, self.rules, self.address, self.account, self.proof
-        return Actor(*identity, self.grantors, self.reader, read_set)
+        return Actor(*identity, self.grantors, self.reader, read_set, self.has_console)
 
     def may(self, need: Need, now_ms: int) -> bool:
         """Return whether the actor has the permission *need* at *now_ms*."""

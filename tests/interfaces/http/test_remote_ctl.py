@@ -17,6 +17,7 @@ from twisted.internet.threads import blockingCallFromThread
 
 from dns_node.__main__ import main
 from dns_node.config.http_section import Http
+from dns_node.features.zone_checks.changes import SEARCHED_MAX
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.interfaces.console.ctl import completions, run_ctl
 from dns_node.interfaces.console.ctl_listener import REQUEST_OCTETS_MAX, ControlListener
@@ -111,13 +112,23 @@ class RemoteTest(InterfaceTest):
         node = self.node
         where = "0", node.store, lambda: node.settings, node.alarms
         features_of(node, ManagedFiles(*where, world=node.world, reactor=reactor))
+        await self.admin("ZONE add example")
         remote = await self.account("allow read, update, apex, create on own.example")
         (self.root / "hosts").write_text("www 60 A 192.0.2.9\n")
         for zone, status in (("own.example", 0), ("other.example", 1)):
             apex = "@ 60 SOA a.test. b.test. 1 1 1 1 1\n@ 60 NS a.test.\n"
             (self.root / zone).write_text(f"$ORIGIN {zone}.\n{apex}$INCLUDE hosts\n")
-            assert (await self.ctl(remote, f"LOAD {self.root / zone}"))[0] == status
+            reply = await self.ctl(remote, f"LOAD {self.root / zone}")
+            assert reply[0] == status and "DELEGATE" not in str(reply)
         assert "192.0.2.9" in (await self.admin("SHOW www.own.example"))[0]
+
+    async def test_a_large_zone_is_searched_for_mistakes_as_on_the_node(self) -> None:
+        remote = await self.account("operator")
+        many = (f"ADD: a{number}.big.example A 192.0.2.9" for number in range(SEARCHED_MAX + 1))
+        await self.ctl(
+            remote, "BEGIN", *many, "ADD: zz.big.example CNAME a0.big.example.", "COMMIT"
+        )
+        assert "zz.big.example" in str(await self.ctl(remote, "REMOVE: a0.big.example A"))
 
     async def test_rules_for_http_apply(self) -> None:
         remote = await self.account('"deny create through http; allow all"')
