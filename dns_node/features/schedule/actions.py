@@ -42,7 +42,7 @@ ID: Final = "[0-9a-f]{8}"
 
 class ScheduledChange(Struct):
     """A change that is `waiting` to begin, is `active` until its end, or has `failed` because of
-    *problem*. The times are Unix times.
+    *problem*. One that has not failed has a *problem* if it is going to. The times are Unix times.
 
     *lines* are the records that it removes (`-`) and adds (`+`), in *zones*; a list has only the
     first few, and *has_more* says so. *partial* is true if the account may not read all of them.
@@ -159,7 +159,8 @@ class _Reader:
     def describe(self, pending: Pending, lines_max: int | None) -> ScheduledChange | None:
         """Return the readable part of *pending*, or None if the actor may not know of it."""
         snapshot, shown = self._snapshot, self._shown
-        sets = read_contents(snapshot, pending.id, self._view_ids).sets
+        contents = read_contents(snapshot, pending.id, self._view_ids)
+        sets, problem = contents.sets, pending.problem
         apexes = {each.apex for each in sets}
         apexes = {a for a in apexes if shown.may_read_version(snapshot, a, pending.revision)}
         readable = [
@@ -173,7 +174,12 @@ class _Reader:
         all_lines = (line for each in readable for line in _lines(each))
         lines = list(islice(all_lines, lines_max))
         # The note may be about any record, and the problem may quote what the author could read.
-        hides_problem = pending.problem and not (is_author or shown.may_read_all)
+        if problem and not (is_author or shown.may_read_all):
+            problem = "its author can see why."
+        steps = Steps(snapshot, pending, contents, self._view_ids)
+        if not problem and (changed := next(steps.disturbed({}), None)):
+            what = describe_place(changed) if changed in readable else "one of its record sets"
+            problem = f"it will fail, because {what} has changed meanwhile."
         return ScheduledChange(
             pending.id,
             pending.state,
@@ -182,7 +188,7 @@ class _Reader:
             pending.is_lowered,
             display_name(pending.author.name),
             pending.reason if is_author or not is_partial else "",
-            "its author can see why." if hides_problem else pending.problem,
+            problem,
             sorted(map(name_text, {each.apex for each in readable})),
             lines,
             next(all_lines, None) is not None,

@@ -147,7 +147,7 @@ class Steps:
         self._check_circumstances(now_ms)
         if pending.has_begun and all(map(self._is_reverted, sets)):
             return self._edits(None, [(each, each.old) for each in sets], "end")
-        if changed := next((each for each in sets if not self._is_as_expected(each)), None):
+        if changed := next(self.disturbed({}), None):
             raise ObstacleError(f"{describe_place(changed)} has changed meanwhile.")
         if now_ms < pending.switch_ms:
             low = [(each, lowered(each, self._current[each.place])) for each in sets]
@@ -189,9 +189,20 @@ class Steps:
     ) -> Iterator[tuple[SetChange, RRset | None]]:
         """Yield the sets that nobody else has changed, with the records that they would have
         without this change. The records in *earlier* count instead of the stored ones."""
-        self._current |= {place: earlier[place] for place in self._current if place in earlier}
+        self._assume(earlier)
         for each in filter(self._is_as_expected, self._contents.sets):
             yield each, self._after_end(each) if self._pending.has_begun else each.old
+
+    def disturbed(self, edited: Mapping[Place, RRset | None]) -> Iterator[SetChange]:
+        """Yield the sets that make the next step fail, because they have changed meanwhile. The
+        records in *edited* count instead of the stored ones."""
+        self._assume(edited)
+        sets = self._contents.sets
+        if not (self._pending.has_begun and all(map(self._is_reverted, sets))):
+            yield from (each for each in sets if not self._is_as_expected(each))
+
+    def _assume(self, records: Mapping[Place, RRset | None]) -> None:
+        self._current |= {place: records[place] for place in self._current if place in records}
 
     def write(self, each: SetChange, rrset: RRset | None, *, keeps_zone: bool = False) -> Operation:
         """Return the operation that stores *rrset*. It names the zone only if it has to, because

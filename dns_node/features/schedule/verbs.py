@@ -21,9 +21,9 @@ from dns_node.service.actions.verb import Invocation, Topic, Verb
 SCHEDULE: Final = Verb(
     "SCHEDULE",
     "list or cancel the changes that are made later, or for a while",
-    "ADD:, REMOVE:, REPLACE:, HIDE and transactions take a time to begin and a time to end:\n\n"
+    "ADD:, REMOVE:, REPLACE:, HIDE, APPLY and transactions take times to begin and to end:\n\n"
     "  ADD: test.example.com A 192.0.2.1 for 2h\n"
-    "  REPLACE: www.example.com A 192.0.2.2 at 2027-01-31T02:00Z\n"
+    "  REPLACE: www.example.com A 192.0.2.2 at saturday 22:00\n"
     "  COMMIT at=2027-01-31T02:00Z until=2027-01-31T04:00Z\n\n"
     "The TTLs are lowered beforehand. If the records change meanwhile, nothing is done, and an "
     "alarm lasts until you cancel the change. For bedtimes, see HELP BLOCKING schedule.",
@@ -68,9 +68,10 @@ def _render_list(found: ScheduledChanges, call: Call) -> Iterator[str]:
     rows = []
     for each in found.changes:
         more = " …" if len(each.lines) > 1 or each.partial else ""
-        rows.append(
-            (each.id, each.state, *_times(each), each.actor, "".join(each.lines[-1:])[:100] + more)
-        )
+        more += f" in {len(each.zones):,} zones" if len(each.zones) > 1 else ""
+        state = each.state + (", will fail" if each.problem and each.state != "failed" else "")
+        example = "".join(each.lines[-1:])[:100]
+        rows.append((each.id, state, *_times(each), each.actor, example + more))
     yield from table(("ID", "STATE", "AT", "UNTIL", "BY", "CHANGE"), rows)
 
 
