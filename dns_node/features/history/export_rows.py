@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from dns_node.cluster.operations.comments import shown_zone_of, zone_of
 from dns_node.cluster.operations.derived_marks import shown_comment
-from dns_node.cluster.operations.note_keys import PREFIX, is_conflict_key, split_variant
+from dns_node.cluster.operations.note_keys import PREFIX, SCHEDULE, is_conflict_key, split_variant
 from dns_node.cluster.operations.note_values import RecordNote, parse_note
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.pool import parse_pool
@@ -118,9 +118,10 @@ def other_values(row: HistoryRow) -> Iterator[ChangedValue]:
         return map(str.strip, rest)
 
     for key in row.keys:
+        is_scheduling = key.key.startswith(SCHEDULE)
         if apex := zone_of(key):
             yield from _note_values(apex, key)
-        elif (apex := shown_zone_of(key)) or is_conflict_key(key.key):
+        elif (apex := shown_zone_of(key)) or is_conflict_key(key.key) or is_scheduling:
             for line in lines(replace(nothing, keys=(key,))):
                 yield ChangedValue("event", name_text(apex) if apex else None, description=line)
         else:

@@ -186,13 +186,16 @@ class ReadFilter:
         if self.may_read_all:
             return row
         zones = tuple(filter(None, map(self.filter_zone, row.zones)))
-        keys = tuple(each for each in row.keys if self.may_read_key(each.key))
+        is_author = row.actor == self._rights.name
+        keys = tuple(
+            each
+            for each in row.keys
+            if self.may_read_key(each.key) or (is_author and each.key.startswith(SCHEDULE))
+        )
         if not zones and not keys:
             return None
         # The author's note may describe any part of the revision.
-        has_note = row.reason and (
-            row.actor == self._rights.name or self.may_read_revision(whole or row)
-        )
+        has_note = row.reason and (is_author or self.may_read_revision(whole or row))
         reason = row.reason if has_note else ""
         return replace(
             row, zones=zones, keys=keys, settings=(), others=row.expiry_lines, reason=reason
