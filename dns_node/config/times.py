@@ -23,7 +23,7 @@ _FLAGS: Final = re.IGNORECASE | re.ASCII
 _DISTANCE: Final = re.compile(r"(?P<sign>in |\+|-)?(?P<duration>.+?)(?P<ago> ago)?", _FLAGS)
 _CLOCK: Final = re.compile(
     r"""(?:^|(?<=\d)T|,?\ )(?:at\ )?
-    (?:noon | (?P<hour>\d\d?)(?=:|\ ?[ap]m\b)
+    (?:noon | (?P<midnight>midnight) | (?P<hour>\d\d?)(?=:|\ ?[ap]m\b)
         (?::(?P<minute>\d\d)(?::(?P<second>\d\d(?:\.\d{1,9})?))?)? (?:\ ?(?P<half>[ap])m)?)
     (?=\ |$)""",
     _FLAGS | re.VERBOSE,
@@ -171,7 +171,8 @@ def _only_reading(at: datetime, abbreviation: str) -> datetime:
         each.astimezone(UTC) for each in (first, second) if abbreviation in ("", each.tzname())
     }
     if not readings:
-        raise ValueError(f"{at.tzinfo} does not use {abbreviation} then; give the offset instead")
+        hint = "give an offset such as +01:00, or a name such as Europe/Oslo"
+        raise ValueError(f"{abbreviation} is not the local time ({at.tzinfo}) then; {hint}")
     if len(readings) > 1:
         raise ValueError(f"the clocks in {at.tzinfo} show it twice; add {first:%z} or {second:%z}")
     return readings.pop()
@@ -193,7 +194,10 @@ def _days_and_clock(text: str, today: date) -> tuple[list[date], timedelta | Non
 
 
 def _since_midnight(clock: re.Match[str]) -> timedelta:
-    hour, minute = int(clock["hour"] or 12), int(clock["minute"] or 0)
+    hour, minute = (
+        int(clock["hour"] or (24 if clock["midnight"] else 12)),
+        int(clock["minute"] or 0),
+    )
     second, half = float(clock["second"] or 0), (clock["half"] or "").lower()
     is_valid = 1 <= hour <= 12 if half else (hour, minute, second) <= (24, 0, 0)
     if not is_valid or minute > 59 or second >= 60:
