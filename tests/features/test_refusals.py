@@ -166,8 +166,7 @@ def test_every_action_for_limited_accounts_has_a_request(node):
         if route := ROUTE.match(line):
             called.append(route[0])
         elif not line.startswith(("PANEL ", "UPDATE ")):
-            invocation = node.parse(line.replace("$last-", "")).invocation
-            called += [each.action.__name__ for each in (invocation, invocation.for_json) if each]
+            called.append(node.parse(line.replace("$last-", "")).invocation.action.__name__)
     missing = []
     for declared, run in ACTIONS:
         pattern = re.compile(re.sub(r"\{\w+\}", "[^/]+", declared.route or run.__name__))

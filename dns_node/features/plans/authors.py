@@ -3,6 +3,7 @@
 from collections.abc import Collection, Container, Iterator, Mapping
 from typing import Final, NamedTuple
 
+from dns_node.cluster.operations.note_keys import SCHEDULE
 from dns_node.store.history import HistoryRow, RRsetDiff, ZoneDiff, parse_history, parse_outline
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.rrset import RRset, WireName
@@ -59,11 +60,14 @@ def find_last_changes(
                 continue
             if comparable(entry.after) != waiting[place] or not (entry.after or is_current):
                 continue
-            last = found.setdefault(place, LastChange(row, zone, entry.before))
+            last = LastChange(row, zone, entry.before)
             if entry.before and entry.after and entry.before.rdatas == entry.after.rdatas:
                 waiting[place] = comparable(entry.before)
+                # Nobody is the author of the TTLs that a pending change lowers and restores.
+                if not any(key.key.startswith(SCHEDULE) for key in row.keys):
+                    found.setdefault(place, last)
             else:
-                found[place] = last._replace(writer=row.interface)
+                found[place] = found.get(place, last)._replace(writer=row.interface)
                 del waiting[place]
         if not waiting:
             break

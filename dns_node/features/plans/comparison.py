@@ -37,6 +37,7 @@ from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.known_views import check_view, find_sections, view_overlays
 from dns_node.service.signing.zone_signing import is_ours
+from dns_node.store.history import UNDO_REASON
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import type_text
@@ -49,6 +50,7 @@ APPLY_REASON: Final = "apply"
 
 ID_DIGITS: Final = 32
 _APPLIED: Final = re.compile(rf"(?:scheduled change \w+: )?{APPLY_REASON}(?::|$)")
+_UNDONE: Final = re.compile(rf"{UNDO_REASON} (\d{{1,18}})")
 _LISTED_MAX: Final = 10
 _ROWS_AT_ONCE: Final = 2000
 
@@ -139,6 +141,7 @@ class Comparison:
         self._folder, self._prunes = folder, prunes
         self._scheduled = ScheduledSets(snapshot, settings)
         self._plan = Plan(snapshot.revision())
+        self._undoings: dict[str, bool] = {}
         self._left_alone: Counter[Maintainer] = Counter()
 
     def plan(self) -> Plan:
@@ -334,10 +337,12 @@ class Comparison:
 
         The serial in an exported file tells which changes the file already has.
         """
-        if change.new is not None and comparable(last.before) == comparable(change.new):
-            return True
         if _APPLIED.match(last.row.reason):
             return False
+        if change.new is not None and comparable(last.before) == comparable(change.new):
+            return True
+        if self._undoes_apply(last.row.reason):  # The records are those of the earlier files.
+            return comparable(last.before) == comparable(change.new)
         header = self._snapshot.zone(change.zone)
         if header is None or change.zone in self._plan.deleted:
             return header is None  # The zone itself was deleted.
@@ -347,6 +352,13 @@ class Comparison:
         serial = soa_serial(contents.nodes[change.zone][SOA].rdatas[0])
         is_known = contents.has_serial and not is_later(serial, header.serial)
         return not is_known or is_later(last.zone.serial_after, serial)
+
+    def _undoes_apply(self, reason: str) -> bool:
+        if reason not in self._undoings:
+            found = _UNDONE.match(reason)
+            stored = found and self._snapshot.history(int(found[1]))
+            self._undoings[reason] = bool(stored and _APPLIED.match(stored.reason))
+        return self._undoings[reason]
 
     def _keep_views_without_files(self) -> None:
         if self._prunes:

@@ -42,8 +42,8 @@ _NAME_CHARACTERS_MAX: Final = 200
 
 class ZoneFiles(Struct):
     """A page of a folder of zone files, as of *revision*. *files* has their texts by relative path.
-    *left_out* names the zones that another server or program manages. *next* is the `after` of the
-    following page."""
+    *left_out* names the zones that another server or program manages, or that the account may
+    read only in part. *next* is the `after` of the following page."""
 
     revision: int
     files: dict[str, str] = {}
@@ -61,10 +61,10 @@ def export_page(
     """Return the files of the readable zones that follow *after*. *keys* are the cluster keys."""
     page, zones, records = ZoneFiles(snapshot.revision()), dict[WireName, ZoneHeader](), 0
     for apex, header in filter(None, snapshot.search_zones(b"", after)):
-        if not shown.may_read_zone(apex):
+        if not shown.may_read_in_zone(apex):
             continue
         records += _ZONE_RECORDS
-        if is_foreign(owner_of(header)):
+        if is_foreign(owner_of(header)) or not shown.may_read_zone(apex):
             page.left_out.append(name_text(apex))
         else:
             zones[apex] = header

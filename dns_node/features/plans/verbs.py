@@ -117,7 +117,8 @@ async def export_folder(call: Call[object, str]) -> ExportedFolder:
         query = ZoneFilesQuery(page.next)
     notes = []
     if names := list_some(left_out):
-        notes.append(f"note: left out, because another server or program manages them: {names}")
+        why = "another server or program manages them, or you may read only a part"
+        notes.append(f"note: left out, because {why}: {names}")
     if names := list_some(sorted(present - written)):
         notes.append(
             f"warning: these files are not from this export, but APPLY reads them: {names}"
