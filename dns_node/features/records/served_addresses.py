@@ -97,7 +97,10 @@ class _EditedZone:
         """Describe the ALIAS record or the pool that would revert the edits at *owner*, or return
         ''. With *may_remove*, only new data counts."""
         if self._view_name != PUBLIC:
-            return ""
+            if self._change.options.is_forced or self._find_pool(owner) is None:
+                return ""
+            addresses = (each for each in self._after(owner).values() if each.rrtype in (A, AAAA))
+            return _HAS_POOL if any(self._find_replacement(owner, e) for e in addresses) else ""
         before = self._before(owner)
         has_pool = not self._change.options.is_forced and self._find_pool(owner) is not None
         if ALIAS not in before and not has_pool:

@@ -77,6 +77,14 @@ def test_a_view_keeps_records_of_its_own_at_the_name(node):
     assert addresses(node) == [(PUBLIC,), (OFFICE,), (PUBLIC,)]
 
 
+def test_an_address_beside_the_members_for_a_view_is_refused(node):
+    node.do(f"POOL {MAIL} {PUBLIC} {OFFICE} place=office")
+    assert node.say(f"ADD: {MAIL} A {SECOND} view=office").exit_status == 1
+    node.do(f"REPLACE: {MAIL} A {SECOND} view=office", f"ADD: {MAIL} A {SECOND} view=lab")
+    run_task(node)
+    assert addresses(node) == [(PUBLIC,), (SECOND,), (SECOND,)]
+
+
 @pytest.mark.parametrize("is_paused", [False, True])
 def test_the_leader_moves_members_that_an_earlier_release_put_into_the_base_zone(node, is_paused):
     pool = Pool((PoolMember(PUBLIC), PoolMember(OFFICE, view="office")), paused=is_paused)
