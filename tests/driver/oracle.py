@@ -151,7 +151,8 @@ def _pool_records(picture: Picture, key: Key, pool, down: set[str]) -> Facts:
     for view, rrtype in {(each.view, _address_type(each.address)) for each in pool.members}:
         members = [m for m in pool.members if not m.paused and _address_type(m.address) == rrtype]
         members = [each for each in members if each.view in (view, "")]
-        up = [each for each in members if not pool.check or each.address in {*POOL_MEMBERS} - down]
+        listening = {*POOL_MEMBERS} - down if pool.check and pool.check.port in (0, 80) else ()
+        up = [each for each in members if not pool.check or each.address in listening]
         first = min((each.priority for each in up), default=0)
         chosen = [each for each in up if each.priority == first] or members
         best = frozenset(each.address for each in chosen if each.view == view)

@@ -157,7 +157,10 @@ def delegation(named, key, old, new):
         for chain in (each for each in chains if oracle.is_visible(named.after, child, each)):
             if not oracle.is_visible(named.before, parent, chain):
                 return False
-        return old is None and named.before.facts.get(key._replace(zone=parent)) == new
+        # What a view hides moves at once, but a derived PTR record may follow a revision later.
+        kinds = key.kind, *(("unpointed",) if key.kind == "hidden" else ())
+        had = (named.before.facts.get(key._replace(zone=parent, kind=kind)) for kind in kinds)
+        return old is None and new in had
     moved = key._replace(zone=child)  # What the child has takes precedence.
     is_there = moved in named.before.facts or named.after.facts.get(moved) == old
     return key.zone == parent and new is None and is_there
