@@ -242,6 +242,8 @@ def undo(run, age, sender):
     """Reverse one of the last requests. What has changed since may stay, or be merged."""
     revision, before, after, _ = _earlier(run, age)
     changes, facts = find_changes(after, before), run.picture.facts
+    # The node may have written its catalog, in a revision of its own, while the request ran.
+    changes = {key: values for key, values in changes.items() if key.zone != names.CATALOG}
     unsure = {key for key, (new, _) in changes.items() if facts.get(key) != new}
     if any(key.rrtype == "zones" or key.kind == "private" for key in find_changes(after, facts)):
         unsure |= {key for key in changes if key.kind == "private"}

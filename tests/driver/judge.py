@@ -114,16 +114,17 @@ class Judge:
             return any(key._replace(kind="unpointed") in each.facts for each in (before, after))
         return key.kind in DERIVED_KINDS or is_ended or is_copy
 
-    def remember(self, before: Picture, renamed: list[str] | None = None) -> None:
-        """Add the last request to the history, in which a view that it has *renamed* has its new
-        name throughout."""
+    def remember(self, before: Picture) -> None:
+        """Add the last request to the history."""
         self.history.append(Change(self._site.revision(), before.facts, *[self.picture.facts] * 2))
         del self.history[:-12]
-        if renamed:
-            self.history[:-1] = [
-                Change(at, *(with_view_renamed(each, *renamed) for each in states), original)
-                for at, *states, original in self.history[:-1]
-            ]
+
+    def rename_view(self, old: str, new: str) -> None:
+        """Give a view its *new* name throughout the history."""
+        self.history = [
+            Change(at, *(with_view_renamed(each, old, new) for each in states), original)
+            for at, *states, original in self.history
+        ]
 
     def check_serials(self, picture: Picture) -> None:
         """Check that no serial is below one that was published earlier (RFC 1982)."""

@@ -165,8 +165,10 @@ class Run:
         is_several = (
             "RELOAD" in text and len({key.zone for key in changes}) > 1
         )  # One for each zone.
+        if renamed and outcome == DONE and changes:
+            judge.rename_view(*renamed)
         if self.site.revision() != revision and changes and not (judge.undecided or is_several):
-            judge.remember(before, renamed)
+            judge.remember(before)
         if self.is_calm:
             judge.check_clients()
             if any(key.kind in ("zone", "account") for key in changes):
