@@ -21,7 +21,6 @@ from dns_node.config.private_zones import PRIVACY, PRIVATE_PREFIX, Privacy
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.errors import DamageError, StoreError
 from dns_node.dns.zone import node_row
-from dns_node.dns.zone.node_row import owner_key
 from dns_node.dns.zone.owner import is_root_copy
 from dns_node.dns.zone.snapshot import SourceHeader, SourceKey, ZoneHeader
 from dns_node.store import checksums, layout, rows
@@ -297,7 +296,7 @@ class LmdbSnapshot:
     def enclosing_zone(self, owner: WireName) -> tuple[WireName, ZoneHeader] | None:
         """Return the zone with the longest apex that is *owner* or an ancestor of it."""
         get, zones = self._transaction.get, self._tables.zones
-        key = b"\0" + owner_key(owner)
+        key = layout.compose_zone_key(owner)
         at = 0
         while True:
             value = get(key, None, zones)
@@ -315,7 +314,7 @@ class LmdbSnapshot:
 
     def node(self, zone_id: int, owner: WireName) -> Node | None:
         """Return the RRsets at *owner*, or None when no record is there."""
-        key = zone_id.to_bytes(4) + owner_key(owner)
+        key = layout.compose_name_key(zone_id, owner)
         if (value := self._transaction.get(key, None, self._tables.names)) is None:
             return None
         return _parse_apex(value) if value[0] & node_row.FLAG_APEX else node_row.parse_node(value)
@@ -329,7 +328,7 @@ class LmdbSnapshot:
         """Return the first owner name with records after *owner* in canonical order."""
         cursor, prefix = self._cursor(self._tables.names), zone_id.to_bytes(4)
         if (
-            cursor.set_range(prefix + owner_key(owner) + b"\0")
+            cursor.set_range(layout.compose_name_key(zone_id, owner) + b"\0")
             and (key := cursor.key())[:4] == prefix
         ):
             return _parse_neighbour(key[4:])
@@ -338,7 +337,8 @@ class LmdbSnapshot:
     def predecessor(self, zone_id: int, owner: WireName) -> WireName | None:
         """Return the last owner name with records before *owner* in canonical order."""
         cursor, prefix = self._cursor(self._tables.names), zone_id.to_bytes(4)
-        is_found = cursor.prev() if cursor.set_range(prefix + owner_key(owner)) else cursor.last()
+        has_later = cursor.set_range(layout.compose_name_key(zone_id, owner))
+        is_found = cursor.prev() if has_later else cursor.last()
         if is_found and (key := cursor.key())[:4] == prefix:
             return _parse_neighbour(key[4:])
         return None
