@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -10,11 +11,13 @@ from hypothesis import strategies as st
 
 from dns_node.cluster.operations.staging import PublishRows, StageRows
 from dns_node.dns.zone.node_row import rows_digest
+from dns_node.features.backups.as_of import parse_moment
+from dns_node.features.history.verbs import EarlierZone
 from dns_node.service.access.rules import parse_rule
 from dns_node.service.actions.results import Change
 from dns_node.service.reports.answer import Answer, Done
 from dns_node.service.reports.extent import FIRST_MAX, Extent
-from dns_node.service.requests.request import Actor, Edits, Options, Request, Undo
+from dns_node.service.requests.request import Actor, BringBack, Edits, Options, Request, Undo
 from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rdata import parse_rdata
 from dns_node.wire.rrset import RRset, WireName
@@ -52,6 +55,8 @@ def request_of(line: str) -> Request:
     assert found is not None
     if isinstance(found.invocation.body, Change):
         return Edits((found.invocation.body.edit,))
+    if isinstance(earlier := found.invocation.body, EarlierZone):
+        return BringBack(earlier.apex, parse_moment(earlier.moment, "", datetime.now(UTC)))
     assert isinstance(found.invocation.body, Undo)
     return found.invocation.body
 

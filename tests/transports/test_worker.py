@@ -90,7 +90,8 @@ def test_a_store_that_breaks_is_servfail_and_not_the_end(tmp_path):
         with open(tmp_path / "store" / "1" / "data.mdb", "r+b") as file:
             file.seek(8192)
             file.write(b"\xa5" * (size - 8192))
-        assert ask(worker, use_edns=0).rcode() == dns.rcode.SERVFAIL
+        # The first reply may be repeated without the store, so this is another question.
+        assert ask(worker, "other.example.", use_edns=0).rcode() == dns.rcode.SERVFAIL
         assert worker.child.poll() is None
 
 
