@@ -29,7 +29,7 @@ HEAVY = {"OpenSSL", "aioquic", "asyncio", "cryptography", "dns", "lmdb", "prompt
          "pysyncobj", "twisted", "dns_node.config.schema", "dns_node.service.features"}  # fmt: skip
 ADDRESS = bytes((203, 0, 113, 77))
 
-needs_lazy_imports = pytest.mark.skipif(sys.version_info < (3, 15), reason="needs Python 3.15")
+HAS_LAZY_IMPORTS = sys.version_info >= (3, 15)
 
 
 def run(*words):
@@ -45,12 +45,12 @@ def store_with_record(directory):
     return directory
 
 
-@needs_lazy_imports
 @pytest.mark.parametrize("line", ["--version", *(f"{name} --help" for name in COMMANDS)])
 def test_help_and_version_load_nothing_heavy(line):
     status, output, modules = run(*line.split())
     assert status == 0 and output
-    assert modules & HEAVY <= ({"dns"} if line.startswith("query") else set())
+    if HAS_LAZY_IMPORTS:
+        assert modules & HEAVY <= ({"dns"} if line.startswith("query") else set())
 
 
 def test_ctl_loads_nothing_heavy(tmp_path):
@@ -71,12 +71,12 @@ def test_a_query_loads_only_dnspython():
     assert (status, modules & HEAVY) == (2, {"dns"})
 
 
-@needs_lazy_imports
 def test_a_backup_loads_neither_tls_nor_the_features(tmp_path):
     node = store_with_record(tmp_path / "node")
     status, _, modules = run("backup", "--data-dir", node, tmp_path / "b")
     assert status == 0
-    assert not modules & {"OpenSSL", "aioquic", "dns", "pysyncobj", "dns_node.service.features"}
+    if HAS_LAZY_IMPORTS:
+        assert not modules & {"OpenSSL", "aioquic", "dns", "pysyncobj", "dns_node.service.features"}
 
 
 def test_check_knows_the_record_types_that_dnspython_lacks(tmp_path):
