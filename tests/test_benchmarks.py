@@ -115,7 +115,7 @@ def test_browsing_reports_ratios_within_rounds_and_fallbacks_as_shares_of_misses
     assert fallbacks == ["200", "5.0%", "lame 2.00%"]
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.needs("root", "netns", "dnsperf", *PROGRAMS, *TRAFFIC_PEERS)
 def test_a_small_browsing_run_gets_the_right_response_codes_from_all_resolvers():
     setups = {"forward+list": 4, "tls+list": 3, "views+log": 3, "tls-clients": 2}
@@ -200,7 +200,7 @@ def test_a_small_run_with_distance_a_flood_and_a_kill_gets_no_wrong_answer(selec
     assert rows_of(done.stdout, "killed")[-1][:2] == ["1", "0"]
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.needs("root", "netns", "ip")
 def test_a_small_far_run_signs_loads_and_joins_through_the_relay():
     options = "bulk join --round-trips-ms 2 4 6 --loss 0 --sign 20 --load 20 --join 20"

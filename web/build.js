@@ -7,6 +7,7 @@ import { gzipSync } from "node:zlib";
 
 const isServing = process.argv.includes("--serve");
 const PLACE = "../dns_node/page";
+const COPIED = ["index.html", "manifest.json", "icon.png"];
 const options = {
   entryPoints: { page: "src/main.tsx", style: "style/main.css" },
   bundle: true,
@@ -24,7 +25,7 @@ const options = {
 const build = await context(options);
 if (isServing) {
   await mkdir("dist", { recursive: true });
-  await cp("index.html", "dist/index.html");
+  for (const name of COPIED) await cp(name, `dist/${name}`);
   await build.watch();
   await serve();
 } else {
@@ -36,7 +37,7 @@ if (isServing) {
     await writeFile(path, contents);
     console.log(path.split("/").pop(), gzipSync(contents).length, "octets compressed");
   }
-  await cp("index.html", `${PLACE}.new/index.html`);
+  for (const name of COPIED) await cp(name, `${PLACE}.new/${name}`);
   await rm(PLACE, { recursive: true, force: true });
   await rename(`${PLACE}.new`, PLACE);
   await build.dispose();

@@ -9,7 +9,7 @@ OVERVIEW: Final = """\
 Examples
   ADD: www.example.com A 192.0.2.1  add a record; REMOVE: removes one
   SEARCH www                        find records
-  UNDO                              reverse your last change
+  UNDO [REVISION]                   reverse a change; ctl needs the number
   SETUP                             block ads, host zones, or import a server
 Verbs
   Records   ADD: REMOVE: REPLACE: HIDE COMMENT SHOW SEARCH POOL
@@ -19,7 +19,7 @@ Verbs
   Blocking  VIEW LAN DEVICE BLOCK ALLOW LIST BLOCKING SERVICE POLICY
   Resolver  LOCAL ROUTE WHY QUERIES FLUSH CACHE NTA UPSTREAMS
   Access    ROLL-COOKIES CERTIFICATE ROTATE-KEY KEY-EXPORTED ACCOUNT KERBEROS
-            LOGIN
+            LOGIN LOGINS
   Cluster   SETUP STATUS MEMBER REVOKE-TOKENS MOVE-LEADER KV SETTINGS WEBHOOK
   Console   HELP QUIT
 

@@ -20,10 +20,12 @@ from dns_node.config.devices_section import (
     parse_address,
 )
 from dns_node.config.schedules import Period, instant, schedule
+from dns_node.config.temporary_rules import TemporaryRule, temporary_rules_setting, turned_on
 from dns_node.config.typed_values import boolean, list_of, optional, setting
 from dns_node.diagnostics.errors import Problem
 
 DEVICE_RULES: Final = "device_rules"
+DEVICE_PAUSES_SINCE: Final = 21
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,11 +72,20 @@ class DeviceRules:
     schedule: tuple[Period, ...] = setting(
         schedule(), "Periods of the week with more blocking.", [], is_live=True
     )
+    temporary_rules: tuple[TemporaryRule, ...] = temporary_rules_setting()
     paused_until: str | None = setting(
         optional(instant()),
         "Until this time, lists, names, services and schedules block nothing for the device.",
         None,
         is_live=True,
+    )
+    pause_keeps_own_rules: bool = setting(
+        boolean(),
+        "Whether the pause lifts only the rules for all clients. The rules and schedules of the "
+        "device and of its view then stay in force.",
+        False,
+        is_live=True,
+        since=DEVICE_PAUSES_SINCE,
     )
     bedtime_lifted_until: str | None = setting(
         optional(instant()),
@@ -117,6 +128,7 @@ class DeviceRules:
         return {
             "extra_block_lists": self.extra_block_lists,
             "schedule": tuple(entry for period in self.schedule for entry in period.block_lists),
+            "temporary_rules": turned_on(self.temporary_rules, "block_list"),
         }
 
 

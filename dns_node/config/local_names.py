@@ -130,7 +130,7 @@ def read_local_name(value: Any, path: str, reading: ParseContext) -> Any:
     try:
         kind, data = canonical_record(entry.type, entry.value)
     except ParseError as error:
-        return reading.refuse(path, f"{entry.name[:-1]}: {error}.".replace("?.", "?"))
+        return reading.refuse(path, f"{entry.name[:-1]}: {error}.")
     return replace(entry, type=kind, value=data)
 
 

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from dns_node.config.block_lists import has_list, parse_allowed_name
 from dns_node.config.stored_views import nesting_of
+from dns_node.config.temporary_rules import TemporaryRule
 from dns_node.config.views_section import CLIENT_KEYS, ViewSection
 
 _OWN_KEYS: Final = (
@@ -56,17 +57,32 @@ def _inherit(outer: ViewSection, view: ViewSection) -> ViewSection:
         blocked_services=tuple(s for s in outer.blocked_services if s not in view.exempt_services),
         exempt_services=tuple(s for s in outer.exempt_services if s not in view.blocked_services),
         disabled_lists=tuple(e for e in outer.disabled_lists if not has_list(own_lists, e)),
+        temporary_rules=tuple(r for r in outer.temporary_rules if not _is_overruled(r, view)),
     )
     values: dict[str, Any] = {}
     for key in _INHERITED:
         own, inherited = getattr(view, key.name), getattr(outer, key.name)
         if key.metadata["default"] is None:
             values[key.name] = inherited if own is None else own
-        elif key.name == "allowed_names":  # A repeated exception also lifts the view's own rules.
+        elif key.name in ("allowed_names", "temporary_rules"):
+            # A repeated exception also lifts the view's own rules, and the last rule decides.
             values[key.name] = (*inherited, *own)
         else:
             values[key.name] = tuple(dict.fromkeys((*inherited, *own))) if own else inherited
     return replace(view, **values)
+
+
+def _is_overruled(rule: TemporaryRule, view: ViewSection) -> bool:
+    """Return whether *view* has a lasting rule against the temporary *rule* of an outer view."""
+    kind, value = rule.subject
+    if kind == "service":
+        scheduled = (one for each in view.schedule for one in each.blocked_services)
+        blocked = (*view.blocked_services, *scheduled)
+        return value in (view.exempt_services if rule.enabled else blocked)
+    if kind == "list":
+        own = sum(view.block_lists_by_key.values(), view.allow_lists)
+        return has_list(view.disabled_lists if rule.enabled else own, value)
+    return rule.value in view.filter_aaaa_names if value else getattr(view, kind) is not None
 
 
 def _without_names(entries: tuple[str, ...], opposite: tuple[str, ...]) -> tuple[str, ...]:

@@ -18,6 +18,7 @@ from dns_node.config.block_lists import (
 )
 from dns_node.config.schedules import instant, time_zone
 from dns_node.config.section import read_section, section_shape
+from dns_node.config.temporary_rules import TemporaryRule, temporary_rules_setting
 from dns_node.config.typed_values import (
     UNREADABLE,
     Networks,
@@ -279,6 +280,7 @@ class PolicySection:
         [],
         is_live=True,
     )
+    temporary_rules: tuple[TemporaryRule, ...] = temporary_rules_setting()
     paused_until: str | None = setting(
         optional(instant()),
         "Until this time, block lists and `blocked_names` block nothing, in any view. Schedules, "

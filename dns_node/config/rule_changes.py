@@ -1,12 +1,14 @@
 """Describes changes to blocking rules and local names in everyday words."""
 
 import json
+import re
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Final
 
 from dns_node.config.schedules import DAYS, describe_days, parse_instant
+from dns_node.config.temporary_rules import TEMPORARY_RULES, TemporaryRule
 
 ITEMS_MAX: Final = 8
 """Maximum number of items of one list that a sentence names."""
@@ -35,7 +37,9 @@ _SWITCHES: Final = {
     "filter_aaaa": "the filter for IPv6 addresses",
 }
 _POSITIONS: Final = {True: "is now on", False: "is now off", None: "is back to the default"}
-RULE_KEYS: Final = (*_LISTS, *SUSPENSIONS, *_SWITCHES, "pause_keeps_own_rules", "schedule")
+RULE_KEYS: Final = (
+    *_LISTS, *SUSPENSIONS, *_SWITCHES, "pause_keeps_own_rules", "schedule", TEMPORARY_RULES,
+)  # fmt: skip
 """The keys of a layer that `describe_rule_change` knows."""
 
 
@@ -52,6 +56,11 @@ def describe_rule_change(
         return
     if key == "schedule":
         yield from _describe_schedule(owner, old or [], new or [])
+    elif key == TEMPORARY_RULES:
+        for each in _without(new or [], old or []):
+            yield Addition(f"{owner}: {_temporary_in_words(each, is_for_page)}")
+        for each in _without(old or [], new or []):
+            yield f"{owner}: removed the rule that {_temporary_in_words(each, is_for_page)}"
     elif key in _LISTS:
         gained, lost = _LISTS[key]
         if added := _without(new or [], old or []):
@@ -69,6 +78,11 @@ def describe_rule_change(
         yield f"{owner}: the pause also lifts the own rules of devices"
     else:
         yield f"{owner}: devices keep their own rules during a pause"
+
+
+def _temporary_in_words(item: dict[str, Any], is_for_page: bool) -> str:
+    rule = TemporaryRule(**item)
+    return f"{rule.effect} until {time_in_words(rule.until) if is_for_page else rule.until}"
 
 
 def time_in_words(text: str) -> str:
@@ -160,6 +174,7 @@ def _without(items: list[Any], others: list[Any]) -> list[Any]:
 
 
 def _listed(items: list[str], is_for_page: bool) -> str:
-    shown = ", ".join(name_in_words(each) if is_for_page else each for each in items[:ITEMS_MAX])
+    entries = (name_in_words(each) if is_for_page else each for each in items[:ITEMS_MAX])
+    shown = ", ".join(re.sub(r"^[.*](?= |$)", "all names", each) for each in entries)
     more = len(items) - ITEMS_MAX
     return f"{shown} and {more:,} more" if more > 0 else shown

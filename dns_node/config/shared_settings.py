@@ -32,7 +32,7 @@ from dns_node.diagnostics.suggestions import nearest
 
 _NODE_LOCAL_KEYS = (
     "zone_files", "zone_dir", "cluster", "http", "recursion.root_hints",
-    "logging.query_log", "logging.dnstap", "access.recursion_default",
+    "logging.query_log", "logging.syslog", "logging.dnstap", "access.recursion_default",
     "recursion.trust_anchors", "recursion.policy.zones", "recursion.shared_cache",
     "limits.disk_reserve_mib", "geo_database", "kerberos",
     "encrypted_dns.certificate", "encrypted_dns.key",

@@ -19,6 +19,7 @@ from dns_node.config.devices_section import device_reference
 from dns_node.config.network_ranges import plain_span
 from dns_node.config.recursion import RecursionSection, RouteSection, route_list
 from dns_node.config.schedules import Period, instant, schedule
+from dns_node.config.temporary_rules import TemporaryRule, temporary_rules_setting, turned_on
 from dns_node.config.typed_values import (
     Networks,
     ParseContext,
@@ -197,6 +198,7 @@ class ViewSection:
         [],
         is_live=True,
     )
+    temporary_rules: tuple[TemporaryRule, ...] = temporary_rules_setting()
     paused_until: str | None = setting(
         optional(instant()),
         "Until this time, block lists, blocked names and the schedule block nothing in this view.",
@@ -264,7 +266,7 @@ class ViewSection:
         keys = (
             "block_lists", "allowed_names", "allow_lists", "routes", "upstreams",
             "extra_block_lists", "blocked_names", "schedule", "safe_search", "blocked_services",
-            "filter_aaaa", "filter_aaaa_names",
+            "filter_aaaa", "filter_aaaa_names", "temporary_rules",
         )  # fmt: skip
         return [key for key in keys if getattr(self, key)]
 
@@ -280,6 +282,7 @@ class ViewSection:
             "block_lists": self.block_lists or (),
             "extra_block_lists": self.extra_block_lists,
             "schedule": tuple(entry for period in self.schedule for entry in period.block_lists),
+            "temporary_rules": turned_on(self.temporary_rules, "block_list"),
         }
 
 
@@ -297,12 +300,15 @@ def all_block_lists(recursion: RecursionSection, groups: Iterable[Group]) -> lis
     own = (
         entry for each in groups for lists in each.block_lists_by_key.values() for entry in lists
     )
-    return list(dict.fromkeys((*recursion.policy.block_lists, *own)))
+    temporary = turned_on(recursion.policy.temporary_rules, "block_list")
+    return list(dict.fromkeys((*recursion.policy.block_lists, *temporary, *own)))
 
 
 def all_services(recursion: RecursionSection, groups: Iterable[Group]) -> list[str]:
     """Return the ids of the services that *recursion* or any of *groups* blocks at any time."""
     found = set(recursion.policy.blocked_services)
+    found.update(turned_on(recursion.policy.temporary_rules, "service"))
     for group in groups:
+        found.update(turned_on(group.temporary_rules, "service"))
         found.update(group.blocked_services, *(each.blocked_services for each in group.schedule))
     return sorted(found)

@@ -7,7 +7,7 @@ writes.
 
 from dataclasses import dataclass, field
 from operator import attrgetter
-from typing import Annotated, Any, NewType
+from typing import Annotated, Any, Final, NewType
 
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.devices_section import DeviceSection, network_or_device, parse_mac
@@ -19,9 +19,11 @@ from dns_node.config.protection import Cookies, RateLimit
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.schedules import time_zone
 from dns_node.config.typed_values import (
+    UNREADABLE,
     Networks,
     ParseContext,
     Shape,
+    address,
     boolean,
     choice,
     client_network,
@@ -117,6 +119,27 @@ class Access:
 
 TimeZoneName = NewType("TimeZoneName", str)
 """A name in the IANA time zone database. The native core writes no log, and doesn't get it."""
+LogSwitch = Annotated[bool, None]
+"""A choice that Python applies to the logs. It has no type in the native core."""
+SyslogReceiver = NewType("SyslogReceiver", str)
+"""The path of a socket, or an address with a port."""
+
+LOG_PRIVACY_SINCE: Final = 21
+
+
+def _syslog_receiver() -> Shape:
+    expected = 'a socket like "/dev/log", or an address like "192.0.2.5:514"'
+    remote = address(is_wildcard_allowed=False)
+
+    def read(value: Any, path: str, reading: ParseContext) -> Any:
+        if isinstance(value, str) and value.startswith("/"):
+            return text(expected, size_max=107).read(value, path, reading)
+        if not isinstance(value, str) or ":" not in value:
+            return reading.refuse(path, f"expected {expected}.")
+        found = remote.read(value, path, reading)
+        return found if found is UNREADABLE else str(found)
+
+    return Shape(expected, read)
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,6 +187,29 @@ class Logging:
         1024,
         is_live=True,
     )
+    syslog: SyslogReceiver | None = setting(
+        optional(_syslog_receiver()),
+        "Send the lines of the query log to syslog: to a local socket, or to a host over UDP. It "
+        "never delays answers: lines that can't be sent in time are left out and counted.",
+        None,
+        is_live=True,
+    )
+    only_blocked: LogSwitch = setting(
+        boolean(),
+        "The query logs, dnstap and the top names have only blocked queries. Turning this on "
+        "deletes the other queries.",
+        False,
+        is_live=True,
+        since=LOG_PRIVACY_SINCE,
+    )
+    without_clients: LogSwitch = setting(
+        boolean(),
+        "The query logs, dnstap and the statistics don't say who asked. Turning this on deletes "
+        "the clients from them.",
+        False,
+        is_live=True,
+        since=LOG_PRIVACY_SINCE,
+    )
     ignored_clients: tuple[str, ...] = setting(
         list_of(network_or_device()),
         "The query logs and top lists leave out these clients.",
@@ -195,6 +241,11 @@ class Logging:
         None,
         is_live=True,
     )
+
+    @property
+    def has_top_clients(self) -> bool:
+        """Whether the statistics may name clients."""
+        return self.top_lists and not self.without_clients
 
 
 def _server_id() -> Shape:

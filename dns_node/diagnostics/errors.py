@@ -6,10 +6,14 @@ instead, which the handlers for these errors don't catch.
 
 import os
 import pwd
+from collections.abc import Sequence
+from typing import Final, TypeVar
 
 import msgspec
 
 from dns_node.diagnostics.messages import Hint, Message, about_change, join_hint, page_text
+
+_P = TypeVar("_P")
 
 
 class Problem(msgspec.Struct, frozen=True):
@@ -31,13 +35,32 @@ class Problem(msgspec.Struct, frozen=True):
         """The code of the message; '' for plain text."""
         return self.what.code if isinstance(self.what, Message) else ""
 
+    @property
+    def statement(self) -> str:
+        """*what* as the console shows it."""
+        return self._end(str(self.what))
+
+    def _end(self, text: str) -> str:
+        """Add a full stop before the hint, because a message that is also a warning has none."""
+        is_open = isinstance(self.what, Message) and text[-1:].isalnum()
+        return f"{text}." if is_open and str(self.hint)[:1].isupper() else text
+
     def __str__(self) -> str:
-        text = f"{self.where}: {self.what}" if self.where else str(self.what)
+        text = f"{self.where}: {self.statement}" if self.where else self.statement
         return about_change(self.change, f"{text} {self.hint}" if self.hint else text)
 
     def for_page(self) -> str:
         """Return what the problem is and how to fix it, without console commands."""
-        return join_hint(page_text(self.what), page_text(self.hint))
+        return join_hint(self._end(page_text(self.what)), page_text(self.hint))
+
+
+CUT_SHORT: Final = Problem("", "There may be more problems than these.")
+"""Ends a list of problems that has reached its limit."""
+
+
+def first_problems(problems: Sequence[_P], limit: int) -> list[_P | Problem]:
+    """Return at most *limit* of *problems*, followed by `CUT_SHORT` if they reach that limit."""
+    return [*problems[:limit], CUT_SHORT] if len(problems) >= limit else [*problems]
 
 
 class NeedsForce(Problem, frozen=True):

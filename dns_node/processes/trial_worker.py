@@ -80,7 +80,7 @@ def _trial_folder(data_dir: str) -> Iterator[Path]:
 def _start(world: World, launch: Launch, slot: WorkerSlot, folder: Path) -> Child:
     settings = worker_settings(launch)
     settings["access"] |= {"query": ["any"], "proxy": [], "recursion": []}
-    settings["logging"] |= {"query_log": None, "dnstap": None, "format": "text"}
+    settings["logging"] |= {"query_log": None, "syslog": None, "dnstap": None, "format": "text"}
     block = make_block(1, rng=world.rng)
     note_running(block, 1)
     slot.sockets.listen()

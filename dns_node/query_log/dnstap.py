@@ -14,8 +14,16 @@ import termios
 from collections.abc import Sequence
 from typing import Final
 
+from msgspec.structs import replace
+
+from dns_node.diagnostics.errors import WireError
+from dns_node.dns.answer.client import Client
 from dns_node.query_log.events import Event
+from dns_node.query_log.lines import is_blocked
+from dns_node.query_log.privacy import LogPrivacy
 from dns_node.system.world import World
+from dns_node.wire.codes import HEADER_SIZE_OCTETS, RCODE_MASK
+from dns_node.wire.messages import BULK_LIMITS, compose, parse
 
 CONTENT_TYPE: Final = b"protobuf:dnstap.Dnstap"
 AUTH_QUERY: Final = 1
@@ -127,6 +135,29 @@ class Dnstap:
         if self._socket is not None:
             self._socket.close()
             self._socket = None
+
+
+def allowed_events(privacy: LogPrivacy, events: Sequence[Event]) -> list[Event]:
+    """Return the *events* with only what *privacy* allows."""
+    kept = [event for event in events if not privacy.only_blocked or is_blocked(event)]
+    return list(map(_without_client, kept)) if privacy.without_clients else kept
+
+
+def _without_client(event: Event) -> Event:
+    nobody = Client("::" if ":" in event.client.address else "0.0.0.0", 0, event.client.transport)
+    query, reply = map(_without_additional, (event.query, event.reply))
+    return replace(event, client=nobody, query=query, reply=reply)
+
+
+def _without_additional(octets: bytes) -> bytes:
+    """Return a message without its additional section, whose cookie, subnet, MAC address or TSIG
+    key would identify the client. Of a malformed message, only the id and the flags remain."""
+    try:
+        found = parse(octets, BULK_LIMITS)
+        rcode = found.rcode & RCODE_MASK
+        return compose(replace(found, rcode=rcode, additional=(), edns=None, tsig=None))
+    except WireError:
+        return octets[:4].ljust(HEADER_SIZE_OCTETS, b"\0")
 
 
 def _send_queue_octets(connection: socket.socket) -> int:

@@ -3,7 +3,7 @@
 from collections import deque
 from collections.abc import Callable, Sequence
 from enum import StrEnum
-from typing import Generic, Protocol, TypeVar
+from typing import Any, Generic, Protocol, TypeVar
 
 import msgspec
 
@@ -67,6 +67,14 @@ class Lines(msgspec.Struct, frozen=True, gc=False):
     count: int
 
 
+class PartlyWrittenError(OSError):
+    """A writer has lost only the *rest* of a batch."""
+
+    def __init__(self, reason: str, rest: Sequence[Lines]):
+        super().__init__(reason)
+        self.rest = rest
+
+
 _Item = TypeVar("_Item", bound=Event | Lines, contravariant=True)
 
 
@@ -96,7 +104,8 @@ class EventRing(Generic[_Item]):
     Adding an event never blocks or raises.
 
     *on_lost* is called by that thread with the number of events that the writer could not take
-    and the reason. The thread lets events gather for *linger_s* before it writes them.
+    and the reason. The thread lets events gather for *linger_s* before it writes them. It
+    passes each batch through *prepare*, which returns what may be written.
     """
 
     def __init__(
@@ -106,14 +115,15 @@ class EventRing(Generic[_Item]):
         title: str,
         on_lost: "LostCallback",
         linger_s: float = 0,
+        prepare: Callable[[Sequence[Any]], Sequence[_Item]] = list,
     ):
-        self._writer, self._title = writer, title
+        self._writer, self._title, self._prepare = writer, title, prepare
         self._clock, self._linger_s = world.clock, linger_s
         self._places_filled = self._places_freed = 0  # Each is written by one thread only.
         self._on_lost = on_lost
         self._events: deque[_Item] = deque()
         self._wakeup = world.new_event()
-        self._is_ending = self._must_probe = False
+        self._is_ending = self._must_probe = self._has_overflowed = False
         self._unwritten: Sequence[_Item] = ()
         self.error: OSError | None = None
         """Why the last write failed; None if it succeeded."""
@@ -122,12 +132,18 @@ class EventRing(Generic[_Item]):
     def put(self, event: _Item) -> bool:
         """Queue *event*. Return False if the queue is full and the event was dropped."""
         if self._places_filled - self._places_freed >= RING_SIZE_MAX:
+            self._has_overflowed = True
             return False
         self._places_filled += _places(event)
         self._events.append(event)
         if not self._wakeup.is_set():
             self._wakeup.set()
         return True
+
+    def take_overflow(self) -> bool:
+        """Return whether `put` has dropped an event since the last call."""
+        found, self._has_overflowed = self._has_overflowed, False
+        return found
 
     def probe(self) -> None:
         """Let the thread update `error`, even if no event arrives. It writes the last lost event
@@ -153,8 +169,8 @@ class EventRing(Generic[_Item]):
                 count = min(len(self._events), BATCH_SIZE_MAX)
                 batch = [self._events.popleft() for _ in range(count)]
                 self._places_freed += sum(map(_places, batch))
-                if error := self._write(batch):
-                    self._on_lost(sum(map(count_queries, batch)), error)
+                if (kept := self._prepare(batch)) and (lost := self._write(kept)) and self.error:
+                    self._on_lost(lost, self.error)
             if self._must_probe:
                 self._must_probe = False
                 self._write(self._unwritten)
@@ -162,15 +178,18 @@ class EventRing(Generic[_Item]):
                 self._writer.close()
                 return
 
-    def _write(self, batch: Sequence[_Item]) -> OSError | None:
-        """Write *batch*, and return the new `error`."""
+    def _write(self, batch: Sequence[_Item]) -> int:
+        """Write *batch*, update `error`, and return the number of queries that are lost."""
+        lost: Sequence[Any] = ()
         try:
             self._writer.write(batch)
         except OSError as error:
-            self.error, self._unwritten = error.with_traceback(None), batch[-1:]
+            lost = error.rest if isinstance(error, PartlyWrittenError) else batch
+            self.error = error.with_traceback(None)
         else:
-            self.error, self._unwritten = None, ()
-        return self.error
+            self.error = None
+        self._unwritten = lost[-1:]
+        return sum(map(count_queries, lost))
 
 
 def count_queries(item: Event | Lines) -> int:

@@ -15,6 +15,7 @@ from dns_node.config.devices_section import (
 from dns_node.config.worker_settings import Logging
 from dns_node.dns.answer.access import Networks
 from dns_node.query_log.events import Event
+from dns_node.query_log.privacy import LogPrivacy
 from dns_node.query_log.query_filter import LoggedQuery
 from dns_node.wire.codes import HEADER_SIZE_OCTETS
 from dns_node.wire.names import ParseError, ancestors, parse_name
@@ -50,11 +51,13 @@ class ClientSet:
 
 
 class Ignored(ClientSet):
-    """Applies `ignored_clients` and `ignored_names` of the *settings*, which may name *devices*."""
+    """Applies `ignored_clients` and `ignored_names` of the *settings*, which may name *devices*.
+    *privacy* says what may be kept of the other queries."""
 
     def __init__(self, settings: Logging, devices: Iterable[DeviceSection] = ()):
         super().__init__(settings.ignored_clients, devices)
         self.names = frozenset(map(parse_name, settings.ignored_names))
+        self.privacy = LogPrivacy.of(settings)
 
     def has_event(self, event: Event) -> bool:
         """Return whether the query of *event* is left out."""

@@ -20,6 +20,9 @@ DIRECTORY: Final = "queries"
 PARTS: Final = 24
 """One file takes at most this fraction of the limits, which is how much is deleted at a time."""
 
+SCRATCH: Final = "redacted"
+"""The name of a file while it is being written to replace another."""
+
 _CURRENT: Final = "current"
 
 
@@ -78,7 +81,7 @@ def enforce_limits(
 
 def delete_log(directory: Path) -> None:
     """Delete all files of the log. Raises OSError."""
-    for path in list_files(directory):
+    for path in (directory / SCRATCH, *list_files(directory)):
         path.unlink(missing_ok=True)
 
 

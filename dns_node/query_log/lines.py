@@ -15,6 +15,7 @@ from dns_node.diagnostics.errors import WireError
 from dns_node.dns.answer.query import parse
 from dns_node.query_log.events import Event, Lines
 from dns_node.query_log.logged_answer import summarize_answer, until_ignored
+from dns_node.query_log.privacy import LogPrivacy
 from dns_node.query_log.query_filter import BLOCKED, REDIRECTING_ZONE
 from dns_node.wire.codes import AA, NOERROR, NXDOMAIN, REFUSED, SERVFAIL
 from dns_node.wire.messages import parse as parse_message
@@ -42,13 +43,7 @@ class QueryLog:
     def write(self, events: Sequence[Event | Lines]) -> None:
         """Append a line per event; raises OSError."""
         self._open()
-        lines = (
-            one.octets
-            if isinstance(one, Lines)
-            else line_of(one, self._node, self._worker).encode()
-            for one in events
-        )
-        octets = b"".join([b"\n" if self._is_torn else b"", *lines])
+        octets = b"\n" * self._is_torn + _compose_lines(events, self._node, self._worker)
         # One write per batch: O_APPEND keeps the lines of several workers whole.
         while octets:
             written = os.write(self._file, octets)
@@ -108,6 +103,21 @@ class QueryLog:
         os.replace(self._path, f"{self._path}.1")
 
 
+def _compose_lines(events: Sequence[Event | Lines], node: str, worker: int) -> bytes:
+    return b"".join(
+        one.octets if isinstance(one, Lines) else line_of(one, node, worker).encode()
+        for one in events
+    )
+
+
+def allowed_lines(
+    privacy: LogPrivacy, node: str, worker: int, events: Sequence[Event | Lines]
+) -> list[Lines]:
+    """Return the lines for *events*, with only what *privacy* allows."""
+    lines = _compose_lines(events, node, worker).splitlines(keepends=True)
+    return [Lines(line, 1) for line in map(privacy.redact, lines) if line]
+
+
 def rotated_files(path: str) -> list[str]:
     """Return *path* and the paths of its predecessors, newest first."""
     return [path, *(f"{path}.{number}" for number in range(1, OLD_FILES + 1))]
@@ -158,6 +168,11 @@ def _policy_zone(event: Event, *, has_opt: bool) -> str | None:
     except WireError:
         return None
     return next((name_text(record.owner) for record in records if record.rrtype == SOA), None)
+
+
+def is_blocked(event: Event) -> bool:
+    """Return whether a policy zone has blocked the query of *event*."""
+    return _policy_zone(event, has_opt=False) not in (None, REDIRECTING_ZONE)
 
 
 def _source(event: Event, blocked_by: str | None) -> str | None:

@@ -133,9 +133,9 @@ def search_log(
                     break
                 found.reached = query.time
                 is_within = since <= query.time <= until and query.node == search.node
-                is_match = is_within and search.wanted.matches(query)
-                if is_match and not (ignored and ignored.has_logged(query)):
-                    found.queries.append(_without_ignored(query, ignored))
+                shown = _visible_part(query, line, search.wanted, ignored) if is_within else None
+                if shown:
+                    found.queries.append(shown)
                     found.positions.append(f"{file.mark}-{offset + len(line)}")
                     found_octets += len(line)
             is_full = len(found.queries) >= search.limit or found_octets >= FOUND_OCTETS_MAX
@@ -147,11 +147,16 @@ def search_log(
     return found
 
 
-def _without_ignored(query: LoggedQuery, ignored: Ignored | None) -> LoggedQuery:
-    """Remove from the answer of *query* the names that have been ignored since it was logged."""
-    if ignored and query.answer:
-        query.answer = until_ignored(query.answer, ignored.has_name)
-    return query
+def _visible_part(
+    query: LoggedQuery, line: bytes, wanted: QueryFilter, ignored: Ignored | None
+) -> LoggedQuery | None:
+    """Return what today's settings allow of the *query* in *line*, if that is *wanted*."""
+    shown = _parse(ignored.privacy.redact(line)) if ignored and ignored.privacy else query
+    if not shown or not wanted.matches(shown) or (ignored and ignored.has_logged(query)):
+        return None
+    if ignored and shown.answer:
+        shown.answer = until_ignored(shown.answer, ignored.has_name)
+    return shown
 
 
 def _lines(files: list[_File], search: Search) -> Iterator[tuple[_File, int, bytes]]:

@@ -20,11 +20,12 @@ from dns_node.control.worker_requests import WorkerRequest
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.access.refusals import Refusals
-from dns_node.service.alarms import KEYS_LOST, Alarms
+from dns_node.service.alarms import KEYS_LOST, REMOVAL, Alarms
 from dns_node.service.changes.known_domains import KnownDomains
 from dns_node.service.changes.replicated_store import ReplicatedStore
 from dns_node.service.changes.validation import Validation
 from dns_node.service.jobs import Jobs
+from dns_node.service.local_journal import LocalJournal
 from dns_node.service.reports.answer import (
     TOKEN_ALREADY_SHOWN,
     Answer,
@@ -105,6 +106,7 @@ class NodeApi:
             overrides=self.overrides,
         )
         self.alarms, self.jobs = Alarms(self.clock), Jobs(self.clock, self.rng)
+        self.local_journal = LocalJournal(launch.node.data_dir, reactor)
         self.refusals = Refusals(self.clock.monotonic)
         self.helper_actors: dict[int, Actor] = {}
         """The client for whom a helper process works, by process id. The helper's commands on the
@@ -254,6 +256,15 @@ class NodeApi:
         if is_member is None:
             return "This node is not a member of the cluster any more."
         return self._replica.status().obstacle
+
+    def lacks_majority(self) -> bool:
+        """Return whether this node is a working member that reaches neither a leader nor a majority
+        of the voters."""
+        if not self._replica.proposer.is_cut_off or self.alarms.is_on(REMOVAL):
+            return False
+        with suppress(StoreError):
+            return self.store.shared_snapshot().member(self.node_id) is not None
+        return False
 
     def members(self) -> tuple[MemberStatus, ...]:
         """Return the members of the cluster, as far as this node knows them."""

@@ -22,6 +22,7 @@ from typing import Annotated, BinaryIO, NamedTuple
 
 import msgspec
 
+from dns_node.diagnostics.decoding_errors import describe_decoding_error
 from dns_node.diagnostics.errors import DamageError, InputError, Problem, StoreError
 from dns_node.store.audit_process import AuditProcess, copy_store
 from dns_node.store.generation import current_generation, generation_path
@@ -248,7 +249,8 @@ def read_tail(path: Path) -> Tail:
     try:
         manifest = msgspec.json.decode(octets, type=BackupManifest)
     except (msgspec.MsgspecError, UnicodeDecodeError) as error:
-        raise _bad(path, f"has a manifest that can't be read: {error}.") from error
+        why = describe_decoding_error(error, "it")
+        raise _bad(path, f"has a manifest that can't be read: {why}.") from error
     if manifest.size_octets != start:
         raise _bad(path, f"has {start} octets of data instead of {manifest.size_octets}.")
     if manifest.store_schema not in READABLE:

@@ -90,11 +90,20 @@ class Keyring(msgspec.Struct, frozen=True, array_like=True):
         return self.is_exported or self.was_exported
 
 
+SESSION_DETAILS_SINCE: Final = 21
+"""The first schema whose sessions have more than two fields."""
+
+
 class LoginSession(msgspec.Struct, frozen=True, array_like=True):
-    """A browser session: the SHA-256 of its cookie (hexadecimal), and its expiry (Unix time)."""
+    """A browser session: the SHA-256 of its cookie (hexadecimal), and the Unix times of its expiry,
+    its start and its last recorded use (0 if unknown). *address* is the client's at that use."""
 
     cookie_hash: str
     until_ms: int
+    began_ms: int = 0
+    used_ms: int = 0
+    address: str = ""
+    browser: str = ""
 
 
 class StoredLink(msgspec.Struct, frozen=True, array_like=True):

@@ -474,6 +474,10 @@ class WriteTransaction(BufferedSnapshot):
     def put_account(self, name: str, account: rows.AccountRow | None) -> None:
         """Write an account, or delete it (None)."""
         self.concerns_cluster = True
+        if account is not None and self._meta.schema < rows.SESSION_DETAILS_SINCE:
+            # Members of the previous release must store the same octets.
+            pairs = tuple((each.cookie_hash, each.until_ms) for each in account.sessions)
+            account = replace(account, sessions=pairs)
         value = None if account is None else rows.compose_row(account)
         self._set("secrets", b"a" + name.encode(), value)
 

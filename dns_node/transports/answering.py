@@ -510,7 +510,10 @@ class Answering:
         for sampler in (self._asked, self._blocked):
             sampler.switch(is_on=settings.config.logging.top_lists)
         self._secrets_version = -1
+        before = self.ignored.privacy
         self.ignored = Ignored(settings.config.logging, settings.config.devices)
+        if before and before != self.ignored.privacy:
+            self.take_top()  # The samples have what was not to be kept.
         uncounted = settings.config.logging.uncounted_clients
         self._uncounted = ClientSet(uncounted, settings.config.devices) if uncounted else None
         if self.native is not None:
@@ -760,6 +763,10 @@ class Answering:
             blocked.append(self.native.take_sample(of_blocked=True, key_of=self._top_list_key))
         return compute_top(asked, blocked, self.ignored)
 
+    def describe(self, client: Client) -> str:
+        """Return the words for *client* in the log on standard error."""
+        return "a client" if self.ignored.privacy.without_clients else client.address
+
     def take_refused(self) -> list[str]:
         """Return the addresses of some clients that were refused since the last call."""
         native = () if self.native is None else self.native.take_refused()
@@ -791,7 +798,7 @@ class Answering:
         except Exception as error:
             # A query must never crash a worker: the client would retry and crash the next one.
             counters.add(_FAULTS)
-            self.report(f"a query from {client.address} could not be answered", error)
+            self.report(f"a query from {self.describe(client)} could not be answered", error)
             reply = respond_servfail(octets, client, self._now_s, self.settings)
         if isinstance(reply, Drop):
             counters.add(_DROPPED)

@@ -333,7 +333,8 @@ class QuicConnection(ABC):
         self.process_pending()
 
     def _fail(self, error: Exception) -> None:
-        self._answering.report(f"a QUIC connection from {self._client.address} failed", error)
+        client = self._answering.describe(self._client)
+        self._answering.report(f"a QUIC connection from {client} failed", error)
         self._close(self.codes.internal)
 
     def _close(self, code: int, reason: str = "") -> None:

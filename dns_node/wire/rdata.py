@@ -104,7 +104,7 @@ def parse_type(text: str) -> int:
     letters = sorted(text.upper())
     swapped = (each.name for each in TYPES.values() if sorted(each.name) == letters)
     near = nearest(text, dns.rdatatype.RdataType.__members__) or next(swapped, "")
-    hint = f"; did you mean {near}?" if near else " like A, MX or TYPE65534"
+    hint = f" (did you mean {near}?)" if near else " like A, MX or TYPE65534"
     raise TypeParseError(f'"{text[:40]}" is not a record type{hint}')
 
 

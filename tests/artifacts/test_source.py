@@ -13,7 +13,7 @@ from tests.end_to_end.cluster import ROOT
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("git", "npm")]
 
-BUILT = ("page.js", "index.html", "manual.zip")
+BUILT = ("page.js", "index.html", "manifest.json", "icon.png", "manual.zip")
 
 
 @pytest.mark.parametrize(

@@ -62,6 +62,7 @@ def edit(run, n, interface, do, name, rrtype, ttl_s, value, view=""):
         run.request(n, names.ADMIN, f"PATCH {PDNS}/{zone}.", {"rrsets": [rrset]})
     else:
         view = _update(run, n, interface, do, zone, name, rrtype, ttl_s, value)
+    zone = run.picture.zone_of(name)  # The first record of a zone that a view lists creates it.
     new = run.picture.facts.get(Key("records", zone, name, rrtype, view))
     if view and interface in ("update", "key"):  # An update changes what the view gets.
         chain = oracle.chain_of_view(before, view)
@@ -247,6 +248,9 @@ def undo(run, age, sender):
     unsure = {key for key, (new, _) in changes.items() if facts.get(key) != new}
     if any(key.rrtype == "zones" or key.kind == "private" for key in find_changes(after, facts)):
         unsure |= {key for key in changes if key.kind == "private"}
+    # A delegation that was made later goes with its zone.
+    for cut in (key for key in facts if key.kind == "managed" and Key("zone", key.name) in changes):
+        unsure |= {cut, *(Key("records", cut.zone, cut.name, each) for each in ("NS", "DS"))}
     # The addresses of a pool are records like any other once it is gone.
     pooled = (key for key in changes if _is_address_of(key, before | after))
     unsure |= {
@@ -273,6 +277,8 @@ def roll_back(run, zone, age):
     unsure = {key for key in keys if key.kind not in CONTENTS or key.rrtype == "DS"} | {
         Key("grant", zone)
     }
+    # The DS records of a managed delegation follow the child's present keys.
+    unsure |= {Key("records", zone, key.name, "DS") for key in keys if key.kind == "managed"}
     _bring_back(run, "console", f"UNDO {zone} {revision}", wanted, unsure)
 
 

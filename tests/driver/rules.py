@@ -3,6 +3,7 @@
 import re
 from functools import partial
 
+from dns_node.dns.zone.owner import BlockList, parse_owner
 from tests.driver import names, oracle
 from tests.driver.cluster_site import run_command
 from tests.driver.exports import find_export_difference
@@ -20,12 +21,14 @@ delegation."""
 
 
 def find_incomplete_catalog(site, judge) -> str:
-    """The catalog lists for each client exactly the zones that it is served."""
+    """The catalog lists for each client exactly the zones that it is served. Uploaded block lists
+    are internal."""
     picture = judge.read()
     if picture.setting("transfers.catalog") != names.CATALOG:
         return ""
     facts = picture.zones.get(names.CATALOG)
     zones = [each for each in picture.zones if not each.endswith((".invalid", names.CATALOG))]
+    zones = [x for x in zones if parse_owner(picture.facts[Key("zone", x)]) != BlockList()]
     for chain in (), *(oracle.chain_of_view(picture, view) for view in picture.views()):
         contents = oracle.contents_of(facts, chain) if facts else {}
         listed = {min(value.values)[:-1] for key, value in contents.items() if key[1] == "PTR"}
@@ -63,6 +66,13 @@ SPREADING = {
 }
 
 
+def _has_dead_member(picture, subject: str) -> bool:
+    """Return whether the alarm is about a pool that checks an address at which nobody listens."""
+    found = re.fullmatch(r"pool (\S+)\. (?:all-)?down", subject)
+    pool = found and picture.facts.get(Key("pool", picture.zone_of(found[1]), found[1]))
+    return bool(pool) and any(each.address not in names.POOL_MEMBERS for each in pool.checked)
+
+
 def _has_lasting_cause(picture, subject: str) -> bool:
     """Return whether a request has stored what the alarm is about, and that may fail for good: it
     names a server that does not exist, for example."""
@@ -72,7 +82,7 @@ def _has_lasting_cause(picture, subject: str) -> bool:
         "acme": "acme.names" in stored,
         "policy": any(each in stored for each in ("_lists", "services", "policy.zones")),
         "alias": Key("records", zone, name, "ALIAS") in picture.facts,
-        "pool": Key("pool", zone, name) in picture.facts,
+        "pool": Key("pool", zone, name) in picture.facts or _has_dead_member(picture, subject),
         "copy": name in str(picture.setting("transfers.secondaries")) and name in names.FORWARD,
         "zone": kind == "zone check" and picture.has_zone(name),
     }

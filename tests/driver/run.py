@@ -11,6 +11,7 @@ from pathlib import Path
 from dns_node.processes.node.features import FEATURES
 from dns_node.service.actions.action import Action
 from dns_node.service.features import declarations
+from dns_node.service.local_journal import LocalJournal
 from dns_node.store.audit import audit
 from dns_node.wire.names import parse_name
 from tests.driver import names, oracle, rules, scopes
@@ -26,6 +27,7 @@ from tests.simulator.namespace import FOLDER, mount_disk
 from tests.simulator.running import simulation
 
 DONE, REFUSED, UNKNOWN, NO_NODE = range(4)
+ONLY_LOCAL = re.compile(r'^OK revision 0\b|"revision": ?0,\s*"changed".*"local_only"', re.M | re.S)
 DAY_S = 86_400
 SPREAD_S = 90
 """The time within which a change reaches catalogs, secondary servers and secondary zones."""
@@ -130,6 +132,9 @@ class Run:
             )
             check(status != 500, "there is no internal error", reply)
             outcome = {2: DONE, 3: REFUSED, 4: REFUSED}.get(status // 100, UNKNOWN)
+        if outcome == DONE and ONLY_LOCAL.search(reply):  # The cluster gets it later, or never.
+            check(not self.is_calm, "a node with a majority makes no local change", reply)
+            outcome = UNKNOWN
         self.transcript.append(f"    {n} {sender}> {text[:200]} {body or ''!r:.200}")
         self.transcript += (f"     < {each[:400]}" for each in reply.splitlines()[:6])
         if re.match(r"WHY|GET /v1/resolver/explain", text):  # It asks as a client would.
@@ -224,10 +229,15 @@ class Run:
         self.site.start()
         self.site.wait_until(self.scripts.find_dropped_lines, "no piped line is dropped", 60)
         self.scripts.settle()
+        self.site.wait_until(self._find_local_changes, "local changes reach the cluster", 60)
         self.site.run_for(AWAKE_S if self.judge.undecided else 1)
         self.judge.look()
         self.judge.undecided, self.is_calm = [], True
         self.judge.forget_access()
+
+    def _find_local_changes(self) -> str:
+        journals = (LocalJournal(self.site.cluster.data_dir(n), None) for n in self.site.nodes)
+        return "\n".join(str(change) for each in journals for change in each.waiting)
 
     def pass_time(self, seconds: float) -> None:
         """Let a long time pass, in jumps that are short at first and at most a day."""

@@ -253,10 +253,12 @@ def rules(named, key, old, new):
 
 
 def for_names(scope):
-    """Return *scope*, in which only the named domains may be resolved differently."""
+    """Return *scope*, in which only the named domains may be resolved differently. `all`, and the
+    end of a temporary list or service, name any domain."""
 
     def allows(named, key, *values):
         is_named = any(is_within(key.name, each.removeprefix("*.")) for each in named.words)
+        is_named |= bool(re.search(r'BLOCK \w+ all\b|BLOCKING cancel|"temporary": \["', named.text))
         return (key.kind != "resolved" or is_named) and scope(named, key, *values)
 
     return allows
@@ -309,7 +311,7 @@ _CHANGING = {
     either(zone_contents, former_owners): "load import_zone reload resolve_conflicts",
     either(zone_contents, delegation, former_owners): "create_zone",
     either(folder, former_owners): "apply_files apply_folder",
-    either(zone_contents, rules): "put_block_list",
+    either(zone_contents, rules, former_owners): "put_block_list",
     zone_removal: "delete_zone delete_differences",
     either(delegation, former_owners): "order_delegation",
     of_zone("signing"): "order_signing",
@@ -339,7 +341,7 @@ _CHANGING = {
     settings("cluster_key|key_export|members"): "note_key_export rotate_key",
     by_name("key"): "change_key put_key delete_key",
     by_name("account", "secret"): """put_account add_account set_account renew_token delete_account
-        login make_link""",
+        login make_link end_login""",
     by_the_judge: "undo restore_zone",
     nothing: """offer_totp log_in log_out change_password begin_totp end_totp follow_link
         visit_provider return_from_provider test_webhook approve_removal make_backup delete_backup

@@ -21,6 +21,8 @@ SEQUENCES = {
         "UNDO takes a private zone from a view that was renamed since": """
             VIEW set office zones add shop.example; VIEW set guests zones add shop.example;
             VIEW rename guests guests2; undo 2 admin""",
+        "UNDO leaves a zone private that a view has listed since": """
+            ZONE unpublish shop.example; VIEW set office zones add shop.example; undo 2 console""",
         "PTR records in a private zone follow what a view inherits": """
             ADD: db.file.example A 10.0.0.5 view=office; ZONE add 0.10.in-addr.arpa force;
             REVERSE file.example on 10.0.0.0/8; VIEW add floor 10.8.1.0/24;

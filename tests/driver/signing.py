@@ -47,7 +47,8 @@ class SigningInvariants:
         seen = visible_zones(snapshot)
         headers = {apex: header for apex in APEXES if (header := seen.zone(apex))}
         public = {a: seen.node(h.zone_id, a) for a, h in headers.items() if not h.is_suspended}
-        for child, above in PARENTS.items():
+        managed = ((key.name, key.zone) for key in self._judge.picture.keys("managed"))
+        for child, above in {*PARENTS.items(), *managed}:
             header = snapshot.zone(parse_name(above))
             cut = (header and snapshot.node(header.zone_id, parse_name(child))) or {}
             if DS in cut and self._have_same_clients(above, child):

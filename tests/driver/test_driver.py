@@ -15,11 +15,11 @@ from tests.driver.step import CLOCKS, FAST, FAULTS, LARGE
 
 pytestmark = pytest.mark.needs("namespaces")
 
-SEEDS = {FAST: range(1, 25), FAULTS: range(1, 4), CLOCKS: range(1, 4), LARGE: ()}
+SEEDS = {FAST: range(1, 9), FAULTS: (1,), CLOCKS: (1,), LARGE: ()}
 SOAK_SEEDS = {
-    FAST: range(100, 200),
-    FAULTS: range(100, 130),
-    CLOCKS: range(100, 130),
+    FAST: (*range(9, 25), *range(100, 200)),
+    FAULTS: (2, 3, *range(100, 130)),
+    CLOCKS: (2, 3, *range(100, 130)),
     LARGE: range(100, 110),
 }
 EVERY_KIND = f"""{RICH};

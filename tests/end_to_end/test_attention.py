@@ -35,13 +35,15 @@ def test_the_loss_of_the_majority_is_logged_once_and_status_says_what_to_do(
     facts, _, command = answer.lines[0].partition(" If the majority is lost for good")
     assert "recover --force-new-cluster -n 0" in command
     assert facts == (
-        "NO MAJORITY: 1 of 3 voters is connected. No changes are accepted; DNS is answered from "
-        "this node's store. Start node 1 and node 2, or repair the network."
+        "NO MAJORITY: 1 of 3 voters is connected. No lasting changes are accepted; "
+        "DNS is answered from this node's store. Start node 1 and node 2, or repair the network."
     )
     assert "leader: none" in answer.lines
     cluster.wait_answer(0, "example.com", "SOA", None)
     for node in "12":
-        log.wait_for(f"ALARM: node {node} is not reachable at .* No changes are accepted", gone, 15)
+        log.wait_for(
+            f"ALARM: node {node} is not reachable at .* No lasting changes are accepted", gone, 15
+        )
 
     back = log.position()
     for n in (1, 2):

@@ -3,8 +3,9 @@
 import csv
 import json
 import re
+import zlib
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from typing import Any
 
 import dns.edns
@@ -152,6 +153,43 @@ def test_clients_are_shown_and_found_by_their_names(home: Home) -> None:
     eventually(lambda: tablet not in names(), 20, "the tablet to be hidden")
     assert tv in names()
     assert not home.export("name=in-addr")
+
+
+def test_the_privacy_choices_hold_on_every_node_and_for_earlier_queries(home: Home) -> None:
+    def ask_all() -> None:
+        for n in range(3):
+            home.ask(n, "secret.example.com")
+            home.ask(n, "ads.elsewhere.example")
+
+    def read_disks() -> bytes:
+        found = b""
+        for folder in map(home.cluster.data_dir, range(3)):
+            with suppress(FileNotFoundError):
+                found += b"".join(path.read_bytes() for path in (folder / "queries").iterdir())
+                found += zlib.decompress((folder / "top-lists").read_bytes())
+        return found
+
+    def read_top() -> dict[str, Any]:
+        top = json.loads(home.get("/v1/statistics"))["history"]["top"]
+        return {key: top[key] for key in ("clients", "names")}
+
+    def is_private(text: str) -> bool:
+        forbidden = TV, "secret", "paged", 'kids"'
+        return "ads.elsewhere" in text and not any(one in text for one in forbidden)
+
+    ask_all()
+    eventually(lambda: all(read_top().values()), 30, "top lists")
+    for choice in ("only_blocked", "without_clients"):
+        home.cluster.done(0, "SETTINGS", f"logging.{choice}", "true")
+    ask_all()
+    paths = "queries?stored=true", "queries/csv", "statistics", "statistics/blocks"
+    eventually(lambda: all(is_private(home.get(f"/v1/{one}")) for one in paths), 9, "privacy")
+    eventually(lambda: is_private(read_disks().decode()), 30, "redacted files")
+    assert {query["node"] for query in home.search("")["queries"]} == {"0", "1", "2"}
+    assert not any(read_top().values())
+    for choice in ("only_blocked", "without_clients"):
+        home.cluster.done(0, "SETTINGS", f"logging.{choice}", "false")
+    assert all(is_private(home.get(f"/v1/{one}")) for one in paths)
 
 
 def test_a_node_that_is_down_is_named_on_every_interface(home: Home) -> None:

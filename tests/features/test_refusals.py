@@ -46,9 +46,12 @@ from tests.interfaces.programs import Program
 MARK = re.compile(r"unseen|198\.51\.100\.", re.IGNORECASE)
 ACCOUNTS = {
     "reader": anywhere("accounts"),
-    "writer": anywhere("read", "accounts", "exceptions"),
+    "writer": anywhere("read", "accounts", "exceptions", "pause"),
     "button": ("allow settings",),
-    "tenant": ("allow read on own.test, *hosted.test", *anywhere("read", "accounts", "exceptions")),
+    "tenant": (
+        "allow read on own.test, *hosted.test",
+        *anywhere("read", "accounts", "exceptions", "pause"),
+    ),
     "host": ("allow update on *.test types A, CNAME, DNAME",),
 }
 UNLIMITED = (Need("read"), Need("accounts"), Need("all"))

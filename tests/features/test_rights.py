@@ -58,6 +58,7 @@ RESOLVER, SETTINGS = anywhere("resolver"), anywhere("settings")
 READ, UPDATE, APEX = in_zone("read"), in_zone("update"), in_zone("apex")
 CREATE, DROP, CHECKS = in_zone("create"), in_zone("drop"), in_zone("checks")
 EXCEPTIONS = anywhere("settings", "exceptions")
+PAUSE = anywhere("settings", "exceptions", "pause")
 SESSION = ("allow all",)
 """The tests use tokens, and no rule makes up for a session."""
 
@@ -86,19 +87,23 @@ PUBLIC = {
     "GET /v1/session/openid", "POST /v1/session/openid", "PUT /v1/session/openid",
     "GET /manual/index.html", "GET /manual/tutorials/{name}", "GET /manual/guides/{name}",
     "GET /manual/reference/{name}", "GET /manual/development/{name}", "GET /manual/assets/{name}",
-    "GET /manual/search/{name}",
+    "GET /manual/search/{name}", "GET /manifest.json", "GET /icon.png",
 }  # fmt: skip
 """The routes that need no account."""
 
 FOR_ANY_ACCOUNT = {"GET /v1/session", "POST /v1/session/totp", "GET /v1/ctl"}
+FOR_ANY_ACCOUNT.add("GET /v1/blocking/local-changes")  # See end_to_end/test_local_changes.py.
 
 REFUSED = {
+    "GET /v1/account-warnings": Case([ACCOUNTS]),
     "GET /v1/accounts": Case([ACCOUNTS]),
     "GET /v1/kerberos": Case([ACCOUNTS]),
     "PUT /v1/accounts/{name}": Case([ACCOUNTS], {"rules": ["no rule"]}, path={"name": "new"}),
     "DELETE /v1/accounts/{name}": Case([ACCOUNTS], path={"name": "nobody"}),
     "POST /v1/accounts/{name}/login-link": Case([ACCOUNTS], path={"name": "owner"}),
     "POST /v1/accounts/{name}/token": Case([ACCOUNTS], path={"name": "owner"}),
+    "GET /v1/logins": Case([ACCOUNTS], query="account=owner"),
+    "DELETE /v1/accounts/{name}/logins/{id}": Case([ACCOUNTS], path={"name": "owner"}),
     "DELETE /v1/session": Case([SESSION]),
     "PUT /v1/session/password": Case([SESSION], {"new": "a long password"}),
     "PUT /v1/session/totp": Case([SESSION], {"secret": "A" * 32, "code": "000000"}),
@@ -113,21 +118,23 @@ REFUSED = {
     "PUT /v1/block-lists/{zone}": Case([SETTINGS, CREATE], b"ads.example\n", path={"zone": "list"}),
     "GET /v1/blocking": Case([READ_ALL]),
     "GET /v1/blocking/catalog": Case([READ_ALL]),
-    "POST /v1/blocking/pause": Case([SETTINGS], {}, "view=unknown"),
-    "POST /v1/blocking/resume": Case([SETTINGS], query="view=unknown"),
+    "POST /v1/blocking/pause": Case([PAUSE], {}, "view=unknown"),
+    "POST /v1/blocking/resume": Case([PAUSE], query="view=unknown"),
     "POST /v1/blocking/block": Case([SETTINGS], {"names": ["a.example"]}, "view=unknown"),
     "POST /v1/blocking/allow": Case([EXCEPTIONS], {"names": ["a.example"]}, "view=unknown"),
     "POST /v1/blocking/remove": Case([SETTINGS], {}),
     "POST /v1/blocking/lists": Case([SETTINGS], {}),
     "POST /v1/blocking/schedule": Case([SETTINGS], {}),
     "POST /v1/blocking/more-time": Case([EXCEPTIONS], {}),
-    "GET /v1/blocking/family": Case([(*anywhere("read", "exceptions"), "allow read on *")]),
+    "GET /v1/blocking/family": Case(
+        [(*anywhere("read", "exceptions", "pause"), "allow read on *")]
+    ),
     "POST /v1/blocking/filter-aaaa": Case([SETTINGS], {"enabled": True}, "view=unknown"),
     "GET /v1/blocking/rules": Case([READ_ALL], query="device=192.0.2.1"),
     "POST /v1/blocking/mode": Case([SETTINGS], {"mode": "address"}),
     "POST /v1/blocking/lists/update": Case([RESOLVER], {"lists": ["adult"]}),
     "GET /v1/blocking/services": Case([READ_ALL]),
-    "POST /v1/blocking/services": Case([SETTINGS], {}),
+    "POST /v1/blocking/services": Case([EXCEPTIONS], {"remove": ["a"], "duration_s": 60}),
     "POST /v1/blocking/services/source": Case([SETTINGS], {"url": "nowhere"}),
     "POST /v1/blocking/safe-search": Case([SETTINGS], {"enabled": True}, "view=unknown"),
     "GET /v1/setup": Case([READ_ALL]),
@@ -169,7 +176,7 @@ REFUSED = {
     "DELETE /v1/join-tokens": Case([MEMBERS]),
     "POST /v1/cluster-key/rotate": Case([ADMINISTRATOR]),
     "GET /v1/debug/profile": Case([ADMINISTRATOR]),
-    "GET /v1/events": Case([anywhere("read", "exceptions")]),
+    "GET /v1/events": Case([anywhere("read", "exceptions", "pause")]),
     "GET /metrics": Case([READ_ALL]),
     "GET /v1/status": Case([READ_ALL]),
     "GET /v1/pools/{name}": Case([READ], path=AT_POOL),
@@ -192,7 +199,9 @@ REFUSED = {
     "POST /v1/zones/{zone}/read/lines": Case([UPDATE], {"text": "a A 192.0.2.2"}),
     "POST /v1/read/zone": Case([anywhere("create", "update")], {}),
     "POST /v1/read/replacement": Case([anywhere("update")], {"old": "a", "new": "b", "rrsets": []}),
-    "POST /v1/read/display": Case([anywhere("read", "update")], {"names": [], "values": []}),
+    "POST /v1/read/display": Case(
+        [anywhere("read", "update", "settings", "exceptions")], {"names": [], "values": []}
+    ),
     "GET /v1/zones/{zone}": Case([READ]),
     "GET /v1/name-servers": Case([anywhere("create")]),
     "POST /v1/zones": Case([CREATE], {"name": "new.example", "template": "unknown"}),
@@ -212,6 +221,7 @@ REFUSED = {
     "PUT /v1/settings/{name}": Case([SETTINGS], {"value": 77}, path={"name": "default_ttl_s"}),
     "GET /v1/setting-topics": Case([READ_ALL]),
     "GET /v1/setting-authors": Case([READ_ALL]),
+    "GET /v1/setting-warnings": Case([READ_ALL]),
     "GET /v1/stats": Case([READ_ALL]),
     "GET /v1/statistics": Case([READ_ALL], query="node=unknown"),
     "GET /v1/statistics/blocks": Case(
@@ -417,11 +427,23 @@ def test_a_parent_may_use_only_the_routes_for_exceptions(cluster: Cluster) -> No
     assert {route for route, reply in replies.items() if reply.status != 403} == {
         "POST /v1/blocking/allow",
         "POST /v1/blocking/more-time",
+        "POST /v1/blocking/pause",
+        "POST /v1/blocking/resume",
+        "POST /v1/blocking/services",
+        "POST /v1/read/display",
         "GET /v1/blocking/family",
         "GET /v1/events",
     }
     for route, case in FILTERED.items():
         assert b"secret" not in cluster.send(parent, route, case).octets
+
+
+def test_a_pauser_may_only_see_the_family_and_not_pause_a_view(cluster: Cluster) -> None:
+    pauser = Client(cluster.node, *TEMPLATES["pauser"])
+    allowed = {
+        key for key, case in REFUSED.items() if cluster.send(pauser, key, case).status != 403
+    }
+    assert allowed == {"GET /v1/blocking/family", "GET /v1/events"}
 
 
 @pytest.mark.parametrize("is_parent", [False, True])

@@ -136,7 +136,7 @@ class FakeReplica:
         self.visible: tuple[tuple[str, ...], ...] = (("0", "1", "2"), (), ())
         self.is_lost = False
         self.commands: list[Command] = []
-        self.access, self.proposer = FakeAccess(self), SimpleNamespace(reserve="")
+        self.access, self.proposer = FakeAccess(self), SimpleNamespace(reserve="", is_cut_off=False)
 
     async def propose(
         self, command: Command, deadline_s: float = 5.0, *, is_new: bool = False

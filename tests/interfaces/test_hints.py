@@ -101,7 +101,7 @@ def test_an_unknown_name_gets_the_nearest_one(
         "ADD: 192.0.2.1 A www.example.com",
         "LOCAL remove 192.0.2.1",
         "LOCAL add a.lan,b.lan 192.0.2.1",
-        "SERVICE add tiktok for 1h",
+        "SERVICE add for 1h",
         "SETUP allow 192.168.1.0 255.255.255.0",
         "ROUTE add default 192.0.2.1",
         "restart",

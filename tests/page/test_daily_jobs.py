@@ -152,3 +152,24 @@ def test_without_top_lists_the_query_log_takes_three_taps_too(person: Person, ap
     tap(person, "Always allow for everybody")
     wait_blocked(person, SHOP, {CHILD: False})
     assert_on_screen(person.page.get_by_role("button", name="Undo"))
+
+
+@pytest.mark.usefixtures("household")
+def test_the_page_can_stop_recording_clients(person: Person, api: Ask) -> None:
+    api("PUT", "/v1/settings/logging.keep_queries", {"value": True})
+    page = person.page
+    page.evaluate("location.hash = '#/activity/queries'")
+    page.get_by_role("checkbox", name="who asked").click()
+    page.get_by_role("dialog").get_by_role("button", name="delete").click()
+    page.locator(".privacy-note").wait_for()
+
+    def is_logged() -> bool:
+        wait_blocked(person, GAMES, {CHILD: True})
+        return page.locator("button.query-row", has_text=GAMES).count() > 0
+
+    eventually(is_logged, 20, "the query on the page")
+    page.locator("button.query-row", has_text=GAMES).first.click()
+    page.locator(".opened").wait_for()
+    assert CHILD not in page.locator(".queries").inner_text()
+    page.get_by_role("checkbox", name="who asked").click()
+    page.locator(".privacy-note").wait_for(state="detached")

@@ -117,6 +117,28 @@ def check_layout(person: Person) -> None:
     assert not person.find_barriers()
 
 
+def test_temporary_rules_show_their_end_and_can_be_ended(parent: Person) -> None:
+    page = parent.page
+    run(parent, f"DEVICE add Tablet {TABLET}", "BLOCK add other.example device=Tablet")
+    open_rules(parent, "Tablet")
+    parent.choose("Allow temporarily", row(parent, "Clips"))
+    submit(parent, "Save", {})
+    expect(parent, clips=[TABLET])
+    parent.choose("End now", page.get_by_role("region", name="Temporary rules").locator("tbody tr"))
+    expect(parent, clips=[])
+    parent.choose("Switch off temporarily", row(parent, "ads"))
+    submit(parent, "Save", {})
+    expect(parent, ads=[TABLET])
+    parent.click("Internet off")
+    page.get_by_label("How long").select_option("until")
+    submit(parent, "Save", {"Ends at": clock(2)})
+    expect(parent, chat=[PHONE, LAPTOP])
+    page.get_by_text("The Internet is off until").wait_for()
+    check_layout(parent)
+    parent.click("Internet back on")
+    expect(parent, chat=CLIENTS)
+
+
 def test_a_familys_week(parent: Person, api: Ask) -> None:
     page = parent.page
     # Sunday: the younger child's bedtime has begun, and the older one's has not.
@@ -201,7 +223,7 @@ def test_devices_share_a_view_and_one_is_exempted(parent: Person) -> None:
         run(parent, f"DEVICE add {name} {address}")
         parent.open(f"blocking?device={name}")
         parent.click("Share rules with other devices")
-        page.locator("dialog input").fill("Kids")
+        page.get_by_label("New or existing view").fill("Kids")
         submit(parent, "Save", {})
     enter(parent, "games", "Block")
     expect(parent, games=[LAPTOP])

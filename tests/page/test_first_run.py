@@ -13,6 +13,7 @@ from tests.page.browser import CHROMIUM, Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm", "root", "netns")]
 NODE, TABLET = "192.168.1.2", "192.168.1.20"
+LIST = "http://127.0.0.1:9/ads,trackers.txt"
 
 
 @pytest.fixture
@@ -58,8 +59,15 @@ def test_a_refused_tablet_is_shown_and_arrives_after_the_setup(home):
     page.locator(".refused-clients").wait_for(state="detached")
     assert rcode_for(tablet) == dns.rcode.NOERROR
     page.locator("[name=log]").check()
+    page.locator(".setup [name=upstream]").select_option("other")
+    page.locator(".setup [name=servers]").fill("127.0.0.1:9")
+    page.locator(".setup [name=list]").select_option("other")
+    page.locator(".setup [name=address]").fill(LIST)
     assert person.find_barriers() == []
     person.click(page.locator(".setup [type=submit]"))
+    page.locator(".setup [role=alert]", has_text="127.0.0.1").wait_for()
+    page.locator(".setup [name=upstream]").select_option("quad9")
+    person.click(page.locator(".setup [type=submit]").first)
     page.locator(".setup [role=alert]", has_text="quad9").wait_for()  # This network has no way out.
     assert "quad9" not in person.cluster.done(0, "SETTINGS").out
     person.click(page.locator(".setup [name=force]"))
@@ -68,5 +76,5 @@ def test_a_refused_tablet_is_shown_and_arrives_after_the_setup(home):
     page.locator(".arrived", has_text=TABLET).wait_for()
     assert page.locator(".home").evaluate("it => it.scrollWidth <= it.clientWidth")
     settings = "\n".join(person.cluster.done(0, "SETTINGS").lines)
-    assert all(word in settings for word in ("quad9", "hagezi", "keep_queries"))
+    assert all(word in settings for word in ("quad9", LIST, "keep_queries"))
     assert not person.faults

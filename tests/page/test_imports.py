@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.integrations.importing.resolver_files import gravity, teleporter_6
+from tests.integrations.importing.resolver_files import dhcp_teleporter, gravity, teleporter_6
 from tests.integrations.importing.test_uploads import ZONE, zone_statement
 from tests.page.browser import Ask, Person
 
@@ -75,3 +75,24 @@ def test_a_teleporter_archive_is_chosen_and_checked(person, tmp_path):
     dialog.get_by_label("Add files").set_input_files(archive)
     person.click("Check")
     dialog.get_by_text("pi-hole-rules.rpz").first.wait_for(timeout=60_000)
+
+
+def test_the_configuration_for_dnsmasq_is_downloaded(person, tmp_path):
+    archive = tmp_path / "teleporter.zip"
+    archive.write_bytes(dhcp_teleporter("00:00:5e:00:53:01,192.168.1.10,nas"))
+    person.open("zones")
+    person.click("Import")
+    person.click("Import a whole server")
+    dialog = person.page.locator("dialog")
+    dialog.get_by_label("Add files").set_input_files(archive)
+    dialog.get_by_label("DHCP machine").fill("192.168.1.7")
+    person.click("Check")
+    button = dialog.get_by_role("button", name="dhcp.conf")
+    button.wait_for(timeout=60_000)
+    assert not person.find_barriers()
+    with person.page.expect_download() as download:
+        button.click()
+    assert download.value.suggested_filename == "dhcp.conf"
+    lines = download.value.path().read_text().splitlines()
+    assert "dhcp-host=00:00:5e:00:53:01,192.168.1.10,nas" in lines
+    assert "192.168.1.7" in dialog.inner_text()

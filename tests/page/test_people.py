@@ -29,6 +29,7 @@ def test_a_second_parent_is_invited_does_the_daily_jobs_and_resets_the_password(
     bedtime = {"from": "20:00", "to": "07:00", "block_all": True}
     api("POST", "/v1/blocking/schedule?device=Console", {"add": [bedtime]})
     api("POST", "/v1/blocking/block?device=Tablet", {"names": ["games.example.net"]})
+    api("POST", "/v1/blocking/block?device=Tablet", {"names": ["bücher.example.net"]})
     expect(person, games=[PHONE, LAPTOP])
     person.page.set_viewport_size(SMALL)
     person.open("access")
@@ -39,10 +40,11 @@ def test_a_second_parent_is_invited_does_the_daily_jobs_and_resets_the_password(
     person.click("Create with a login link")
 
     def is_sampled() -> bool:
-        expect(person, games=[PHONE, LAPTOP])
-        return bool(api("GET", "/v1/statistics/blocks")["blocks"])
+        expect(person, games=[PHONE, LAPTOP], bücher=[PHONE, LAPTOP])
+        names = {each["name"] for each in api("GET", "/v1/statistics/blocks")["blocks"]}
+        return names >= {"games.example.net.", "xn--bcher-kva.example.net."}
 
-    eventually(is_sampled, 30, "the block to be listed")
+    eventually(is_sampled, 30, "the blocks to be listed")
     phone, refused = browser.new_page(viewport=SMALL), []
     phone.on("response", lambda reply: reply.status == 403 and refused.append(reply.url))
 
@@ -54,6 +56,7 @@ def test_a_second_parent_is_invited_does_the_daily_jobs_and_resets_the_password(
     tap("Set a password")
     phone.get_by_label("New password").fill("the first password")
     tap("Save")
+    phone.get_by_role("button", name="Allow … bücher.example.net").first.wait_for()
     tap("Allow … games.example.net")
     tap("Allow")
     expect(person, games=[TABLET, PHONE, LAPTOP])
@@ -65,7 +68,7 @@ def test_a_second_parent_is_invited_does_the_daily_jobs_and_resets_the_password(
     phone.locator("li", has_text="added an exception").first.get_by_role("button").click()
     expect(person, games=[PHONE, LAPTOP])
     with phone.expect_response("**/more-time?*") as given:
-        phone.get_by_role("button", name="Console").click()
+        phone.get_by_role("button", name="minutes: Console").click()
     assert given.value.ok and not refused
     assert phone.locator("main").evaluate("it => it.scrollWidth <= it.clientWidth")
 
@@ -82,6 +85,46 @@ def test_a_second_parent_is_invited_does_the_daily_jobs_and_resets_the_password(
     other.get_by_role("button", name="Turn on one-time passwords").click()
     other.wait_for_function("() => document.querySelector('.qr-code')?.naturalWidth")
     other.close()
+    phone.close()
+
+
+def test_a_child_stays_logged_in_pauses_its_tablet_and_is_logged_out(
+    person: Person, api: Ask, browser: Any
+) -> None:
+    api("PUT", "/v1/devices/Laptop", {"addresses": [LAPTOP]})
+    api("PUT", "/v1/devices/Laptop", {"name": "Kim's laptop"})
+    api("POST", "/v1/blocking/block", {"names": ["banner.example.net"]})
+    person.open("access")
+    person.click("New account")
+    person.page.get_by_label("Name", exact=True).fill("kim")
+    person.page.get_by_label("Role").select_option("Pause blocking for one device")
+    person.page.get_by_role("combobox", name="Device", exact=True).select_option("Kim's laptop")
+    person.click("Create with a login link")
+    phone = browser.new_page(viewport=SMALL)
+    phone.goto(person.page.locator("dialog pre").inner_text())
+    phone.get_by_label("Stay logged in").last.check()
+    phone.get_by_role("button", name="Log in as kim").click()
+    phone.get_by_role("button", name="Pause: Kim's laptop").click()
+    expect(person, banner=[LAPTOP])
+    phone.get_by_text("5 min left").wait_for()
+    assert phone.locator("main li").count() == 1
+    assert phone.locator("main").evaluate("it => it.scrollWidth <= it.clientWidth")
+    phone.get_by_role("button", name="Resume: Kim's laptop").click()
+    expect(person, banner=[])
+    [cookie], [login] = phone.context.cookies(), api("GET", "/v1/logins?account=kim")["logins"]
+    assert cookie["expires"] - login["began_ms"] / 1000 > 100 * 86_400
+
+    tools = phone.context.new_cdp_session(phone)
+    manifest = tools.send("Page.getAppManifest")
+    assert not manifest["errors"] and manifest["manifest"]["display"] == "kStandalone"
+    [icon] = manifest["manifest"]["icons"]
+    load = "async src => (await createImageBitmap(await (await fetch(src)).blob())).width"
+    assert icon["sizes"].startswith(f"{phone.evaluate(load, icon['url'])}x")
+
+    person.page.reload()
+    person.click(person.page.get_by_text("Who is logged in"))
+    person.click(person.page.get_by_role("button", name="End: kim"))
+    phone.locator("main.login").wait_for()
     phone.close()
 
 

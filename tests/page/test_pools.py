@@ -1,10 +1,11 @@
 """Pools on the web page."""
 
+import re
 import socket
 
 import pytest
 
-from tests.page.browser import Person
+from tests.page.browser import Ask, Person
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("chromium", "npm")]
 NODES = 2
@@ -34,10 +35,16 @@ def test_a_pool_is_made_watched_paused_edited_and_removed(person: Person) -> Non
             first.locator(".nodes .come").nth(1).wait_for()
             person.click(f"Pause {FIRST}")
             wait_answer(SECOND)
+            second.get_by_role("button").wait_for(state="detached")  # One member must remain.
             person.click(f"Resume {FIRST}")
         second.locator(".nodes li", has_text="refused").nth(1).wait_for()
         wait_answer(FIRST)
         assert not person.find_barriers()
+        person.click(f"Pause {FIRST}")
+        assert SECOND in person.answer()
+        wait_answer(SECOND)
+        person.click(f"Resume {FIRST}")
+        wait_answer(FIRST)
         person.click("Pause shop.a.test.")
         page.get_by_role("button", name="Resume shop.a.test.").wait_for()
     person.open("zones", "a.test.")
@@ -56,3 +63,35 @@ def test_a_pool_is_made_watched_paused_edited_and_removed(person: Person) -> Non
     person.click("Undo")
     person.click("Pools")
     first.get_by_text("weight 3").wait_for()
+
+
+def test_replacing_an_address_covers_pools_in_the_same_revision(person: Person, api: Ask) -> None:
+    old, new, other = "2001:db8::10", "2001:db8::20", "2001:db8::30"
+    page = person.page
+    api("PUT", "/v1/pools/web.a.test", {"members": [{"address": old, "weight": 2}]})
+    standby = [{"address": other}, {"address": old, "priority": 2}]
+    api("PUT", "/v1/pools/standby.a.test", {"members": standby})
+    person.cluster.done(0, "ADD", "plain.a.test", "AAAA", old)
+    page.get_by_role("link", name="Pools").wait_for()
+    before = api("GET", "/v1/status")["revision"]
+    page.keyboard.press("/")
+    page.locator("dialog .big").fill("2001:0db8:0:0:0:0:0:10")
+    page.locator("dialog .result", has_text="plain.a.test").wait_for()
+    assert page.locator("dialog .result").count() == 3
+    person.click(page.get_by_label("Select all shown"))
+    page.get_by_label("Replace the value with").fill(new)
+    page.locator("dialog form [role=status]").wait_for()
+    person.click("Add to pending changes")
+    page.reload()
+    person.open("zones", "a.test.")
+    web = page.locator(".record-row.changed", has_text="web")
+    web.get_by_text(new).wait_for()
+    assert old not in web.inner_text()
+    page.locator(".record-row.changed", has_text="standby").get_by_title(new).wait_for()
+    said = person.publish()
+    assert all(re.search(f"{name}.a.test.*{old}", said) for name in ("web", "standby")), said
+    assert api("GET", "/v1/status")["revision"] == before + 1
+    for name in ("web", "plain"):
+        assert person.cluster.values(0, f"{name}.a.test", "AAAA") == [new]
+    members = api("GET", "/v1/pools/standby.a.test")["pool"]["members"]
+    assert [(each["address"], each["priority"]) for each in members] == [(other, 1), (new, 2)]

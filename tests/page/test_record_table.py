@@ -165,15 +165,36 @@ def test_pasted_lines_are_shown_as_understood_and_do_not_depend_on_each_other(zo
     assert zone.ask("a", "CNAME")[1] == zone.ask("b", "CNAME")[1] != []
 
 
-def test_pasted_lines_with_a_mistake_are_kept_and_not_added(zone: Zone) -> None:
+def test_pasted_lines_with_a_mistake_are_kept(zone: Zone) -> None:
     page, text = zone.show(), "good A 192.0.2.1\nbad A 192.0.2"
     zone.person.click("Paste lines")
     page.locator("dialog textarea").fill(text)
     page.wait_for_selector("dialog .problems")
-    assert page.get_by_role("button", name="Add to pending changes").is_disabled()
     assert not zone.person.find_barriers()
     page.reload()
     assert page.locator("dialog textarea").input_value() == text
+
+
+@pytest.mark.parametrize("width", [1280, 390])
+def test_valid_lines_are_added_and_the_others_corrected_in_place(zone: Zone, width: int) -> None:
+    person, page = zone.person, zone.show()
+    page.set_viewport_size({"width": width, "height": 844})
+    person.click("Paste lines")
+    rows = [f"pc{n}\t192.0.2.{n}" for n in range(1, 24)]
+    page.locator("dialog textarea").fill("\n".join([*rows, "bad\t192.0.2", "six,2001:db8::6"]))
+    assert page.get_by_label("Line 24").input_value() == "bad\t192.0.2"
+    assert page.locator("dialog").evaluate("it => it.scrollWidth <= it.clientWidth")
+    person.click("Add 24 valid records")
+    line = page.get_by_label("Line 1", exact=True)
+    line.press("End")
+    line.press_sequentially(".9")
+    page.locator(".refused-lines [aria-invalid=false]").wait_for()
+    page.keyboard.type("9")
+    page.locator(".understood", has_text="192.0.2.99").wait_for()
+    person.click("Add to pending changes")
+    person.publish()
+    assert zone.ask("pc23")[1] + zone.ask("bad")[1] == ["192.0.2.23", "192.0.2.99"]
+    assert zone.ask("six", "AAAA")[1] == ["2001:db8::6"]
 
 
 def test_a_record_below_a_hosted_child_zone_gets_a_warning(zone: Zone) -> None:

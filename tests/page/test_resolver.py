@@ -250,6 +250,15 @@ def test_a_local_name_is_added_and_removed(person: Person) -> None:
     wait_answer(person, "tv.apps.example.net", "127.0.0.1")
 
 
+def test_the_log_has_names_in_unicode(person: Person, api: Ask) -> None:
+    wait_answer(person, "bücher.example.net", "127.0.0.1")
+    filters = "since=2020-01-01T00:00Z&name=bcher"
+    eventually(lambda: api("GET", f"/v1/queries?{filters}")["queries"], 20, "the line")
+    person.open("activity", f"queries?{filters}")
+    person.click(person.page.locator(".query-row", has_text="bücher.example.net").first)
+    person.page.locator(".opened > p.dim", has_text="bücher.example.net").wait_for()
+
+
 def test_a_past_query_is_found_blocked_and_allowed_again(person: Person, api: Ask) -> None:
     def open_newest(filters: str) -> None:
         eventually(lambda: api("GET", f"/v1/queries?{filters}")["queries"], 20, "the line")
@@ -370,7 +379,14 @@ def test_a_parent_starts_at_the_device(
     page.route("**/v1/lan", lambda route: route.fulfill(json={"clients": [neighbour]}))
     # A node that really has no source would download the default one from the Internet.
     unsubscribed = {"url": source.as_uri(), "is_subscribed": False, "services": []}
-    page.route("**/v1/blocking/services", lambda route: route.fulfill(json=unsubscribed), times=1)
+    services_path = "**/v1/blocking/services"
+    page.route(services_path, lambda route: route.fulfill(json=unsubscribed))
+
+    def subscribe(route: Any) -> None:
+        page.unroute(services_path)
+        route.continue_()
+
+    page.route(f"{services_path}/source*", subscribe)
 
     def schedule_for_now() -> None:
         for label, hours in {"From": -1, "To": 1}.items():

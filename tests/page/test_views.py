@@ -96,8 +96,9 @@ def test_an_edit_does_not_overwrite_what_another_has_changed_in_the_view(
     person.open("views")
     person.choose("Edit", "office")
     set_views(api, {"name": "office", "networks": ["127.0.7.0/24"]})
+    person.page.locator("[name=networks]").fill("127.0.8.0/24")
     person.click("Save")
-    person.page.wait_for_selector("dialog .problems")
+    assert "127.0.7.0/24" in person.answer(is_meant=False)
     assert "127.0.7.0/24" in person.cluster.done(0, "SETTINGS", "views").out
 
 

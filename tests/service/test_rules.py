@@ -70,7 +70,7 @@ def test_a_rule_of_a_newer_release_allows_nothing():
 @pytest.mark.parametrize("rules", TEMPLATES.values())
 def test_the_templates_are_rules(rules):
     for rule in rules:
-        parse_rule(rule.format(zone="example.com"))
+        parse_rule(rule.format(zone="example.com", device="Tablet"))
 
 
 @given(st.sampled_from([*VERBS]), st.text())

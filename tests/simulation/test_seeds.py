@@ -11,8 +11,8 @@ import pytest
 ROOT = Path(__file__).resolve().parents[2]
 JOBS = min(4, len(os.sched_getaffinity(0)))
 BATCH_SEEDS = 50
-CI_BATCHES = range(1, 301, BATCH_SEEDS)
-SOAK_BATCHES = range(301, 501, BATCH_SEEDS)
+CI_BATCHES = range(1, 51, BATCH_SEEDS)
+SOAK_BATCHES = range(51, 501, BATCH_SEEDS)
 
 
 def simulate(*options: str) -> subprocess.CompletedProcess:

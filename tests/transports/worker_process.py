@@ -11,6 +11,7 @@ import subprocess
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
+from random import Random
 
 from dns_node.diagnostics.metrics import BLOCK_SIZE_OCTETS, Counters
 from dns_node.dns.zone.snapshot import Tally
@@ -105,7 +106,8 @@ class WorkerProcess:
         self.counters_fd = create_memory_file("counters")
         os.ftruncate(self.counters_fd, BLOCK_SIZE_OCTETS)
         self.counters = Counters(mmap.mmap(self.counters_fd, BLOCK_SIZE_OCTETS))
-        self.block_fd = make_block(1, rng=WORLD.rng) if block_fd is None else os.dup(block_fd)
+        # With a random hash key, two clients would now and then share a counter.
+        self.block_fd = make_block(1, rng=Random(0)) if block_fd is None else os.dup(block_fd)
         start = {
             "worker": number, "node": "0", "store": str(data_directory / "store"),
             **self.sockets.descriptions(),

@@ -1,5 +1,6 @@
 // Requests to the node, and its problems (RFC 9457).
 import { signal } from "@preact/signals";
+import { counts } from "./gestures";
 import type { components } from "./openapi";
 import { goToStart } from "./route";
 
@@ -73,15 +74,18 @@ function errorOf({ status = 500, detail = "", problems = [] }: Failure): ApiErro
 /** The latest warnings and notes about a change, with its revision if that is known. drafts/results.ts shows them. */
 export const warned = signal<{ warnings: string[]; notes?: string[]; revision?: number; changed?: boolean }>({ warnings: [] });
 
-/** Show the warnings and notes in the *reply* to a request, unless that was a dry run. */
-export function announce<T>(reply: T, path: string, body: unknown): T {
+/** Show the warnings and notes in the *reply* to a request, unless that was a dry run. A change
+ * without any is announced too, because it ends those of the previous change. */
+export function announce<T>(reply: T, path: string, body: unknown, method = "POST"): T {
   const isDryRun = new URL(path, location.href).searchParams.get("dry_run") === "true" || (body as { dry_run?: boolean } | undefined)?.dry_run;
   const { messages = [], revision = 0, changed = true } = (reply ?? {}) as Partial<Changed>;
-  const warnings = messages.filter(({ severity }) => severity === "warning").map(({ text }) => text);
+  // parts/local_changes.tsx says that a change holds only on this node, for as long as that is true.
+  const warnings = messages.filter(({ severity, code }) => severity === "warning" && !(changed && code === "local_only")).map(({ text }) => text);
   // Blocking and Undo show by themselves which entries are gone, without the names of settings.
   const isRepeated = (code: string) => code === "items_gone" && /^\/v1\/blocking\/|\/undo/.test(path);
   const notes = messages.filter(({ severity, code }) => severity === "note" && !isRepeated(code)).map(({ text }) => text);
-  if (messages.length && !isDryRun) warned.value = { warnings, notes, revision, changed };
+  const isChange = method === "POST" ? Object.hasOwn(reply ?? {}, "changed") : method !== "GET";
+  if ((messages.length || isChange) && !isDryRun) warned.value = { warnings, notes, revision, changed };
   return reply;
 }
 
@@ -124,6 +128,7 @@ export async function send(method: string, path: string, body?: unknown, more: R
 }
 
 async function sendOnce(method: string, path: string, body: unknown, more: Record<string, string> = {}): Promise<Response> {
+  if (method !== "GET") counts.requests++;
   const isFile = body instanceof Blob;
   const headers = { "X-Session-Key": tabKey, ...(isFile ? { "Content-Type": "text/dns" } : {}), ...more };
   try {
@@ -174,24 +179,25 @@ export async function endSession(): Promise<void> {
 }
 
 /** Begin a session, and keep its key. */
-export async function begin(method: string, path: string, body: unknown): Promise<void> {
+export async function begin(method: string, path: string, body: unknown): Promise<Me> {
   const begun = sendOnce(method, path, body).then(async (reply) => {
     const found = await read<Me>(reply);
     localStorage.setItem(KEY, found.key ?? "");
     enter(found, found.key ?? "");
+    return found;
   });
   beginning = begun.catch(() => undefined);
-  await begun;
+  return begun;
 }
 
 export async function ask<T>(method: string, path: string, body?: unknown, headers?: Record<string, string>): Promise<T> {
-  return announce(await read<T>(await send(method, path, body, headers)), path, body);
+  return announce(await read<T>(await send(method, path, body, headers)), path, body, method);
 }
 
 /** Headers of a request that creates something, and replaces nothing: that gets status 412. */
 export const ONLY_NEW = { "If-None-Match": "*" };
 
-/** Headers of a request about an account that must still have the *version* that was read; otherwise
+/** Headers of a request about an object that must still have the *version* that was read; otherwise
  * it gets status 412. A node of an older release tells no version. */
 export const ifUnchanged = ({ version }: Pick<Account, "version">) => ({ "If-Match": version ? `"${version}"` : "*" });
 
@@ -199,7 +205,7 @@ const ASK_AGAIN_MS = 400;
 
 /** Carry out a long request as a job; *note* hears how far it is. */
 export async function askLong<T>(method: string, path: string, body: unknown, note: (job: Job) => void, headers: Record<string, string> = {}): Promise<T> {
-  return announce(await askLongQuietly<T>(method, path, body, note, headers), path, body);
+  return announce(await askLongQuietly<T>(method, path, body, note, headers), path, body, method);
 }
 
 /** Like `askLong`, for a caller that lists the warnings of several replies side by side. */
@@ -220,7 +226,12 @@ export async function askLongQuietly<T>(method: string, path: string, body: unkn
 export async function download(path: string, name: string): Promise<void> {
   const reply = await send("GET", path);
   if (!reply.ok) await read(reply);
-  const address = URL.createObjectURL(await reply.blob());
+  saveFile(await reply.blob(), name);
+}
+
+/** Have the browser save *content* as the file *name*. */
+export function saveFile(content: Blob, name: string): void {
+  const address = URL.createObjectURL(content);
   Object.assign(document.createElement("a"), { href: address, download: name }).click();
   // The browser reads it a little later.
   setTimeout(() => URL.revokeObjectURL(address), 60_000);
@@ -256,7 +267,7 @@ export async function findMe(): Promise<void> {
   else me.value = null;
 }
 
-const PARTS = ["on", "names", "types", "from", "until", "through"];
+const PARTS = ["on", "names", "types", "from", "until", "through", "devices"];
 
 /** Return the words of a rule by the part in which they stand. */
 function partsOf(rule: string): Record<string, string[]> {
@@ -279,7 +290,7 @@ function fits(name: string, pattern: string): boolean {
 }
 
 /** What a rule for some zones, names or types never allows. */
-const OF_CLUSTER = ["settings", "exceptions", "members", "accounts", "all"];
+const OF_CLUSTER = ["settings", "exceptions", "pause", "members", "accounts", "all"];
 
 /** Whether the account may do something in *zone*, or without it at least somewhere; the node decides
  * in each case. */

@@ -2,18 +2,20 @@
 import { useEffect } from "preact/hooks";
 import { ask, type Changed, get } from "./api";
 import { result } from "./drafts/results";
-import { changes } from "./live";
+import { changes, isConnected } from "./live";
 import type { components } from "./openapi";
-import { useLoad } from "./parts/loading";
+import { useLoad, useRefresh } from "./parts/loading";
 import { time } from "./parts/revision";
 import { nameOfSource } from "./parts/rule";
 import {
   type Clients,
   type DeviceRules,
   type Group,
+  isForAll,
   isOwnLayer,
   isOwnRule,
   type Layer,
+  labelOf,
   layersOf,
   type Overview,
   type Rule,
@@ -43,7 +45,6 @@ type Requests = {
   services: Schemas["ServiceChange"];
   "services/source": Schemas["ServiceSource"];
   "filter-aaaa": Schemas["AaaaFilter"];
-  mode: Schemas["BlockingMode"];
 };
 
 export const PAUSE_S = 300;
@@ -62,7 +63,7 @@ export function useOverview(device?: string, view?: string | null) {
     const clients = device ? { device } : view ? { view } : {};
     const report = hasRules ? await get<DeviceRules>("/v1/blocking/rules", clients) : undefined;
     return { all, report };
-  }, [revision, device, view]);
+  }, [revision, isConnected.value, device, view]);
   const all = found.value?.all;
   useEffect(() => {
     if (!all?.changes_at) return;
@@ -71,6 +72,13 @@ export function useOverview(device?: string, view?: string | null) {
     const timer = setTimeout(found.reload, Math.min(Math.max(waitMs, 500), WAIT_MS_MAX));
     return () => clearTimeout(timer);
   }, [all]);
+  // The node does not announce that it has loaded a list.
+  const groups = all ? [all.everybody, ...all.views, ...all.devices] : [];
+  const rules = found.value?.report?.rules ?? [];
+  const isLoading =
+    groups.some(({ state }) => state === "not_loaded") ||
+    rules.some(({ obstacle }) => obstacle === "not_loaded");
+  useRefresh(isLoading, found);
   return found;
 }
 
@@ -135,12 +143,31 @@ export const ownTimer = (group: Group, kind: "pause" | "more_time"): Rule | unde
 export const inheritedLabel = (layer: Layer | undefined, choice: string): string =>
   texts.switches.follows(nameOfSource(sourceOf(layer ?? {})), choice);
 
-export const blocksAnything = ({ everybody, views, devices }: Overview): boolean =>
-  [everybody, ...views, ...devices].some((each) =>
-    [each.block_lists, each.blocked_names, each.blocked_services, each.schedule].some(
-      ({ length }) => length,
-    ),
-  );
+/** Return a sentence on whether anything is blocked for *group*, apart from its own pause. */
+export function stateSentence(group: Layer, all: Overview): string {
+  const words = texts.pause;
+  if (group.state === "on") return words.on(isForAll(group) ? null : labelOf(group));
+  if (!isForAll(group)) return words.states[group.state];
+  if (all.state !== "on") return words.states[all.state];
+  return group.state === "no_rules" ? words.onlySome : words.commonStates[group.state];
+}
+
+/** Return *text* with each web address replaced by its host. */
+export const withHosts = (text: string): string =>
+  text
+    .split(/\s+|,(?=\w+:\/\/)/)
+    .map((word) => {
+      const url = word.includes("://") ? word : `http://${word}`;
+      return (/^[^/,]+\//.test(word) && URL.canParse(url) && new URL(url).hostname) || word;
+    })
+    .join(" ")
+    .trim();
+
+export const isEverything = (name: string): boolean => name === "." || name === "*";
+
+/** Return the entry by which *layer* blocks all names. Of several, the newest ends first. */
+export const internetBlock = ({ blocked_names }: Layer) =>
+  blocked_names.findLast(({ name }) => isEverything(name));
 
 /** Return a sentence on the pause, extra time or bedtime that *group* has now, if any. */
 export function timedStateOf(group: Group): string | undefined {
@@ -151,6 +178,10 @@ export function timedStateOf(group: Group): string | undefined {
     ? rulesOf(group, "more_time").find(({ state }) => state === "active")
     : undefined;
   const bedtime = group.rules.find(({ state, period }) => state === "active" && period?.block_all);
+  const off = !group.paused_until && internetBlock(group);
+  const rules = rulesOf(group, "blocked_name").filter(({ value }) => isEverything(value));
+  const block = rules.length ? rules.find(({ state }) => state === "active") : off;
+  if (block) return texts.temporary.isOff(block.until && time(Date.parse(block.until)));
   if (bedtime?.period) return words.bedtime(localEnd(bedtime.period.to));
   if (pause) return words.paused(endOf(pause));
   return moreTime && words.lifted(endOf(moreTime));

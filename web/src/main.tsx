@@ -1,9 +1,9 @@
 import { computed, effect } from "@preact/signals";
 import { render } from "preact";
-import { ApiError, begin, findMe, linkProblems, may, me, readsAll, tabAccount } from "./api";
+import { ApiError, findMe, linkProblems, may, me, readsAll, tabAccount } from "./api";
 import { follow, stop } from "./live";
 import { Problems, problemsOf } from "./parts/loading";
-import { isLoggingOut, Login, logOut } from "./parts/login";
+import { isLoggingOut, Login, logIn, logOut, StayChoice, tellIfShortened } from "./parts/login";
 import { GuideLink, Health, Navigation, SkipLink } from "./parts/navigation";
 import { Notices, offerPassword } from "./parts/notices";
 import { OpenQuestion, isConfirmed } from "./parts/question";
@@ -52,7 +52,7 @@ computed(() => route.value[0]).subscribe(() => document.querySelector("main")?.s
 
 function mayOpen(name: Name): boolean {
   if (name === "access") return true;
-  if (name === "family") return may("exceptions") && !may("settings");
+  if (name === "family") return (may("exceptions") || may("pause")) && !may("settings");
   if (name === "resolver") return may("resolver");
   return ["zones", "pools", "activity"].includes(name) ? may("read") : readsAll();
 }
@@ -117,7 +117,7 @@ function App() {
         <Screen />
       </main>
       <Tray />
-      {isSearching.value && <Search />}
+      {isSearching.value && <Search mayOpen={mayOpen} />}
       <OpenQuestion />
     </>
   );
@@ -144,9 +144,9 @@ async function followLink(): Promise<boolean> {
   // A link from somebody else must not decide silently in whose name you work.
   const account = accountOf(code);
   const loss = hasUnpublished.value && tabAccount.value?.display_name !== account ? [t.login.discardsOthers] : [];
-  const question = { title: t.login.title, lines: [t.login.follow(account, me.value?.display_name), ...loss], yes: t.login.as(account), isHarmless: true };
+  const question = { title: t.login.title, lines: [t.login.follow(account, me.value?.display_name), ...loss], yes: t.login.as(account), isHarmless: true, choice: <StayChoice /> };
   if (me.value?.display_name !== account && !(await isConfirmed(question))) return true;
-  await begin("POST", "/v1/session/link", { link: encodeURIComponent(code) }).then(
+  await logIn("/v1/session/link", { link: encodeURIComponent(code) }).then(
     offerPassword,
     (error) => (linkProblems.value = problemsOf(error)),
   );
@@ -164,6 +164,7 @@ async function start(): Promise<void> {
   await returnFromProvider().catch((error) => (linkProblems.value = problemsOf(error)));
   await followLink();
   if (!me.value) await findMe().catch(showRefusal);
+  tellIfShortened();
   if (me.value) void follow();
 }
 

@@ -96,7 +96,7 @@ function remember(type: string, values: (Value | null)[]): void {
   for (const value of values) if (value) knownValues.set(`${type} ${value.data}`, value);
 }
 
-/** Return the Unicode form of an absolute name, or the name itself until the node has answered. */
+/** Return the Unicode form of a full name, or the name itself until the node has answered. */
 export function shownName(name: string): string {
   if (!name.includes("xn--")) return name;
   void arrivals.value;
@@ -105,7 +105,16 @@ export function shownName(name: string): string {
     wanted.names.push(name);
     void askForWanted();
   }
-  return knownNames.get(name) ?? name;
+  const shown = knownNames.get(name) ?? name;
+  return name.endsWith(".") ? shown : shown.replace(/\.$/, "");
+}
+
+/** A word that is a name with an A-label. Parts of URLs, paths and mail addresses are not. */
+const ENCODED_NAME = /(?<=^|[\s(])(?:[\w*-]+\.)*xn--[\w-]+(?:\.[\w-]+)*(?=[.,:;?)]*(?:\s|$))/g;
+
+/** Return *text* with the names in it in Unicode. */
+export function withShownNames(text: string): string {
+  return text.includes("xn--") ? text.replace(ENCODED_NAME, shownName) : text;
 }
 
 /** Return the forms of record data, or the plain data until the node has answered. */

@@ -37,6 +37,8 @@ const NO_RULES: Layer = {
   filter_aaaa: null,
   filter_aaaa_names: [],
   timed_rules: [],
+  temporary_rules: [],
+  state: "no_rules",
 };
 
 export const isSameName = (one?: string | null, other?: string | null): boolean =>
@@ -94,7 +96,9 @@ export function groupOfDevice({ device, view, rules }: DeviceRules, all: Overvie
   // The same client may also be known as another device, and get the rules of that one.
   const applied = rules.find(({ source }) => source.layer === "device")?.source.name;
   const others = all.devices.filter((each) => each !== own && each.device === applied);
-  return { ...own, device, below: [...others, ...views, all.everybody], rules };
+  const below = [...others, ...views, all.everybody];
+  const { state } = (own === NO_RULES && below[0]) || own;
+  return { ...own, device, state, below, rules };
 }
 
 /** Return the devices that have rules, and the views that have devices or a schedule. */

@@ -1,7 +1,10 @@
 // Settings of the cluster that screens change beside the one for settings.
 import { ApiError, ask, get, sentence, type Setting } from "./api";
+import { type Edit, saveEdit } from "./edits";
+import { changedKeys, isSame } from "./merging";
 import { isConfirmed } from "./parts/question";
 import { t } from "./texts";
+import { texts as editTexts } from "./texts/edits";
 
 export const LISTS = "recursion.policy.block_lists";
 
@@ -16,6 +19,28 @@ export async function changeAll(edits: [name: string, before: unknown, after: un
   const needed = edits.filter(([, before, after]) => !more.length || JSON.stringify(before) !== JSON.stringify(after));
   const request = { changes: [...more, ...needed.map(([name, , value, renamed]) => ({ do: "set-setting", name, value, renamed }))], preconditions };
   await confirmingForce((force) => ask("POST", "/v1/changes", force ? { ...request, force } : request));
+}
+
+type Values = Record<string, unknown>;
+
+/** Save the settings that a form has changed; see `saveEdit`. The fields are named like the settings, without *prefix*. */
+export const saveSettings = (edit: Pick<Edit<Values, Values>, "what" | "labels" | "seen" | "typed">, prefix = ""): Promise<void> =>
+  saveEdit({
+    ...edit,
+    load: async () => {
+      const { settings } = await get<{ settings: Setting[] }>("/v1/settings");
+      return Object.fromEntries(Object.keys(edit.seen).map((key) => [key, settings.find(({ name }) => name === prefix + key)?.value]));
+    },
+    fieldsOf: (stored) => stored,
+    save: async (values, stored) => {
+      const keys = changedKeys(edit.seen, edit.typed);
+      if (keys.length) await changeAll(keys.map((key) => [prefix + key, stored[key], values[key]]));
+    },
+  });
+
+/** Throw the error of a failed precondition unless *entries* still has the *entry* that was read. */
+export function requireEntry<T>(entries: T[], entry: T): void {
+  if (!entries.some((each) => isSame(each, entry))) throw new ApiError(412, [{ detail: editTexts.gone(editTexts.what.entry) }]);
 }
 
 /** Make a change. If it has to be forced, the user is asked; a no is an error without problems. */

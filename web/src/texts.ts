@@ -27,7 +27,7 @@ export const t = {
   copied: "Copied", more: "More", loading: "Loading …", nothingFound: "Nothing found.",
   theme: { label: "Appearance", system: "System", light: "Light", dark: "Dark" },
   offline: "No connection to the node. Trying again …",
-  healthy: "All is well",
+  healthy: "No alarms",
   problems: (number: number) => count(number, "thing needs attention", "things need attention"),
   preview: {
     extent: ({ zones_deleted: zones, records_removed: removed, records_added: added, records_changed: changed = 0 }: Extent) =>
@@ -44,13 +44,13 @@ export const t = {
     restorable: "You can restore deleted zones later, under “Zones”, “Deleted zones”.",
   },
   search: {
-    label: "Search", hint: "Zones, names, values, devices, rules", zones: "Zones", records: "Records", explain: (name: string) => `Explain how ${name} is answered`,
+    label: "Search", hint: "Zones, names, values, devices, rules, settings", zones: "Zones", records: "Records", explain: (name: string) => `Explain how ${name} is answered`,
     select: "Select all shown", replace: "Replace the value with", apply: "Add to pending changes",
     exactly: (value: string, changed: number, of: number) =>
       changed === of
         ? `${count(of, "record set")} will change.`
         : `${changed.toLocaleString("en")} of ${count(of, "record set")} will change. The others don’t have exactly the value ${value}.`,
-    elsewhere: "Matching records, devices, rules and local names appear here.", selectFound: (number: number) => `Select all ${number.toLocaleString("en")}`,
+    elsewhere: "Matching records, devices, rules, local names, screens and settings appear here.", selectFound: (number: number) => `Select all ${number.toLocaleString("en")}`,
     many: (shown: number, found: number, hasMore: boolean) => `The first ${shown} of ${hasMore ? "more than " : ""}${count(found, "record set")} are shown.`,
   },
   login: {
@@ -59,10 +59,12 @@ export const t = {
     forgotten: "Forgot your password? Ask an administrator for a reset link, or add the word “reset” to this command.", saveAndLogIn: "Save and log in",
     with: (label: string) => `Log in with ${label}`, local: "Or with an account of this cluster:",
     refused: (why: string) => `The identity provider did not log you in: ${why}`,
+    stay: "Stay logged in on this device for 180 days",
+    shortened: "This login lasts only 12 hours, because the cluster can’t store a longer one at the moment.",
     account: "YOUR-ACCOUNT", logOut: "Log out", as: (name: string) => `Log in as ${name}`,
     logOutSure: "Log out without publishing?", discardAndLogOut: "Discard and log out", loggingOut: "Logging out…",
     discards: "This discards the unpublished changes in this tab.", discardsOthers: "This discards any unpublished changes that another account has made in this tab.",
-    notEnded: "This browser is logged out, but the cluster has not confirmed the logout. A stolen copy of the session could work for up to 12 hours, unless you change your password.",
+    notEnded: "This browser is logged out, but the cluster has not confirmed the logout. A stolen copy of the session could still work. To be sure, log in again and end it under “My account”.",
     follow: (then: string, now?: string) =>
       now ? `You are logged in as ${now}. Log in as ${then} instead?` : `You are about to log in as ${then}.`,
   },
@@ -110,6 +112,8 @@ export const t = {
     fields: { tag: "Key tag", algorithm: "Algorithm", kind: "Digest type", digest: "Digest", flags: "Flags", protocol: "Protocol", key: "Public key" },
     on: "Sign this zone", resign: "Sign afresh", roll: "Replace the key", step: "Take the next step", off: "Remove the signatures",
     resigned: "All signatures of this zone have been replaced.",
+    rollSure: (zone: string) => `Replace the key of ${zone}?`,
+    rollMeans: "You need this only if someone else may know the key. The rollover takes several steps, and one of them replaces the DS record in the parent zone, usually at your registrar. The zone stays valid meanwhile.",
     offSure: (zone: string) => `Remove the signatures of ${zone}?`,
     offMeans: "If the parent zone has a DS record for it, the zone asks for its removal, and stays signed until no cache has it. If the record is gone already, the signatures stay for two days, because caches may still have it.",
   },
@@ -134,7 +138,7 @@ export const t = {
     empty: "No exceptions.", domain: "Domain", exempt: "Not validated", add: "Add domain", stop: "Stop validating", configured: "by the configuration",
   },
   backups: {
-    title: "Backups", help: "A backup has everything: zones, history, settings and accounts. These are on this node.", none: "There are no backups on this node yet.",
+    title: "Backups", help: "A backup is kept on this node, and has everything: zones, history, settings and accounts.", none: "There are no backups on this node yet.",
     make: "Make a backup", done: "The backup is on this node.", show: "Download it under “Cluster”", made: "Made", revision: "Revision", size: "Size", damaged: (name: string) => `${name} is damaged`,
     hasKey: "Contains the cluster key, so keep it secret",
     deleteSure: (name: string) => `Delete the backup ${name}?`, forGood: "A deleted backup can’t be restored.",
@@ -181,7 +185,6 @@ export const t = {
     tls: "Ask them over TLS, unless they are URLs", fallback: "Resolve from the root when none answers",
     try: "Try them", tried: (node: string) => `Tried from node ${node}:`, nothing: "There are no upstreams or routes to try.", works: "works", fails: "fails", saved: "Saved.",
     fixed: (names: string) => `This node’s configuration file sets ${names}. The fields show the cluster’s values, which the file overrides on this node.`,
-    overtaken: "Somebody else has changed these settings since you opened them. Reload the page.",
   },
   views: {
     help: "A view is a group of clients with its own records, zones or block lists. A client has the first view that fits.",
@@ -213,7 +216,6 @@ export const t = {
     allowed: (name: string, scope: string) => `${name} is not blocked ${scope} for an hour.`,
     scope: (view: string, device?: string | null) => (device ? `on ${device}` : `in ${view}`),
     gone: (name: string) => `The view ${name} no longer exists.`,
-    overtaken: "Somebody else has changed this view since you opened it. Close it, and open it again.",
   },
   pools: {
     make: "Make a pool", mark: "pool", all: "All pools", title: (name: string) => `Pool at ${name}`,
@@ -232,7 +234,6 @@ export const t = {
     traits: (weight: number, priority: number | undefined, place: string) => [weight && `weight ${weight}`, priority !== undefined && `priority ${priority}`, place].filter(Boolean).join(" · "),
     since: (time: string) => `since ${time}`, answered: "in the answers", leftOut: "left out", pause: "Pause", resume: "Resume",
     removeSure: (name: string) => `Remove the pool at ${name.replace(/\.$/, "")}?`, removeMeans: (addresses: string) => `The checks end. These addresses stay as ordinary records: ${addresses || "none"}.`,
-    overtaken: "Somebody else has changed this pool since you opened it. Close it, and open it again.",
   },
   cluster: {
     title: "Cluster", node: "Node", address: "Address", state: "State", behind: (number: number) => count(number, "change behind", "changes behind"),
@@ -257,7 +258,7 @@ export const t = {
   },
   access: {
     title: "Access", name: "Name", rules: "Rules", rulesHint: "one per line", new: "New account", role: "Role", logsInWith: "Logs in with",
-    roles: { certificates: "Certificates of one zone", zone: "Records of one zone", zoneViewer: "Read one zone", server: "Another nameserver (transfers of a zone)", parent: "Parent (allow sites, give extra time)", viewer: "Viewer", operator: "Operator", administrator: "Administrator", custom: "Rules of your own" },
+    roles: { certificates: "Certificates of one zone", zone: "Records of one zone", zoneViewer: "Read one zone", server: "Another nameserver (transfers of a zone)", parent: "Parent (allow sites, give extra time)", pauser: "Pause blocking", devicePauser: "Pause blocking for one device", viewer: "Viewer", operator: "Operator", administrator: "Administrator", custom: "Rules of your own" },
     newToken: "New token", newKey: "New TSIG key", forProgram: "Create with a token", forPerson: "Create with a login link", forServer: "Create with a TSIG key", link: "Login link",
     linkHelp: (name: string, lifetime: string) => `This link lets ${name} in, once, within ${lifetime}. A password can be set after that.`,
     lifetime: "A login link lasts", lifetimes: { 600: "10 minutes", 86400: "1 day", 259200: "3 days", 604800: "7 days" } as Record<string, string>,
@@ -273,6 +274,7 @@ export const t = {
     editExisting: (name: string) => `Edit ${name}`, loadAgain: "Load the account again", savesRules: "Each of these buttons saves the new rights.",
     newTokenSure: (name: string) => `Give ${name} a new token?`, newTokenMeans: "The present token stops working at once.", confirmToken: "Your password",
     newKeySure: (name: string) => `Give ${name} a new TSIG key?`, newKeyMeans: "The present key stops working at once.",
+    device: "Device",
     zone: "Zone", changed: "Changed.", hasProvider: "identity provider", noGroup: "in no group with rights",
     byProvider: "You log in through the identity provider: change your password there. Your groups give you these rights:",
     deletePerson: "Their logins end at once. To keep them out, also remove them from the groups at the identity provider.",

@@ -1,11 +1,14 @@
 // Shows lists by their titles and times in the user's zone, also inside the node's sentences.
 import { computed } from "@preact/signals";
 import { get, readsAll } from "./api";
-import type { KnownList } from "./blocking";
 import { shortName, withTitles } from "./list_titles";
 import { followed } from "./live";
+import type { components } from "./openapi";
+import { withShownNames } from "./reading";
 import type { Overview } from "./rules";
 import { isLocalZone, nextTimeIn, withLocalTimes } from "./times";
+
+type KnownList = components["schemas"]["KnownList"];
 
 const catalog = followed(
   () => false,
@@ -59,7 +62,7 @@ const titleOfId = (id: string) => catalog.value.find((each) => each.id === id)?.
 export function readable(sentence: string): string {
   if (/^local name /i.test(sentence)) return sentence; // Its value may be text without quotes.
   const reword = (text: string) =>
-    withLocalTimes(withTitles(text, titles.value).replace(HOURS, withScheduleZone));
+    withShownNames(withLocalTimes(withTitles(text, titles.value).replace(HOURS, withScheduleZone)));
   return sentence
     .replace(LIST_ID, titleOfId)
     .split(/("(?:[^"\\]|\\.)*")/)

@@ -42,7 +42,8 @@ export class NodeModel {
     return this.revisions.has(key);
   }
 
-  post(key: string, { changes, preconditions }: Request): Outcome {
+  post(key: string, { changes: all, preconditions }: Request): Outcome {
+    const changes = all.filter((each) => each.do !== "replace-members");
     const earlier = this.revisions.get(key);
     // Like the real node, the model repeats neither its warnings nor the list of nodes.
     if (earlier) return { status: 200, reply: { revision: earlier, changed: true } };

@@ -11,6 +11,7 @@ from typing import Annotated
 
 import msgspec
 
+from dns_node.diagnostics.decoding_errors import describe_decoding_error
 from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem
 from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 from dns_node.store.file_repair import (
@@ -199,7 +200,7 @@ def _parse(path: Path, octets: bytes | None) -> NodeIdentity:
     try:
         wire = msgspec.json.decode(strip_checksum(octets), type=_Wire)
     except (msgspec.MsgspecError, ValueError) as error:
-        what = f"is damaged: {error}."
+        what = f"is damaged: {describe_decoding_error(error, 'the file')}."
         raise InputError([Problem(str(path), what, LOST_IDENTITY_HINT)]) from error
     if wire.format != FORMAT:
         what = f"has format {wire.format}; this release reads {FORMAT}."

@@ -14,7 +14,7 @@ from dns_node.store.setting_entries import LIST_NAME
 NAME_KEYS: Final = {**OWNER_KEYS, DEVICES: "name", LIST_NAME: "zone"}
 RULE_LISTS: Final = (
     "allow_lists", "allowed_names", "blocked_names", "blocked_services", "disabled_lists",
-    "exempt_services", "extra_block_lists", "filter_aaaa_names", "schedule",
+    "exempt_services", "extra_block_lists", "filter_aaaa_names", "schedule", "temporary_rules",
 )  # fmt: skip
 _EMPTY_BY_DEFAULT: Final = (*RULE_LISTS, "addresses", "devices", "ids", "macs", "networks")
 """The keys of an item whose entries are independent, and for which absent means empty."""
@@ -65,6 +65,7 @@ def label_of(entry: Any) -> str:
         or entry.get("suffix")
         or entry.get("device")
         or entry.get("zone")
+        or (entry.get("until") and (entry.get("value") or entry.get("kind")))
         or f"{entry.get('from')}-{entry.get('to')}"
     )
 

@@ -24,9 +24,13 @@ CHECKS: Final = "checks"
 EXCEPTIONS: Final = "exceptions"
 """The right to allow sites and to give extra time."""
 
-_WITH_EXCEPTIONS: Final = re.compile(
-    rf"[\s,]*(?:(?!(?:on|names|principals)\b)[\w-]++[\s,]++)+{EXCEPTIONS}\b", re.IGNORECASE
-)
+PAUSE: Final = "pause"
+"""The right to pause and resume blocking."""
+
+PAUSE_SINCE: Final = 21
+"""The first schema with the right `PAUSE`."""
+
+_BEFORE_VERB: Final = r"[\s,]*(?:(?!(?:on|names|principals)\b)[\w-]++[\s,]++)+"
 
 DENIALS_SINCE: Final = 5
 """The first schema with rules that deny. Older releases would skip them, and so allow too much."""
@@ -59,16 +63,17 @@ def names_principals(rule: str) -> bool:
     return "@" in rule and PRINCIPALS_CLAUSE.search(rule) is not None
 
 
-def names_exceptions(rule: str) -> bool:
-    """Return whether `EXCEPTIONS` is among the verbs of the text *rule*."""
-    return _WITH_EXCEPTIONS.match(rule) is not None
+def names_verb(rule: str, verb: str) -> bool:
+    """Return whether *verb* is among the verbs of the text *rule*."""
+    return re.match(rf"{_BEFORE_VERB}{verb}\b", rule, re.IGNORECASE) is not None
 
 
 class Need(msgspec.Struct, frozen=True):
     """A right required for a change or a read: the *verb* and its scope.
 
     *zone* and *name* have no final dot.  None in *zone*, *name* or *rrtype* means all.  With
-    *is_key*, *name* is a case-sensitive key of the key-value store.
+    *is_key*, *name* is a case-sensitive key of the key-value store.  *device* is the name of the
+    only device that a pause is for.
     """
 
     verb: str
@@ -76,6 +81,7 @@ class Need(msgspec.Struct, frozen=True):
     name: str | None = None
     rrtype: int | None = None
     is_key: bool = False
+    device: str | None = None
 
 
 @lru_cache(maxsize=4096)

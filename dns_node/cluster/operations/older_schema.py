@@ -11,11 +11,12 @@ import msgspec
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.zone_files import Import
-from dns_node.store.rows import AccountRow
+from dns_node.store.rows import AccountRow, LoginSession
 from dns_node.wire.rrset import RRset
 
 FIELDS_OF_SCHEMA_1: Final[dict[type, int]] = {
     AccountRow: 8,
+    LoginSession: 2,
     RRset: 4,
     Add: 5,
     Remove: 3,

@@ -11,13 +11,16 @@ from dns_node.cluster.operations.conditions import RESEAL_SINCE, renewed_at_once
 from dns_node.cluster.operations.draft import Draft
 from dns_node.cluster.operations.needs import (
     DENIALS_SINCE,
+    EXCEPTIONS,
+    PAUSE,
+    PAUSE_SINCE,
     PRINCIPALS_SINCE,
     SIGNING,
     AuthorizationContext,
     Need,
     is_denial,
-    names_exceptions,
     names_principals,
+    names_verb,
 )
 from dns_node.cluster.operations.operation import LogOperation
 from dns_node.cluster.operations.sealing import sealing_key_id
@@ -157,9 +160,11 @@ class PutAccount(LogOperation, frozen=True, tag="account"):
         return "" if _is_account(self.name, self.account) else "name or rules are too long"
 
     def needed_schema(self) -> int:
+        if self.account is not None and any(names_verb(each, PAUSE) for each in self.account.rules):
+            return PAUSE_SINCE
         if self.account is not None and (
             self.account.links
-            or any(map(names_exceptions, self.account.rules))
+            or any(names_verb(each, EXCEPTIONS) for each in self.account.rules)
             or ("\\064" in self.name and not is_key_text(self.name))
         ):
             return PEOPLE_SINCE
@@ -200,9 +205,10 @@ def _describe(before: AccountRow | None, account: AccountRow | None) -> Iterator
     for link in account.links:
         if link not in before.links:
             yield "has a link to reset its password" if link.resets_password else "was invited"
-    if set(account.sessions) - set(before.sessions):
+    old, new = ({each.cookie_hash for each in row.sessions} for row in (before, account))
+    if new - old:
         yield "logged in"
-    elif set(before.sessions) - set(account.sessions):
+    elif old - new:
         yield "logged out"
 
 
@@ -257,12 +263,13 @@ def _is_account(name: str, account: AccountRow | None) -> bool:
         return is_id(name)
     hashes = (account.token_hash, *(session.cookie_hash for session in account.sessions))
     hashes += tuple(link.code_hash for link in account.links)
+    details = (text for each in account.sessions for text in (each.address, each.browser))
     return (
         len(name.encode()) <= ACCOUNT_OCTETS_MAX
         and sum(len(rule.encode()) for rule in account.rules) <= TEXT_OCTETS_MAX
         and len(account.password.encode()) <= ID_OCTETS_MAX
         and len(account.sessions) <= SESSIONS_MAX
         and len(account.links) <= LINKS_MAX
-        and all(len(text.encode()) <= ID_OCTETS_MAX for text in hashes)
+        and all(len(text.encode()) <= ID_OCTETS_MAX for text in (*hashes, *details))
         and 0 <= account.totp_step < 1 << 63
     )

@@ -1,7 +1,7 @@
 """Undo a revision: the operations that restore what it changed, and their preconditions."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Final, NamedTuple
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -24,6 +24,12 @@ from dns_node.cluster.operations.records import Replace
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.cluster.operations.undo_secondaries import SecondariesUndo
 from dns_node.cluster.operations.undo_settings import MERGED, SettingsUndo
+from dns_node.cluster.operations.undo_sources import (
+    changes_of_files,
+    edited_rrsets,
+    find_imports,
+    undo_in_sources,
+)
 from dns_node.cluster.operations.undo_views import (
     Overlays,
     find_later_names,
@@ -31,16 +37,15 @@ from dns_node.cluster.operations.undo_views import (
     rename_notes,
     rename_overlays,
 )
-from dns_node.cluster.operations.zone_files import ForgetSource, Import
+from dns_node.cluster.operations.zone_files import ForgetSource
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
 from dns_node.config.cluster_settings import parse_setting
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
-from dns_node.dns.zone.owner import is_secondary
+from dns_node.dns.zone.owner import BlockList, is_secondary, owner_of
 from dns_node.dns.zone.signed import is_signed
-from dns_node.dns.zone.snapshot import SourceHeader, SourceKey
 from dns_node.store.history import (
     FileEvent,
     HistoryRow,
@@ -59,9 +64,8 @@ from dns_node.store.rewind import RESTORE_MARK, check_history_covers, revision_b
 from dns_node.store.rows import StoreSnapshot, compose_u64
 from dns_node.store.setting_entries import access_name
 from dns_node.wire.names import name_text
-from dns_node.wire.rrset import RRset, WireName
+from dns_node.wire.rrset import WireName
 from dns_node.wire.rrtypes import SOA
-from dns_node.wire.spelling import spell_like
 
 CHECKED_MAX: Final = 200
 """`can_undo` looks for conflicts only in a revision with at most this many changes."""
@@ -150,10 +154,10 @@ def _reverse(
     operations, preconditions = secondaries.operations, secondaries.preconditions
     has_views = any(zone.overlays or not zone.zone_id_after for zone in row.zones)
     names = find_later_names(snapshot, row.revision) if has_views and not is_quick else {}
-    imports = _find_imports(snapshot, row)
-    for zone in row.zones:
+    imports = find_imports(snapshot, row)
+    for zone, load in zip(row.zones, changes_of_files(snapshot, row), strict=True):
         _undo_zone(snapshot, row, zone, operations, preconditions)
-        operations += _undo_in_sources(snapshot, zone, imports)
+        operations += undo_in_sources(snapshot, [load], imports.get(zone.apex))
         if zone.zone_id_before and not zone.zone_id_after:
             operations += follow_renamed_views(snapshot, zone.apex, zone.zone_id_before, names)
         if zone.zone_id_before and not zone.has_other_overlays:
@@ -211,7 +215,8 @@ def is_undone(snapshot: LmdbSnapshot, revision: int) -> bool:
             before.append(ZoneIs(zone.apex, zone.zone_id_before or None))
         else:
             before += [
-                RRsetIs(zone.apex, e.owner, e.rrtype, e.before) for e in _edited(snapshot, zone)
+                RRsetIs(zone.apex, e.owner, e.rrtype, e.before)
+                for e in edited_rrsets(snapshot, zone)
             ]
             for put in _undo_overlays(zone.apex, zone.overlays):
                 before += [OverlayHas(put.apex, put.overlay, *each) for each in put.rrsets]
@@ -231,10 +236,14 @@ def rollback_command_parts(
     """
     check_history_covers(snapshot, revision)
     past, others = PastZone(snapshot, apex), list[str]()
+    loads: list[ZoneDiff] = []
     for row in search_rows(snapshot, apex, revision):
         if row is not None:
             others += row.others
             past.undo_revision(row)
+            if any(event.source.origin == apex for event in row.file_events()):
+                loaded = changes_of_files(snapshot, row)
+                loads += (each for each in loaded if each.zone_id_after == past.zone_id)
     name, now = name_text(apex), snapshot.zone(apex)
     if not past.zone_id:
         what = f"there was no zone {name} at revision {revision}."
@@ -256,9 +265,14 @@ def rollback_command_parts(
     in_overlays = list(_undo_overlays(apex, changes))
     if now is not None and now.zone_id == past.zone_id:
         _undo_zone(snapshot, since, found, operations, preconditions)
-        operations += _undo_in_sources(snapshot, found, _find_imports(snapshot, since))
+        operations += undo_in_sources(snapshot, loads, find_imports(snapshot, since).get(apex))
     else:
         dead = snapshot.dead_zone(past.zone_id)
+        then = dead and dead.header
+        if now and then and owner_of(now) == BlockList() and owner_of(then) != BlockList():
+            # As long as the settings use it as a list, the zone would not be served.
+            what = f"{name} is now an uploaded block list."
+            raise _refusal(what, "Delete the list first.")
         is_edited = found.diff or in_overlays
         has_keys = snapshot.secret(secret_name(apex)) is not None
         if is_edited and dead and not has_keys and is_signed(snapshot.node(past.zone_id, apex)):
@@ -269,7 +283,7 @@ def rollback_command_parts(
             )
             raise _refusal(what, hint)
         operations.append(RestoreZone(apex, past.zone_id))
-        operations += [_put_back(apex, entry) for entry in _edited(snapshot, found)]
+        operations += [_put_back(apex, entry) for entry in edited_rrsets(snapshot, found)]
         operations += restore_access_list(snapshot, apex, revision)
         known = {key for key, _ in snapshot.sources() if key.origin == apex}
         imported = {event.source for event in since.file_events()}
@@ -379,7 +393,7 @@ def _undo_zone(
     before, after = zone.zone_id_before, zone.zone_id_after
     if before == after:
         _check_signing(snapshot, zone)
-        for entry in _edited(snapshot, zone):
+        for entry in edited_rrsets(snapshot, zone):
             operations.append(_put_back(zone.apex, entry))
             rrset_is = RRsetIs(zone.apex, entry.owner, entry.rrtype, entry.after)
             preconditions.append(rrset_is)
@@ -410,18 +424,6 @@ def _undo_zone(
     operations.append(RestoreZone(zone.apex, before))
 
 
-def _edited(snapshot: StoreSnapshot, zone: ZoneDiff) -> Iterator[RRsetDiff]:
-    """Return the zone's RRset diffs, excluding those made by the signer."""
-    # Signing may have been turned off since then.
-    is_ours = is_signed(snapshot.node(zone.zone_id_after, zone.apex)) or any(
-        soa and soa.signatures
-        for entry in zone.diff
-        if entry.rrtype == SOA
-        for soa in (entry.before, entry.after)
-    )
-    return (entry for entry in zone.diff if not (is_ours and entry.is_signer_generated))
-
-
 def _check_signing(snapshot: StoreSnapshot, zone: ZoneDiff) -> None:
     """Raise InputError if *zone* was signed before the change and is unsigned now, because UNDO
     would restore its records without their signatures."""
@@ -435,78 +437,6 @@ def _check_signing(snapshot: StoreSnapshot, zone: ZoneDiff) -> None:
         )
         text = "{zone:zone} was signed then, and UNDO does not bring signatures back."
         raise _refusal(Message.error("was_signed", text, zone=name), hint)
-
-
-class _Imports(NamedTuple):
-    """The *modes* in which a revision imported the files of one zone, and all *sources* that the
-    zone has now."""
-
-    modes: dict[SourceKey, str]
-    sources: list[tuple[SourceKey, SourceHeader]]
-
-
-def _find_imports(snapshot: StoreSnapshot, row: HistoryRow) -> dict[WireName, _Imports]:
-    """Return the imports that *row* records for zones that it neither created nor deleted."""
-    kept = {zone.apex for zone in row.zones if zone.zone_id_before and zone.zone_id_after}
-    found: dict[WireName, _Imports] = {}
-    for event in row.file_events():
-        if (apex := event.source.origin) in kept:
-            found.setdefault(apex, _Imports({}, [])).modes[event.source] = event.mode
-    for key, header in snapshot.sources() if found else ():
-        if key.origin in found:
-            found[key.origin].sources.append((key, header))
-    return found
-
-
-def _undo_in_sources(
-    snapshot: StoreSnapshot, zone: ZoneDiff, imports: Mapping[WireName, _Imports]
-) -> Iterator[ForgetSource | Import]:
-    """Yield the operations that also undo the changes in *zone* in the stored copies of imported
-    zone files. The next import of a file is compared with its stored copy.
-
-    This covers the files of the *imports*, and identical files on other nodes. The next edit of
-    such a file then removes the records that UNDO restored. If the import replaced the whole zone,
-    the file is forgotten instead, and the user must choose how to load it again.
-    """
-    if zone.apex not in imports:
-        return
-    modes, sources = imports[zone.apex]
-    told = {h.digest: modes[k] for k, h in sources if k in modes}
-    paths = {key.path: mode for key, mode in modes.items()}
-    for key, header in sorted(sources, key=lambda source: -source[1].revision):
-        if key.path in paths:  # Another node may have loaded a later version, which is the base.
-            told.setdefault(header.digest, paths.pop(key.path))
-    for key, header in sources:
-        if header.digest not in told:
-            continue
-        if told[header.digest] not in ("update", "merge", "undo"):
-            yield ForgetSource(key, is_kept=True)
-            continue
-        removes, adds = [], []
-        for entry in _edited(snapshot, zone):
-            node = snapshot.node(header.zone_id, entry.owner) or {}
-            old, new = node.get(entry.rrtype), _without_change(node.get(entry.rrtype), entry)
-            if old != new:
-                removes += [] if old is None else [(entry.owner, old)]
-                adds += [] if new is None else [(entry.owner, new)]
-        if removes or adds:
-            yield Import(key, "undo", tuple(adds), tuple(removes), b"")
-
-
-def _without_change(old: RRset | None, entry: RRsetDiff) -> RRset | None:
-    """Return what remains of the RRset *old* of a zone file after the change *entry* is undone."""
-    if entry.rrtype == SOA:
-        return None  # Its serial is that of the file: the next import states the SOA again.
-    before, after, kept = (
-        set(rrset.rdatas) if rrset else set() for rrset in (entry.before, entry.after, old)
-    )
-    rdatas = kept - (after - before) | (before - after)
-    model = entry.before or old
-    if model is None or not rdatas:
-        return None
-    is_ttl_kept = entry.after is not None and entry.after.ttl_s == model.ttl_s
-    ttl_s = old.ttl_s if old and is_ttl_kept else model.ttl_s
-    return spell_like(RRset(entry.rrtype, ttl_s, tuple(sorted(rdatas))), old, model)
 
 
 def _put_back(apex: WireName, entry: RRsetDiff) -> Replace:

@@ -318,6 +318,13 @@ class Proposer:
             return True
         return self._leaderless_duration_s() >= LEADERLESS_S or self._cut_off_ticks >= CUT_OFF_TICKS
 
+    @property
+    def is_cut_off(self) -> bool:
+        """Whether this node works and is not excluded, but reaches no leader and no majority."""
+        if self.stopped or (reach := self._reach()).exclusion:
+            return False
+        return reach.is_cut_off(self._leader)
+
     def explain(self, refusal: str) -> tuple[str, str]:
         """Return a sentence explaining why no leader answers, and a hint on what to do. *refusal*
         is the reason that the leader gave, if any."""

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-WAY_OUT = "If the majority is lost for good, dns-node recover makes a new cluster from this node."
+WAY_OUT = "If the majority is lost for good, dns-node recover makes a new cluster from a voter."
 
 
 @dataclass(frozen=True, slots=True)

@@ -329,7 +329,7 @@ class MasterFileReader:
             case other:
                 near = nearest(other, _DIRECTIVES, 0.6)
                 known = f"did you mean {near}?" if near else f"known: {', '.join(_DIRECTIVES)}"
-                raise ParseError(f"{word} is not a directive; {known}")
+                raise ParseError(f"{word} is not a directive ({known})")
 
     def generate(self, rest: str, place: int) -> None:
         """Add the records of a ``$GENERATE`` line; raises ParseError.  Following lines without an

@@ -22,8 +22,10 @@ from dns_node.dns.zone.record_line import INTERNET, parse_fields, split_field
 from dns_node.dns.zone.table_rows import (
     Header,
     Row,
+    guess_address_row,
     guess_row,
     guess_spaced_row,
+    is_address_header,
     join_row,
     read_header,
     read_row,
@@ -66,6 +68,20 @@ class Pasted:
     rrsets: dict[tuple[WireName, int], PastedRRset] = field(default_factory=dict)
     problems: list[tuple[int, str]] = field(default_factory=list)
     warnings: list[tuple[int, str]] = field(default_factory=list)
+    lines: list[str] = field(default_factory=list)
+    spans: dict[int, range] = field(default_factory=dict)
+    """The numbers of all lines of each record, by the number of its first line."""
+    owner_lines: dict[int, int] = field(default_factory=dict)
+    """The line that states the owner, for each indented line."""
+
+    def unfinished_text(self) -> str:
+        """Return the text without the records that have no problem. Header rows and directives
+        stay, and so does a record whose owner a refused line inherits."""
+        kept = {number for number, _ in self.problems}
+        kept |= {self.owner_lines[number] for number in kept & self.owner_lines.keys()}
+        done = {n for first, span in self.spans.items() if first not in kept for n in span}
+        left = (line for n, line in enumerate(self.lines, 1) if n not in done and line.strip())
+        return "\n".join(left) if self.problems else ""
 
 
 def read_pasted(text: str, zone: WireName, allowance: ReadBudget) -> Pasted:
@@ -90,21 +106,27 @@ class PasteReader(MasterFileReader):
         self.zone = zone
         self._header: Header | None = None
         self._warned: set[str] = set()
-        self._owner_line = 0
+        self._owner_line = self._row_line = 0
         self._stated_zone = ""
 
     def read_all(self, text: str) -> None:
         """Read *text* into `found`; see `read_pasted`."""
         text = re.sub(r"\r\n?|[\u2028\u2029]", "\n", text)
         lines = LogicalLines(text)
+        self.found.lines = lines.lines
         while lines.at < len(lines.lines) and len(self.found.problems) < PROBLEMS_MAX:
             number = lines.at + 1
+            if lines.lines[lines.at][:1].isspace():
+                self.found.owner_lines[number] = self._owner_line
             try:
                 self.read_next(lines)
             except ParseError as error:
                 self.refuse(number, lines.lines[number - 1], str(error))
             lines.at = max(lines.at, number)
+            if number == self._row_line:
+                self.found.spans[number] = range(number, lines.at + 1)
         if lines.at < len(lines.lines):
+            self.found.owner_lines[lines.at + 1] = self._owner_line
             self.found.problems.append((lines.at + 1, "too many problems; the rest was not read"))
         for key, comment in read_comments(text, self.zone).items():
             if key in self.found.rrsets:
@@ -147,6 +169,11 @@ class PasteReader(MasterFileReader):
             return
         elif line.lstrip().startswith("$"):
             self.directive(self._take(lines, number).lstrip(), number)
+        elif is_address_header(line):
+            self._header = None
+            warn("This is taken as a header row.")
+        elif row := guess_address_row(line, warn):
+            self.add_row(row, number, is_zone_file=False)
         elif row := guess_row(line, warn):
             if row.name is None and (self.state.owner or self.zone) != self.zone:
                 warn("A row without a name gets the name above it. For the zone itself, write @.")
@@ -195,7 +222,7 @@ class PasteReader(MasterFileReader):
 
     def add_row(self, row: Row, number: int, *, is_zone_file: bool) -> None:
         """Add the record in *row*, from the line *number*; raises ParseError."""
-        state, warn = self.state, partial(self.warn, number)
+        state, warn, self._row_line = self.state, partial(self.warn, number), number
         context = Context(self.zone, state.origin or self.zone, warn, is_zone_file)
         if not is_zone_file:  # A spreadsheet may name the zone only in its first row.
             self._stated_zone = row.zone or self._stated_zone

@@ -14,6 +14,7 @@ from msgspec import Meta, Struct
 from msgspec.structs import replace
 
 from dns_node.config.views_section import VIEW_NAME
+from dns_node.diagnostics.decoding_errors import describe_decoding_error
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.pool_checks import PoolCheck
 from dns_node.dns.zone.pool_choices import MEMBERS_MAX, POOL, Location
@@ -108,7 +109,7 @@ def validate_pool(pool: Pool) -> Pool:
     try:
         pool = msgspec.json.decode(msgspec.json.encode(pool), type=Pool)
     except (msgspec.MsgspecError, UnicodeError) as error:
-        raise InputError([Problem("", f"{error}.")]) from None
+        raise InputError([Problem("", f"{describe_decoding_error(error, 'the pool')}.")]) from None
     members = tuple(replace(each, address=canonical_address(each.address)) for each in pool.members)
     pool = replace(pool, members=members)
     problems = [*_member_problems(pool), *(pool.check.problems() if pool.check else ())]

@@ -36,6 +36,8 @@ _WINDOWS_TYPE: Final = re.compile(r"[A-Z][\w -]{2,40} \(([A-Z]{1,10})\)")
 _WINDOWS_APEX: Final = re.compile(r"\(\w+(?: [\w']+)+\)")
 _WINDOWS_NUMBER: Final = re.compile(r"\[(\d+)\] *")
 """Windows DNS Manager writes ``Host (A)``, ``(same as parent folder)`` and ``[10] mail``."""
+_ADDRESS: Final = re.compile(r"\d+(?:\.\d+){2,}|[0-9a-f]*:[0-9a-f]*:[0-9a-f.:]*", re.IGNORECASE)
+"""Also matches mistyped addresses, so that these get a message about the address."""
 _TYPE_NAMES: Final = frozenset(known.name for known in TYPES.values())
 
 _TITLES: Final = {
@@ -270,6 +272,35 @@ def guess_spaced_row(line: str, warn: Warn) -> Row | None:
         return None
     cells = _split(words[2], _SPACES)
     return Row(words[1], rrtype, *_read_tail(rrtype, cells, _SPACES, warn, may_have_ttl=True))
+
+
+def guess_address_row(line: str, warn: Warn) -> Row | None:
+    """Parse a *line* of only a name, an address and perhaps a TTL, such as a line of a hosts file;
+    return None for any other line.  Raises ParseError."""
+    text, *comment = re.split(r"\s(?:#|;\s)", line, maxsplit=1)
+    cells = list(filter(None, map(_unquote, re.split(r"[\s,;|]+", text))))
+    addresses = list(filter(_ADDRESS.fullmatch, cells))
+    if len(addresses) != 1 or len(cells) < 2:
+        return None
+    name, *others = (cell for cell in cells if cell != addresses[0])
+    # Host names such as mx and ns look like types, but are neither indented nor in capitals.
+    is_type = _type_in(name) in (A, AAAA, TXT) or (
+        _type_in(name) is not None and (name.isupper() or line[0].isspace())
+    )
+    if is_type or name == "IN" or name.isdigit() or any(map(_type_in, others)):
+        return None
+    if len(others) > 1 or not all(map(is_entered_ttl, others)):
+        if cells[0] == addresses[0]:
+            raise ParseError("the address has several names; write a line for each")
+        return None
+    _warn_ignored(comment, warn)
+    return Row(name, AAAA if ":" in addresses[0] else A, addresses[0], "".join(others))
+
+
+def is_address_header(line: str) -> bool:
+    """Return whether *line* has the titles above rows of a name and an address."""
+    titles = (" ".join(re.findall(r"\w+", cell)) for cell in re.split(r"[\t,;|]|  ", line.lower()))
+    return {_COLUMNS.get(title) for title in titles if title} - {"ttl"} == {"name", "value"}
 
 
 def _find_type(cells: list[str]) -> int | None:

@@ -14,7 +14,7 @@ from dns_node.diagnostics.messages import Hint, Severity
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts import accounts
 from dns_node.features.accounts.logins import Logins
-from dns_node.features.accounts.missing_zones import warn_of_missing_zones
+from dns_node.features.accounts.missing_zones import warn_of_missing_devices, warn_of_missing_zones
 from dns_node.features.accounts.sessions import Password, refusal_of_password
 from dns_node.features.accounts.tsig_keys import MD5, make_tsig_key, new_secret, parse_secret
 from dns_node.features.accounts.versions import VersionCheck, compute_version
@@ -137,8 +137,8 @@ async def show_account(call: Call) -> Accounts:
     return await list_accounts(call)
 
 
-def _to_renew_token(call: Call) -> list[Need]:
-    """Require the right `accounts`, except for the caller's own token. A token that may do nothing
+def unless_own_account(call: Call) -> list[Need]:
+    """Require the right `accounts`, except for the caller's account. A token that may do nothing
     here, for example from another network or after its last day, can't lock its owner out."""
     actor, now_ms = call.actor, call.api.store.now_ms()
     is_own = actor.account is not None and actor.name == account_name(call.path["name"])
@@ -219,7 +219,7 @@ class AccountActions:
     @action(
         "POST /v1/accounts/{name}/token",
         messages.Credentials,
-        right=_to_renew_token,
+        right=unless_own_account,
         body=TokenRenewal | None,
     )
     async def renew_token(self, call: Call[object, TokenRenewal | None]) -> AccountSaved:
@@ -271,13 +271,14 @@ class AccountActions:
             made.name, made.token or None, rules, version=versions.saved
         )
         _add_warnings(credentials, "no_such_zone", await warn_of_missing_zones(call, rules))
+        _add_warnings(credentials, "no_such_device", warn_of_missing_devices(call, rules))
         keeps_token = had_token and not wants_token
         return AccountSaved(credentials, made.done, effects, keeps_token=keeps_token)
 
 
 def version_check(call: Call) -> VersionCheck:
     """Return the check of the header `If-Match` of *call*."""
-    return VersionCheck(call.headers.get("if-match"))
+    return VersionCheck(call.if_match)
 
 
 def refuse_own_session(call: Call, name: str) -> None:

@@ -22,12 +22,11 @@ from dns_node.features.accounts.accounts import (
     require_local,
 )
 from dns_node.features.accounts.actions import existing_account, refuse_own_session, version_check
-from dns_node.features.accounts.logins import (
+from dns_node.features.accounts.browsers import browser_of
+from dns_node.features.accounts.logins import LoginRefusal, Logins, OpenSession
+from dns_node.features.accounts.open_sessions import (
     SKEW_S,
     AccountVersion,
-    LoginRefusal,
-    Logins,
-    OpenSession,
     StaleAccountError,
     version_of,
 )
@@ -68,11 +67,12 @@ class LoginLink(Struct):
 
 class Link(Struct, forbid_unknown_fields=True):
     """The code from a *link*. A reset link also needs the new *password*, and the one-time password
-    (*code*) if the account keeps using them."""
+    (*code*) if the account keeps using them. *stay* is as for a login with a password."""
 
     link: Annotated[str, Meta(max_length=1000)]
     password: NewPassword | None = None
     code: OneTimeCode = ""
+    stay: bool = False
 
 
 class Links:
@@ -133,23 +133,23 @@ class Links:
             name, row = find_account(snapshot, token)
         if row is None:
             return _INVALID
-        hashed = hash_of(token)
+        hashed, browser = hash_of(token), browser_of(call, stays=asked.stay)
         link = _find_link(row, hashed, call.api.store.now_ms())
         if link is not None and link.resets_password:
             if asked.password is None:
                 raise ActionError.of(Code.INVALID, "This link needs a new password.")
             return await self._logins.reset_password(
-                name, row, link, asked.password, asked.code, call.origin()
+                name, row, link, asked.password, asked.code, call.origin(), browser
             )
         if link is None and hashed not in self._local:
             return _INVALID
         if asked.password is not None or asked.code:
             raise ActionError.of(Code.FORBIDDEN, "This link can't reset a password.")
         if link is not None:
-            return await self._logins.begin(name, version_of(row), link=link)
+            return await self._logins.begin(name, version_of(row), browser, link=link)
         until_s, version = self._local.pop(hashed)
         is_valid = call.api.clock.monotonic() < until_s
-        return await self._logins.begin(name, version) if is_valid else _INVALID
+        return await self._logins.begin(name, version, browser) if is_valid else _INVALID
 
 
 def _find_link(row: AccountRow, hashed: str, now_ms: int) -> StoredLink | None:

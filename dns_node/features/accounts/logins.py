@@ -1,7 +1,8 @@
 """Logins by password, and the sessions that they create.
 
 Sessions are stored in the cluster, so they are valid on every node.  If a session can't be written,
-because there is no majority or the node is an edge, it is valid only on the node that created it.
+because there is no majority or the node is an edge, it is valid only on the node that created it,
+until that node can save it (`open_sessions`).
 
 A session secret has two halves.  The first is a cookie, which browsers send to every port of the
 host.  The second, the key, is known only to the web page served on this port.
@@ -9,6 +10,7 @@ host.  The second, the key, is known only to the web page served on this port.
 
 import hmac
 import logging
+import re
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -18,7 +20,7 @@ from msgspec.structs import replace
 from twisted.internet.defer import DeferredLock
 
 from dns_node.cluster.operations.sealing import NONCE_SIZE_OCTETS, seal, unseal
-from dns_node.cluster.operations.secrets import SESSIONS_MAX, PutSecret
+from dns_node.cluster.operations.secrets import PutSecret
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.accounts import (
@@ -28,10 +30,21 @@ from dns_node.features.accounts.accounts import (
     compose_token,
     find_account,
     hash_of,
+    is_token_of,
     require_local,
 )
+from dns_node.features.accounts.browsers import Browser
 from dns_node.features.accounts.login_limits import LoginLimits, network_of
 from dns_node.features.accounts.login_queue import LoginQueue
+from dns_node.features.accounts.open_sessions import (
+    LONG_SESSION_S,
+    SESSION_S,
+    AccountVersion,
+    OpenSessions,
+    StaleAccountError,
+    began_ms,
+    version_of,
+)
 from dns_node.features.accounts.passwords import (
     NOBODYS,
     SALT_OCTETS,
@@ -48,25 +61,25 @@ from dns_node.store.reader import LmdbReader
 from dns_node.store.rows import AccountRow, LoginSession, StoredLink, totp_secret
 from dns_node.system.threads import run_in_pool
 
-SESSION_S: Final = 12 * 3600
-SKEW_S: Final = 3600
-"""A session that seems to begin later than this was opened under a wrong clock, and is invalid."""
-LOCAL_SESSIONS_MAX: Final = 1000
+_WRONG: Final = "The name, the password or the one-time password is wrong."
+"""A failed login does not reveal which part was wrong."""
 VERIFIED_MAX: Final = 100
 """Size of the cache of verified passwords, for programs that send theirs with every request."""
+
+_TOKEN: Final = re.compile(rf"(.{{1,255}})_[0-9a-f]{{{2 * SECRET_OCTETS}}}")
 
 _log = logging.getLogger("dns_node.logins")
 
 
 @dataclass(frozen=True, slots=True)
 class OpenSession:
-    """A login session of *account*, valid until *until_ms* (Unix time). To authenticate a request,
+    """A login session of *account*, valid for *lifetime_s*. To authenticate a request,
     the web page sends *key* in a header and the browser adds *cookie*."""
 
     account: str
     cookie: str
     key: str
-    until_ms: int
+    lifetime_s: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,35 +92,15 @@ class LoginRefusal:
     name: str = ""
 
 
-AccountVersion = tuple[str, str]
-"""An account's identity and password hash; a change in either invalidates logins in progress."""
-
-
-def _is_current(until_ms: int, now_ms: int) -> bool:
-    """Return whether a session that ends at *until_ms* is valid at *now_ms*."""
-    return 0 < until_ms - now_ms <= (SESSION_S + SKEW_S) * 1000
-
-
-def version_of(row: AccountRow) -> AccountVersion:
-    """Return the version of the account *row*."""
-    return row.identity, row.password
-
-
-class StaleAccountError(Exception):
-    """The account has changed since the password was checked."""
-
-
 class Logins:
     """Authenticates users and manages their sessions. Use it on the reactor thread only."""
 
-    def __init__(self, seconds: Callable[[], float], api: NodeApi):
+    def __init__(self, seconds: Callable[[], float], api: NodeApi, sessions: OpenSessions):
         self._store, self._reactor, self._rng = api.store, api.reactor, api.rng
         self._seconds = seconds
         self._limits = LoginLimits()
         self._checks = LoginQueue()
-        self._local_sessions: dict[str, tuple[int, AccountVersion]] = {}
-        """Expiry time and account version of sessions that are valid only on this node, by hash.
-        An expiry of 0 marks a session that was logged out here."""
+        self._sessions = sessions
         self._steps: dict[str, int] = {}
         self._programs: dict[str, DeferredLock] = {}
         self._hmac_key = self._rng.randbytes(32)
@@ -119,28 +112,28 @@ class Logins:
         """Return the actor for the session *secret* (cookie plus key), or None if the session is
         unknown or has ended."""
         name, row = find_account(snapshot, secret)
-        if row is None or not self.is_open(snapshot, secret):
+        if row is None or (session := self._sessions.find(row, hash_of(secret))) is None:
             return None
+        self._sessions.note_use(name, session, address)
         return actor_of(name, row, interface, address, row.password)
 
     def is_open(self, snapshot: LmdbReader, secret: str) -> bool:
         """Return whether *secret* belongs to an active session."""
+        return self._find_session(snapshot, secret) is not None
+
+    def is_long(self, secret: str) -> bool:
+        """Return whether *secret* belongs to an active session whose user stays logged in."""
+        found = self._find_session(self._store.shared_snapshot(), secret)
+        return found is not None and found.until_ms - began_ms(found) > SESSION_S * 1000
+
+    def _find_session(self, snapshot: LmdbReader, secret: str) -> LoginSession | None:
         _, row = find_account(snapshot, secret)
-        if row is None:
-            return False
-        hashed, now_ms = hash_of(secret), self._store.now_ms()
-        until_ms, version = self._local_sessions.get(hashed, (0, None))
-        if version == version_of(row):
-            return _is_current(until_ms, now_ms)
-        return any(
-            session.cookie_hash == hashed and _is_current(session.until_ms, now_ms)
-            for session in row.sessions
-        )
+        return None if row is None else self._sessions.find(row, hash_of(secret))
 
     # Logging in
 
     async def log_in(
-        self, name: str, password: str, code: str, address: str
+        self, name: str, password: str, code: str, address: str, browser: Browser
     ) -> OpenSession | LoginRefusal:
         """Begin a session of the account *name*; *code* is a one-time password, '' for none."""
         await self._store.begin()
@@ -153,25 +146,25 @@ class Logins:
         if step is None:
             return self._refuse(name)
         try:
-            session = await self.begin(name, version_of(row), step)
+            session = await self.begin(name, version_of(row), browser, step)
         except StaleAccountError:
             return self._refuse(name)
         self._limits.note_success(address, name)
         return session
 
-    async def admit(self, name: str, identity: str) -> OpenSession | LoginRefusal:
+    async def admit(self, name: str, identity: str, browser: Browser) -> OpenSession | LoginRefusal:
         """Begin a session for a user whom the identity provider has authenticated."""
         with suppress(StaleAccountError):
-            return await self.begin(name, (identity, ""))
+            return await self.begin(name, (identity, ""), browser)
         return LoginRefusal(
             f"The account {name} was changed a moment ago. Log in again.", name=name
         )
 
     async def _check(
-        self, name: str, row: AccountRow | None, password: str, address: str
+        self, name: str, row: AccountRow | None, password: str, address: str, why: str = _WRONG
     ) -> LoginRefusal | None:
         """Verify *password* under the rate limits.  Return None on success, otherwise the
-        refusal."""
+        refusal. *why* is the reason that it gives for a wrong password."""
         now_s = self._seconds()
         if wait_s := self._limits.wait_s(address, name, now_s):
             return LoginRefusal("There were too many failed logins.", wait_s, name)
@@ -186,10 +179,10 @@ class Logins:
             is_right = await run_in_pool(self._reactor, is_password, password, hashed)
         finally:
             self._checks.leave()
-        return None if is_right else self._refuse(name)
+        return None if is_right else LoginRefusal(why, name=name)
 
     def _refuse(self, name: str) -> LoginRefusal:
-        return LoginRefusal("The name, the password or the one-time password is wrong.", name=name)
+        return LoginRefusal(_WRONG, name=name)
 
     def _verify_totp(self, name: str, row: AccountRow, code: str) -> int | None:
         """Verify the one-time password *code* of the account *name*, mark it as used, and return
@@ -211,12 +204,14 @@ class Logins:
         self,
         name: str,
         version: AccountVersion,
+        browser: Browser,
         step: int = 0,
         password: str | None = None,
         link: StoredLink | None = None,
     ) -> OpenSession:
         """Begin a session of the account *name*. If *password* is given, it is stored as the
         account's new password hash, and all other sessions and links end. *link* is used up.
+        The session is long only if *browser* asks for that, and the cluster stores it.
 
         Raises StaleAccountError if the account no longer matches *version*, or if the TOTP *step*
         or the *link* was already used. Raises ActionError if the link's use can't be stored.
@@ -225,7 +220,17 @@ class Logins:
             compose_token(name, self._rng.randbytes(SECRET_OCTETS)),
             self._store.now_ms(),
         )
-        session = LoginSession(hash_of(secret), now_ms + SESSION_S * 1000)
+        lifetime_s = (
+            LONG_SESSION_S if browser.stays and self._sessions.can_store_details else SESSION_S
+        )
+        session = LoginSession(
+            hash_of(secret),
+            now_ms + lifetime_s * 1000,
+            now_ms,
+            now_ms,
+            browser.address,
+            browser.name,
+        )
 
         def edit(row: AccountRow | None) -> AccountRow:
             if row is None or version_of(row) != version or 0 < step <= row.totp_step:
@@ -235,11 +240,11 @@ class Logins:
                     raise StaleAccountError
                 others = tuple(each for each in row.links if each != link)
                 row = replace(row, links=others, has_totp=row.has_totp and not link.resets_totp)
-            sessions = tuple(each for each in row.sessions if _is_current(each.until_ms, now_ms))
+            sessions = self._sessions.of_account(name, row)
             if password is not None:
-                row, sessions = replace(row, password=password, links=()), ()
-            sessions = (*sessions, session)[-SESSIONS_MAX:]
-            return replace(row, sessions=sessions, totp_step=max(row.totp_step, step))
+                row, sessions = replace(row, password=password, links=()), []
+            stored = self._sessions.to_store(sessions, session)
+            return replace(row, sessions=stored, totp_step=max(row.totp_step, step))
 
         answer = await change_account(self._store, Actor("http", name), name, edit)
         if not isinstance(answer, Done):
@@ -248,10 +253,11 @@ class Logins:
             if password is not None:
                 why = " ".join(answer.reasons) if isinstance(answer, Refused) else answer.why
                 raise InputError([Problem("", f"the password was not changed: {why}")])
-            self._local_sessions = dict(list(self._local_sessions.items())[-LOCAL_SESSIONS_MAX:])
-            self._local_sessions[session.cookie_hash] = session.until_ms, version
+            lifetime_s = SESSION_S
+            short = replace(session, until_ms=now_ms + lifetime_s * 1000)
+            self._sessions.keep_here(name, version, short)
         half = len(secret) - SECRET_OCTETS
-        return OpenSession(name, secret[:half], secret[half:], session.until_ms)
+        return OpenSession(name, secret[:half], secret[half:], lifetime_s)
 
     def _find(self, name: str) -> AccountRow | None:
         with self._store.snapshot() as snapshot:
@@ -259,22 +265,34 @@ class Logins:
 
     async def log_out(self, secret: str) -> bool:
         """End a session; return whether it has ended on all nodes, and not only on this one."""
-        hashed = hash_of(secret)
         name = secret.rpartition("_")[0]
-
-        def edit(row: AccountRow | None) -> AccountRow:
-            row = _existing(name, row)
-            others = tuple(each for each in row.sessions if each.cookie_hash != hashed)
-            return replace(row, sessions=others)
-
-        row = self._find(name)
-        if row is None:
+        if (row := self._find(name)) is None:
             return True
-        self._local_sessions[hashed] = 0, version_of(row)
-        if edit(row) == row:
-            return True
-        answer = await change_account(self._store, Actor("http", name), name, edit)
-        return isinstance(answer, Done)
+        hashed = hash_of(secret)
+        is_stored = any(each.cookie_hash == hashed for each in row.sessions)
+        with suppress(StaleAccountError):
+            answer = await self._sessions.end(Actor("http", name), name, row, [hashed])
+            return isinstance(answer, Done) or not is_stored
+        return True
+
+    async def check_token(self, token: str, address: str) -> LoginRefusal | None:
+        """Verify a *token* that a program logs in with, under the rate limits. Return None on
+        success, otherwise the refusal."""
+        found = _TOKEN.fullmatch(token)
+        if found is None:  # Not a guess. Home Assistant sends such a text to detect the API.
+            return LoginRefusal("The password must be the token of an account.")
+        # A name of its own, so that a program with an old token does not lock out a person.
+        counted, now_s = f"the token of {found[1]}", self._seconds()
+        name = found[1] if self._find(found[1]) else ""
+        if wait_s := self._limits.wait_s(address, counted, now_s):
+            return LoginRefusal("There were too many failed logins.", wait_s, name)
+        self._limits.note_failure(address, counted, now_s)
+        if not is_token_of(self._find(found[1]), token):
+            await self._store.is_current()  # It may just have been made on another node.
+            if not is_token_of(self._find(found[1]), token):
+                return LoginRefusal("The token is not valid.", name=name)
+        self._limits.note_success(address, counted)
+        return None
 
     # Programs that send a password with each request
 
@@ -354,13 +372,13 @@ class Logins:
         row = self._find(name)
         if row is not None and not row.password:
             return None
-        refusal = await self._check(name, row, password, address)
+        refusal = await self._check(name, row, password, address, "The current password is wrong.")
         if refusal is None:
             self._limits.note_success(address, name)
         return refusal
 
     async def change_password(
-        self, name: str, current: str, new: str, address: str
+        self, name: str, current: str, new: str, address: str, browser: Browser
     ) -> OpenSession | LoginRefusal:
         """Set the password of the account *name* to *new*, and end its other sessions.  *current*
         is not required if the account has no password yet (the user logged in with a link)."""
@@ -371,12 +389,21 @@ class Logins:
             return refusal
         hashed = await self.hash(new)
         try:
-            return await self.begin(name, version_of(_existing(name, row)), password=hashed)
+            return await self.begin(
+                name, version_of(_existing(name, row)), browser, password=hashed
+            )
         except StaleAccountError:
-            return self._refuse(name)
+            return LoginRefusal("The account was changed a moment ago. Try again.", name=name)
 
     async def reset_password(
-        self, name: str, row: AccountRow, link: StoredLink, new: str, code: str, address: str
+        self,
+        name: str,
+        row: AccountRow,
+        link: StoredLink,
+        new: str,
+        code: str,
+        address: str,
+        browser: Browser,
     ) -> OpenSession | LoginRefusal:
         """Use the reset *link* of the account *row* to set its password to *new*. *code* is its
         one-time password. Raises the errors of `begin`."""
@@ -390,7 +417,7 @@ class Logins:
             self._limits.note_failure(address, name, now_s)
             hint = "If you have lost its device, ask for a link that resets it too."
             return LoginRefusal(f"The one-time password is missing or wrong. {hint}", name=name)
-        return await self.begin(name, version_of(row), step, await self.hash(new), link)
+        return await self.begin(name, version_of(row), browser, step, await self.hash(new), link)
 
     async def begin_totp(self, name: str, secret: bytes, code: str) -> Answer:
         """Turn on one-time passwords for the account *name*, using *secret*.  Raises InputError if
@@ -428,7 +455,7 @@ class Logins:
             return LoginRefusal("There were too many wrong passwords.", wait_s, name)
         if row.has_totp and self._verify_totp(name, row, code) is None:
             self._limits.note_failure(address, name, now_s)
-            return self._refuse(name)
+            return LoginRefusal("The one-time password is wrong.", name=name)
         return await change_account(
             self._store,
             Actor("http", name),

@@ -11,7 +11,6 @@ from urllib.parse import urlsplit
 
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.accounts import require_cluster
-from dns_node.features.accounts.logins import SESSION_S
 from dns_node.service.actions.errors import ActionError
 from dns_node.store.reader import LmdbReader
 
@@ -44,10 +43,11 @@ def _find_cookies(header: str, wanted: str) -> Iterator[str]:
             yield value.replace("%5C", "\\")
 
 
-def compose_cookie(snapshot: LmdbReader, value: str, is_secure: bool) -> tuple[str, str]:
-    """Return the header that sets the cookie, or with an empty *value* deletes it."""
+def compose_cookie(
+    snapshot: LmdbReader, value: str, age_s: int, is_secure: bool
+) -> tuple[str, str]:
+    """Return the header that sets the cookie, or with an *age_s* of 0 deletes it."""
     value = value.replace("\\", "%5C")  # A cookie can't have a backslash (RFC 6265 section 4.1.1).
-    age_s = SESSION_S if value else 0
     text = f"{cookie_name(snapshot)}={value}; Path=/; Max-Age={age_s}; HttpOnly; SameSite=Strict"
     return "Set-Cookie", f"{text}; Secure" if is_secure else text
 

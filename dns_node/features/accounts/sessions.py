@@ -10,6 +10,7 @@ from msgspec import Meta, Struct
 
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.accounts import is_provider_account
+from dns_node.features.accounts.browsers import browser_of
 from dns_node.features.accounts.logins import LoginRefusal, Logins, OpenSession
 from dns_node.features.accounts.passwords import (
     LENGTH_MAX,
@@ -36,11 +37,13 @@ _ISSUER = "dns-node"
 
 
 class Login(Struct, forbid_unknown_fields=True):
-    """A login with a password; *code* is needed if the account has one-time passwords."""
+    """A login with a password; *code* is needed if the account has one-time passwords. With
+    *stay*, it lasts 180 days instead of 12 hours, provided that the cluster can store it."""
 
     name: Annotated[str, Meta(max_length=300)]
     password: Password
     code: OneTimeCode = ""
+    stay: bool = False
 
 
 class Me(Struct):
@@ -48,6 +51,7 @@ class Me(Struct):
 
     *reads_all*: it may read everything, not only some zones.  *key* is returned when a session
     begins; send it in the `X-Session-Key` header of every request, along with the cookie.
+    *lifetime_s* is returned with it, and says how long the session lasts.
     *has_provider*: the account logs in through the identity provider.  *display_name* is *name*
     without escapes.  *identity* distinguishes the account from others that had the same name.
     """
@@ -62,6 +66,7 @@ class Me(Struct):
     display_name: str = ""
     identity: str = ""
     has_token: bool = False
+    lifetime_s: int | None = None
 
 
 class ChangePassword(Struct, forbid_unknown_fields=True):
@@ -100,9 +105,9 @@ def reply_with_session(call: Call, found: OpenSession | LoginRefusal) -> WithHea
     if isinstance(found, LoginRefusal):
         raise _refusal(found)
     with call.api.store.snapshot() as snapshot:
-        header = compose_cookie(snapshot, found.cookie, call.is_secure)
+        header = compose_cookie(snapshot, found.cookie, found.lifetime_s, call.is_secure)
     me = _me(call, found.account)
-    me.key = found.key
+    me.key, me.lifetime_s = found.key, found.lifetime_s
     return WithHeaders(me, (header,))
 
 
@@ -167,8 +172,8 @@ class SessionActions:
     async def log_in(self, call: Call[object, Login]) -> WithHeaders:
         """Log in with a password.  The session's cookie and key authenticate later requests."""
         asked = call.body
-        name = account_name(asked.name)
-        found = await self._logins.log_in(name, asked.password, asked.code, call.origin())
+        name, browser = account_name(asked.name), browser_of(call, stays=asked.stay)
+        found = await self._logins.log_in(name, asked.password, asked.code, call.origin(), browser)
         return reply_with_session(call, found)
 
     @action("DELETE /v1/session", Me, right=_session_only)
@@ -179,7 +184,7 @@ class SessionActions:
             raise ActionError.of(Code.UNAVAILABLE, what, "A new password ends all your sessions.")
         with call.api.store.snapshot() as snapshot:
             return WithHeaders(
-                _me(call, call.actor.name), (compose_cookie(snapshot, "", call.is_secure),)
+                _me(call, call.actor.name), (compose_cookie(snapshot, "", 0, call.is_secure),)
             )
 
     @action("PUT /v1/session/password", Me, right=_session_only, body=ChangePassword)
@@ -187,7 +192,8 @@ class SessionActions:
         """Change the authenticated account's password, and end its other sessions."""
         asked = call.body
         name, address = call.actor.name, call.origin()
-        found = await self._logins.change_password(name, asked.current, asked.new, address)
+        browser = browser_of(call, stays=self._logins.is_long(call.session))
+        found = await self._logins.change_password(name, asked.current, asked.new, address, browser)
         return reply_with_session(call, found)
 
     @action("PUT /v1/session/totp", Changed, right=_session_only, body=TotpBegin)

@@ -32,6 +32,7 @@ from dns_node.service.access.rules import (
     Need,
     expand_role,
     known_rules,
+    role_parameter,
 )
 from dns_node.service.actions.action import action
 from dns_node.service.actions.arguments import TYPE_NAMES, zone_names
@@ -64,12 +65,14 @@ ACCOUNT: Final = Verb(
     "hmac-md5, write that word as the SECRET.\n\n"
     "RULES are separated by semicolons, or one of these roles stands for them:\n\n"
     f"  {', '.join(name for name, rules in TEMPLATES.items() if '{' not in rules[0])}\n"
+    "  device-pauser DEVICE only pause blocking for one device\n"
     "  zone ZONE            read and change the records of one zone\n"
     "  zone-viewer ZONE     only read one zone\n"
     "  certificates ZONE    only the TXT records at _acme-challenge\n\n"
     "The first rule that matches decides. A rule has this form:\n\n"
     "  allow|deny VERBS [on ZONES] [names NAMES] [types TYPES] [from NETWORKS]\n"
-    "    [until DATE] [through INTERFACES] [principals KERBEROS-PRINCIPALS]\n\n"
+    "    [until DATE] [through INTERFACES] [principals KERBEROS-PRINCIPALS]\n"
+    "  allow pause devices DEVICES\n\n"
     f"The VERBS are all, {', '.join(VERBS)}.",
     rank=380,
     topic=Topic.ACCESS,
@@ -86,7 +89,7 @@ _MISPLACED: Final = {
 }
 """Hints for words that people write in the place of a name or among the rules."""
 _FIRST_WORDS: Final = (*TEMPLATES, "allow", "deny")
-_ROLES: Final = [name + " ZONE" * ("{zone}" in rules[0]) for name, rules in TEMPLATES.items()]
+_ROLES: Final = [f"{name} {role_parameter(name).upper()}".strip() for name in TEMPLATES]
 _ROLES_HINT: Final = f"Write a role ({', '.join(_ROLES)}), or rules as HELP ACCOUNT explains."
 _CLAUSES: Final = ("on", "names", "types", "from", "until", "through", "principals")
 
@@ -124,7 +127,7 @@ def _complete_rules(context: Completing) -> Iterable[str]:
     if not words:
         return ("allow", "deny") if context.words else _FIRST_WORDS
     if words[0] in TEMPLATES:
-        return zone_names(context) if "{zone}" in TEMPLATES.get(words[-1], ("",))[0] else ()
+        return zone_names(context) if role_parameter(words[-1]) == "zone" else ()
     if len(words) > 1 and words[-1] not in _CLAUSES and not words[-1].endswith(","):
         return (each for each in _CLAUSES if each not in words)
     values: dict[str, Iterable[str]] = {

@@ -153,7 +153,7 @@ class BlockLists:
             try:
                 sending = ZonePush(BlockList(), version)
                 made = await self._uploads.load_zone(
-                    call, apex, zone_file, "", sending=sending, beside=beside
+                    call, apex, zone_file, "", default_note="upload", sending=sending, beside=beside
                 )
             except ActionError:
                 with call.api.store.snapshot() as snapshot:

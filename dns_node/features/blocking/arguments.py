@@ -1,7 +1,7 @@
 """The kinds of arguments of the verbs about blocking."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Annotated, Final
 
@@ -10,16 +10,16 @@ from dns_node.config.schedules import DAYS
 from dns_node.config.views_section import all_block_lists
 from dns_node.features.blocking.catalog import CATALOG, list_entry, list_label
 from dns_node.features.blocking.name_checks import check_name
-from dns_node.features.blocking.requests import DURATION_S_MAX
+from dns_node.features.blocking.requests import ALL
 from dns_node.features.devices.verbs import device_names
 from dns_node.resolver.feeds.policy_settings import allow_lists, services_source
 from dns_node.resolver.feeds.policy_tables import policy_directory
 from dns_node.resolver.feeds.services import stored_services
 from dns_node.service.actions.grammar import Completing, Kind
 from dns_node.service.actions.options import bad_line
+from dns_node.service.actions.times import DURATION_S_MAX
 from dns_node.wire.names import parse_name
 
-ALL: Final = "all"
 _TIMES: Final = re.compile(r"([0-9:]+)-([0-9:]+)")
 _DAY: Final = f"(?:{'|'.join(DAYS)})"
 _DAYS: Final = re.compile(rf"{_DAY}(?:-{_DAY})?(?:,{_DAY}(?:-{_DAY})?)*", re.IGNORECASE)
@@ -32,6 +32,10 @@ def _read_names(text: str) -> list[str]:
     for name in names:
         check_name(name)
     return names
+
+
+def _read_blocked(text: str) -> list[str]:
+    return [ALL] if text.lower() in (ALL, "*") else _read_names(text)
 
 
 def _read_duration(text: str) -> int:
@@ -63,8 +67,8 @@ def _read_days(text: str) -> list[str]:
 def _read_id(text: str) -> str:
     """Return the id of a service or a list, unless *text* begins a time as it does after BLOCK."""
     if text.lower() in ("for", "until"):
-        hint = "This form takes no time. For certain hours, see HELP BLOCKING schedule."
-        raise bad_line(f'"{text}" is unexpected.', f"{hint} For clients, add device= or view=.")
+        hint = "A time follows the services or lists to change. For clients, add device= or view=."
+        raise bad_line(f'"{text}" is unexpected.', hint)
     return text
 
 
@@ -74,7 +78,7 @@ def _read_scheduled(text: str) -> str:
     return ALL if text.lower() == ALL else list_entry(text)
 
 
-def _stored_names(key: str) -> Kind:
+def _stored_names(key: str, read: Callable[[str], list[str]]) -> Kind:
     """Return the kind of names that are completed from the setting *key*."""
 
     def complete(context: Completing) -> Iterator[str]:
@@ -83,7 +87,7 @@ def _stored_names(key: str) -> Kind:
             names = (entry.split()[0] for entry in getattr(section, key))
             yield from (name if "." in name else f"{name}." for name in names)
 
-    return Kind("NAME", _read_names, complete)
+    return Kind("NAME", read, complete)
 
 
 def _known_lists(context: Completing) -> list[str]:
@@ -106,9 +110,12 @@ ServiceId = Annotated[str, Kind("ID", _read_id, _service_ids)]
 Address = Annotated[str, Kind("ADDRESS")]
 Url = Annotated[str, Kind("URL")]
 Names = Annotated[list[str], Kind("NAME", _read_names)]
-BlockedNames = Annotated[list[str], _stored_names("blocked_names")]
-AllowedNames = Annotated[list[str], _stored_names("allowed_names")]
+NamesOrAll = Annotated[list[str], Kind("NAME", _read_blocked)]
+BlockedNames = Annotated[list[str], _stored_names("blocked_names", _read_blocked)]
+AllowedNames = Annotated[list[str], _stored_names("allowed_names", _read_names)]
 Duration = Annotated[int, Kind("TIME", _read_duration, lambda _: ("5m", "30m", "2h", "1d"))]
+End = Annotated[str, Kind("END", complete=lambda _: ("18:00", "midnight", "tomorrow"))]
+RuleWord = Annotated[str, Kind("RULE", complete=lambda _: ("safe-search", "filter-aaaa"))]
 Hours = Annotated[tuple[str, str], Kind("HOURS", _read_hours)]
 Days = Annotated[list[str], Kind("DAYS", _read_days, lambda _: (*DAYS, "mon-fri", "sat,sun"))]
 NewList = Annotated[str, Kind("LIST", _read_id, _known_lists)]

@@ -1,12 +1,15 @@
 """The actions that show and change what is blocked. A change is for all clients, unless it names a
 view or a device."""
 
+from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 from msgspec import Struct
 
 from dns_node.cluster.operations.settings import UPDATE_LISTS, PutSetting
 from dns_node.config.list_passwords import hide_secrets
+from dns_node.config.shared_settings import in_force
 from dns_node.diagnostics.messages import Hint
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
@@ -18,11 +21,12 @@ from dns_node.features.blocking.draft import (
     report_on_settings,
 )
 from dns_node.features.blocking.edits import lists, names, pauses, schedules, switches
-from dns_node.features.blocking.overview import BlockingOverview, describe_blocking
-from dns_node.features.blocking.parents import make_exception
+from dns_node.features.blocking.overview import BlockingOverview, describe_blocking, mode_version
+from dns_node.features.blocking.parents import change_pause, make_exception, right_to_pause
 from dns_node.features.blocking.policy_feeds import update_row
 from dns_node.features.blocking.requests import ClientOptions
 from dns_node.resolver.feeds.policy_settings import feed_zones
+from dns_node.resolver.feeds.policy_tables import policy_directory
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -33,12 +37,14 @@ from dns_node.service.actions.exceptions_right import (
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
+from dns_node.service.actions.versions import check_version
 from dns_node.service.reports.answer import Answer
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
 
-_CHANGE: dict[str, Any] = {"right": Need("settings"), "query": ClientOptions}
+_CHANGE: dict[str, Any] = {"right": Need("settings"), "query": ClientOptions, "may_be_local": True}
 _EXCEPTION: dict[str, Any] = {**_CHANGE, "right": lambda call: unless_excepted(call, "settings")}
+_PAUSE: dict[str, Any] = {**_CHANGE, "right": right_to_pause}
 
 
 class KnownLists(Struct):
@@ -50,9 +56,10 @@ class KnownLists(Struct):
 @action("GET /v1/blocking", BlockingOverview, right=Need("read"), query=requests.DeviceFilter)
 async def show_blocking(call: Call[requests.DeviceFilter]) -> BlockingOverview:
     """Show the pauses, lists, names and schedules of all clients, each view and each device."""
+    directory, device = policy_directory(Path(call.api.launch.node.data_dir)), call.query.device
     return await report_on_settings(
         call,
-        lambda _, settings, now_s: describe_blocking(settings, now_s, device=call.query.device),
+        lambda _, settings, now_s: describe_blocking(settings, now_s, directory, device=device),
     )
 
 
@@ -62,16 +69,19 @@ async def show_catalog(call: Call) -> KnownLists:
     return KnownLists(list(CATALOG))
 
 
-@action("POST /v1/blocking/pause", Changed, body=requests.BlockingPause, **_CHANGE)
+@action("POST /v1/blocking/pause", Changed, body=requests.BlockingPause, **_PAUSE)
 async def pause_blocking(call: Call[ClientOptions, requests.BlockingPause]) -> Answer:
-    """Lift block lists and blocked names for a while. A pause of a view also lifts its schedule."""
-    return await change_blocking(call, pauses.pause)
+    """Lift block lists and blocked names for a while. A pause of a view also lifts its schedule.
+
+    With only the right `pause`, the rules and schedules of views and devices stay in force.
+    """
+    return await change_pause(call, pauses.pause)
 
 
-@action("POST /v1/blocking/resume", Changed, **_CHANGE)
+@action("POST /v1/blocking/resume", Changed, **_PAUSE)
 async def resume_blocking(call: Call[ClientOptions, None]) -> Answer:
     """End a pause, and the extra time before a bedtime, now."""
-    return await change_blocking(call, pauses.resume)
+    return await change_pause(call, pauses.resume)
 
 
 @action("POST /v1/blocking/block", Changed, body=requests.NameRule, **_CHANGE)
@@ -134,6 +144,7 @@ async def give_more_time(call: Call[ClientOptions, requests.MoreTime]) -> Answer
     right=Need("settings"),
     query=ChangeOptions,
     body=requests.BlockingMode,
+    is_versioned=True,
 )
 async def set_blocking_mode(call: Call[object, requests.BlockingMode]) -> Answer:
     """Choose the answer that all clients get for a blocked name."""
@@ -141,14 +152,26 @@ async def set_blocking_mode(call: Call[object, requests.BlockingMode]) -> Answer
     if (mode == "address") != bool(addresses):
         what = "The mode address needs IP addresses, and the other modes take none."
         raise ActionError.of(Code.INVALID, what)
-    return await set_policy(call, blocking_mode=mode, blocking_addresses=addresses)
+
+    def check(draft: SettingsDraft) -> None:
+        if call.if_match is not None:
+            version = mode_version(in_force(draft.settings, dict(draft.snapshot.settings())))
+            check_version(call.if_match, "The answer for blocked names", version)
+
+    return await set_policy(call, check, blocking_mode=mode, blocking_addresses=addresses)
 
 
-async def set_policy(call: Call[object, object], **values: object) -> Answer:
-    """Give keys of `recursion.policy` these JSON *values*, in one change."""
+async def set_policy(
+    call: Call[object, object],
+    check: Callable[[SettingsDraft], None] | None = None,
+    **values: object,
+) -> Answer:
+    """Give keys of `recursion.policy` these JSON *values*, in one change, unless *check* raises."""
     named = {f"{POLICY}.{key}": value for key, value in values.items()}
 
     def edit(draft: SettingsDraft) -> None:
+        if check:
+            check(draft)
         for name in named:
             draft.require_stored(name)
         for name in [name for name in named if draft[name] != named[name]] or named:

@@ -174,6 +174,7 @@ def _state_text(rule: EffectiveRule, report: EffectiveRules) -> str:
         text += ", depending on its address"
     if rule.cause is not None:
         text += f" for {_source_text(rule.cause, report)}"
+        text += f" until {rule.off_until}" if rule.off_until else ""
     elif rule.kind == "allowed_name" and not rule.keep_own_rules:
         text += ", also against the rules of higher layers"
     if rule.exceptions:

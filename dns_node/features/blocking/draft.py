@@ -2,10 +2,17 @@
 
 import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
+from msgspec import structs
+
+from dns_node.cluster.operations.conditions import SettingIs, ZoneIsFrom
+from dns_node.cluster.operations.settings import changed_settings
+from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import VIEWS, parse_setting, shown_value
 from dns_node.config.device_rules import DEVICE_RULES, DeviceRules
 from dns_node.config.devices_section import DEVICES, Devices, DeviceSection, parse_reference
@@ -14,9 +21,20 @@ from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import LIVE, find_setting, in_force, read_shared
 from dns_node.config.views_section import Group, ViewSection
+from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.dns.zone.owner import BlockList
 from dns_node.features.blocking.device_views import DeviceLocator, give_view, view_name_for
+from dns_node.features.blocking.layer_edits import PAUSE, PAUSE_REACH, differences
+from dns_node.features.blocking.local_changes import (
+    Drafted,
+    change_locally,
+    is_undecided,
+    local_values,
+    submit_local_changes,
+    with_hint,
+)
 from dns_node.features.blocking.obstacles import refusal_for
 from dns_node.features.blocking.requests import ClientOptions
 from dns_node.features.devices.takeover import take_over
@@ -27,9 +45,11 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft
 from dns_node.service.known_views import view_names_hint
-from dns_node.service.reports.answer import Answer, Refused
+from dns_node.service.local_journal import LayerEdit
+from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
+from dns_node.service.uploaded_lists import find_uploaded_lists
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 
 Body = TypeVar("Body")
@@ -66,6 +86,7 @@ class Draft(SettingsDraft):
         super().__init__(snapshot, in_force(call.api.settings, shared), call.api.launch)
         for name in pending.keys() & LIVE.keys():
             self[name] = json.loads(shown_value(LIVE[name], pending[name]))
+        self._own_settings = call.api.settings
         self.now_s = now_ms / 1000
         self.directory = policy_directory(Path(call.api.launch.node.data_dir))
         """The directory with this node's downloads."""
@@ -73,6 +94,8 @@ class Draft(SettingsDraft):
         self.policy: PolicySection = self.settings.recursion.policy
         self.is_forced = options_of(call, clients).is_forced
         self.is_changed = False
+        self.deletes_uploads = False
+        """Whether uploaded lists are deleted if the edit leaves them without any clients."""
         self.is_first_rule = False
         """Whether the target is a device that had neither rules nor a view that lists it."""
         self.side_effect: Message | None = None
@@ -81,6 +104,9 @@ class Draft(SettingsDraft):
         """The reasons why new rules would have no effect. The edit then has to be forced."""
         self._heir: DeviceSection | None = None
         """The edited device, if its rules are still stored under an address that it was seen at."""
+        self._originals: dict[str, Any] = {}
+        """The former values of the keys of the target that were set."""
+        self._is_one_layer = not (clients.view and clients.device)
         view, device = self._select(clients, call.body)
         self.layers = Layers(self.policy, view, device, self.now_s)
         self.target: Section = device or view or self.policy
@@ -145,7 +171,12 @@ class Draft(SettingsDraft):
     def set(self, key: str, value: Any, section: Section | None = None) -> None:
         """Set *key* to the JSON *value*; None restores its default. Raises ActionError."""
         section = section or self.target
-        self.is_changed |= self.get(key, section) != value
+        before = self.get(key, section)
+        self.is_changed |= before != value
+        if section is self.target:
+            self._originals.setdefault(key, before)
+        else:
+            self._is_one_layer &= before == value
         name = setting_of(section, key)
         if isinstance(section, PolicySection):
             self[name] = find_setting(name).default if value is None else value
@@ -177,7 +208,34 @@ class Draft(SettingsDraft):
             if self._heir is not None:
                 take_over(self, self._heir, keeps_view=True)
             self[DEVICE_RULES] = [each for each in self[DEVICE_RULES] if len(each) > 1]
-        return super().edits()
+        edits = super().edits()
+        return self._without_unused_uploads(edits) if self.deletes_uploads else edits
+
+    def _without_unused_uploads(self, edits: Edits) -> Edits:
+        find = partial(find_uploaded_lists, self.snapshot, self._own_settings)
+        unused = sorted(find() - find(changed_settings(edits.operations)))
+        users = (f"{POLICY}.block_lists", f"{POLICY}.temporary_rules", VIEWS, DEVICE_RULES)
+        conditions = (
+            *edits.preconditions,
+            *(SettingIs(name, self.snapshot.setting(name)) for name in users),
+            *(ZoneIsFrom.of(apex, BlockList()) for apex in unused),
+        )
+        operations = (*edits.operations, *map(DropZone, unused))
+        return replace(edits, operations=operations, preconditions=tuple(dict.fromkeys(conditions)))
+
+    def layer_edit(self) -> LayerEdit | None:
+        """Return what has changed in the target, or None if anything else has changed too."""
+        if not self._is_one_layer:
+            return None
+        target, before = self.target, self._originals
+        has_reach = PAUSE in before and hasattr(target, PAUSE_REACH)
+        if has_reach and not self.is_in_file(setting_of(target, PAUSE_REACH)):
+            before = {PAUSE_REACH: self.get(PAUSE_REACH), **before}
+        values = differences(before, {key: self.get(key) for key in before})
+        if isinstance(target, PolicySection):
+            return LayerEdit(POLICY, "", values)
+        item = target.name if isinstance(target, ViewSection) else target.device
+        return LayerEdit(setting_of(target), item, values)
 
     def label(self, section: Section | None = None) -> str:
         """Return words for the clients of *section*, by default the target."""
@@ -223,26 +281,58 @@ async def change_blocking(
 ) -> Answer:
     """Make the change that *edit* drafts for the clients and body of *call*. It runs in a thread
     after this node has caught up, with the settings locked. It raises InputError for an invalid
-    value, and ActionError if the change can't be made."""
-    store, options = call.api.store, options_of(call, call.query)
+    value, and ActionError if the change can't be made.
 
-    def draft_edits(snapshot: LmdbSnapshot, now_ms: int) -> Edits | Refused:
-        draft = Draft(call, snapshot, call.query, now_ms)
-        edit(draft, call.body)
-        if draft.is_first_rule and not draft.is_changed:
-            raise ActionError.of(Code.CONFLICT, f"This changes nothing for {call.query.device}.")
-        if draft.obstacles and not options.is_forced:
-            return refusal_for(draft.obstacles[0])
-        draft.notes += draft.obstacles
-        edits = draft.edits()
-        if call.asks_first and draft.is_changed and draft.side_effect:
-            raise NeedsConfirmationError(draft.side_effect)
-        return edits
+    Without a majority, a temporary change is made on this node alone; see `local_changes`.
+    """
+    api, options = call.api, options_of(call, call.query)
+    drafting, now_ms = partial(_draft_change, call, edit), api.store.now_ms()
 
     async def plan() -> Edits | Refused:
-        return await store.plan(call.actor.name, partial(draft_edits, now_ms=store.now_ms()))
+        nonlocal now_ms
+        now_ms = api.store.now_ms()
+        return await api.store.plan(call.actor.name, lambda each: drafting(each, now_ms)[0])
 
-    return await store.change_as_planned(call.actor, _RESOURCES, plan, options)
+    was_alone = api.lacks_majority()
+    if was_alone and (local := await change_locally(call, options, drafting, now_ms)):
+        return local
+    # This change must not overtake earlier ones, such as the pause that it ends.
+    answer = await submit_local_changes(api) or await api.store.change_as_planned(
+        call.actor, _RESOURCES, plan, options
+    )
+    if not (is_undecided(answer) and api.lacks_majority()):
+        return answer
+    if isinstance(answer, Unknown):
+        options = structs.replace(options, operation=answer.operation_id)
+        with suppress(ActionError, InputError):  # A refusal would claim that nothing has changed.
+            if isinstance(local := await change_locally(call, options, drafting, now_ms), Done):
+                return local
+        return answer
+    assert isinstance(answer, Refused)
+    local = None if was_alone else await change_locally(call, options, drafting, now_ms)
+    return local or with_hint(answer, call.body)
+
+
+def _draft_change(
+    call: Call[ClientOptions, Body],
+    edit: Callable[[Draft, Body], None],
+    snapshot: LmdbSnapshot,
+    now_ms: int,
+    pending: Mapping[str, str] | None = None,
+) -> Drafted:
+    """Draft the change. Only a local change has *pending* values, and needs the `LayerEdit`."""
+    draft = Draft(call, snapshot, call.query, now_ms, pending or {})
+    edit(draft, call.body)
+    if draft.is_first_rule and not draft.is_changed:
+        raise ActionError.of(Code.CONFLICT, f"This changes nothing for {call.query.device}.")
+    layer_edit = None if pending is None else draft.layer_edit()
+    if draft.obstacles and not draft.is_forced:
+        return refusal_for(draft.obstacles[0]), layer_edit
+    draft.notes += draft.obstacles
+    edits = draft.edits()
+    if call.asks_first and draft.is_changed and draft.side_effect:
+        raise NeedsConfirmationError(draft.side_effect)
+    return edits, layer_edit
 
 
 async def report_on_settings(
@@ -250,18 +340,22 @@ async def report_on_settings(
 ) -> Report:
     """Return what *describe* makes of a snapshot, its settings in force and the Unix time. It runs
     in a thread, because there may be tens of thousands of rules."""
-    store, own = call.api.store, call.api.settings
+    store = call.api.store
     now_s = store.now_ms() / 1000
     return await store.plan(
-        call.actor.name,
-        lambda snapshot: describe(snapshot, in_force(own, dict(snapshot.settings())), now_s),
+        call.actor.name, lambda snapshot: describe(snapshot, _in_force(call, snapshot), now_s)
     )
 
 
 def current_settings(call: Call[Any, Any]) -> Settings:
-    """Return the settings that are in force according to the store."""
+    """Return the settings that are in force according to the store and this node's own changes."""
     with call.api.store.snapshot() as snapshot:
-        return in_force(call.api.settings, dict(snapshot.settings()))
+        return _in_force(call, snapshot)
+
+
+def _in_force(call: Call[Any, Any], snapshot: LmdbSnapshot) -> Settings:
+    values = dict(snapshot.settings()) | local_values(call.api, snapshot)
+    return in_force(call.api.settings, values)
 
 
 def read_view_name(label: str) -> str:

@@ -1,6 +1,7 @@
 """The API's report of all rules that apply to a client, and where each comes from."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import cached_property
 from math import inf
 from typing import Any, Final, Literal
@@ -57,6 +58,8 @@ class EffectiveRule(Struct, gc=False):
     first 20 allowed names that lift a part of a name, a service or a period. An allowed name with
     *keep_own_rules* does not lift the rules of higher layers. With an *obstacle*, the rule waits
     for a list that this node has not loaded, or the node answers for the name itself.
+    A rule that is only temporarily off is so until *off_until*. The *exceptions* of a period also
+    name its services that are temporarily allowed.
     """
 
     kind: RuleKind
@@ -69,6 +72,7 @@ class EffectiveRule(Struct, gc=False):
     exceptions: list[RuleException]
     keep_own_rules: bool = False
     obstacle: Obstacle | None = None
+    off_until: str | None = None
 
 
 class EffectiveRules(Struct):
@@ -130,8 +134,9 @@ class RuleReport:
     ) -> EffectiveRule:
         source = self._sources[rule.layer]
         cause = None if rule.cause is None else self._sources[rule.cause]
+        until, off_until = map(optional_instant, (min(until_s, rule.until_s), rule.off_until_s))
         return EffectiveRule(
-            kind, value, None, optional_instant(until_s), source, rule.state, cause, []
+            kind, value, None, until, source, rule.state, cause, [], off_until=off_until
         )
 
 
@@ -153,7 +158,7 @@ class FullRuleReport(RuleReport):
             self._allowed += (self._unless_overridden(Rule(each, layer), False) for each in allowed)
             for each in blocked:
                 self._blocked.append(
-                    self._unless_overridden(layers.unless_paused(each, layer), True)
+                    self._unless_overridden(layers.unless_paused(Rule(each, layer)), True)
                 )
 
     def _unless_overridden(self, rule: Rule[Entry], is_block: bool) -> Rule[Entry]:
@@ -248,7 +253,10 @@ class FullRuleReport(RuleReport):
             if (
                 rule.value.block_all
                 or names.intersection(covering_names(name))
-                or any(self._domains.covers(each, name) for each in rule.value.blocked_services)
+                or any(
+                    each.is_active and self._domains.covers(each.value, name)
+                    for each in self._layers.services_of(rule)
+                )
             ):
                 yield rule.layer
 
@@ -274,8 +282,11 @@ class FullRuleReport(RuleReport):
         period, layers = rule.value, self._layers
         names = current_entries(period.blocked_names, layers.now_s)
         lists = [layers.unless_disabled(Rule(each, rule.layer)) for each in period.block_lists]
-        if lists and not (names or period.blocked_services or any(one.is_active for one in lists)):
-            rule = Rule(period, rule.layer, RuleState.OFF, lists[0].cause)
+        services = layers.services_of(rule)
+        parts = [*lists, *services]
+        if parts and not names and all(each.state is RuleState.OFF for each in parts):
+            first = min(parts, key=lambda each: each.off_until_s)
+            rule = rule.turned_off(first.cause or Layer.EVERYBODY, first.off_until_s)
 
         def is_affected(name: WireName) -> bool:
             return (
@@ -288,6 +299,11 @@ class FullRuleReport(RuleReport):
         row.exceptions = self._shown(
             [each for each in self._reaching(rule.layer) if is_affected(each.value.name)]
         )
+        row.exceptions += (
+            RuleException(each.value, self._sources[each.cause])
+            for each in services
+            if each.cause is not None and rule.state is not RuleState.OFF
+        )
         zones = [list_name(each.value) for each in lists if each.is_active]
         zones += map(service_zone_name, period.blocked_services)
         return self._if_loaded(row, *zones, has_names=period.block_all or bool(names))
@@ -296,7 +312,7 @@ class FullRuleReport(RuleReport):
         service, reaching = rule.value, self._reaching(rule.layer)
         found = [each for each in reaching if self._domains.may_overlap(service, each.value.name)]
         if rule.is_active and self._domains.is_covered(service, {one.value.name for one in found}):
-            rule = Rule(service, rule.layer, RuleState.OVERRIDDEN, found[0].layer)
+            rule = replace(rule, state=RuleState.OVERRIDDEN, cause=found[0].layer)
         row = self._row("service", service, rule)
         row.exceptions = self._shown(found)
         return self._if_loaded(row, service_zone_name(service))
@@ -308,6 +324,5 @@ class FullRuleReport(RuleReport):
         if chosen.value:
             yield self._row("safe_search", value, chosen)
         elif wanting:
-            yield self._row(
-                "safe_search", value, Rule(True, wanting[-1], RuleState.OFF, chosen.layer)
-            )
+            rule = Rule(True, wanting[-1]).turned_off(chosen.layer, chosen.until_s)
+            yield self._row("safe_search", value, rule)

@@ -11,7 +11,7 @@ from dns_node.diagnostics.printable import counted
 from dns_node.features.blocking import arguments, controls, requests
 from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.overview import BlockingGroup, BlockingOverview
-from dns_node.features.blocking.verbs import change, groups_for
+from dns_node.features.blocking.verbs import TEMPORARY, change, groups_for, until
 from dns_node.features.resolver.actions import PolicyReport, show_policy, update_lists
 from dns_node.features.resolver.verbs import explain_workers
 from dns_node.service.actions.arguments import View
@@ -30,8 +30,8 @@ LIST: Final = Verb(
     "subscribe to block lists and allow lists",
     "A list is a URL, an id from the catalog, or a policy zone of this cluster. It blocks its "
     "names, or with the word allow, exempts them. It is for all clients, unless you name a view"
-    " or a device. POLICY shows whether the lists could be loaded."
-    "\n\nZONE list shows the zones, and SHOW their records.",
+    " or a device. POLICY shows whether the lists could be loaded. "
+    f"{TEMPORARY}\n\nZONE list shows the zones, and SHOW their records.",
     rank=325,
     topic=Topic.BLOCKING,
 )
@@ -70,7 +70,7 @@ def show_list(list_: arguments.UsedList) -> Invocation:
 
 @form(
     LIST,
-    "add LIST...",
+    "add LIST... [for TIME] [until END...]",
     "subscribe to lists",
     example=(
         "LIST add hagezi-normal",
@@ -80,6 +80,8 @@ def show_list(list_: arguments.UsedList) -> Invocation:
 )
 def add_lists(
     list_: Sequence[arguments.NewList],
+    time: arguments.Duration | None = None,
+    end: Sequence[arguments.End] = (),
     *,
     allow: bool = False,
     view: View | None = None,
@@ -92,27 +94,32 @@ def add_lists(
         view,
         device,
         alone,
-        requests.NewLists([*list_], [], allow),
+        requests.NewLists([*list_], [], allow, duration_s=time),
+        until(time, end),
     )
 
 
 @form(
     LIST,
-    "remove LIST...",
+    "remove LIST... [for TIME] [until END...]",
     "stop using lists",
     example="LIST remove hagezi-normal",
     writes=NAMES,
 )
 def remove_lists(
     list_: Sequence[arguments.UsedList],
+    time: arguments.Duration | None = None,
+    end: Sequence[arguments.End] = (),
     *,
     allow: bool = False,
     view: View | None = None,
     device: arguments.Device | None = None,
     alone: bool = False,
 ) -> Invocation:
-    wanted = requests.ListChange([], [*list_], allow)
-    return change("LIST remove", controls.change_lists, view, device, alone, wanted)
+    wanted = requests.ListChange([], [*list_], allow, duration_s=time)
+    return change(
+        "LIST remove", controls.change_lists, view, device, alone, wanted, until(time, end)
+    )
 
 
 @form(LIST, "catalog", "list well-known block lists, with their ids", example="LIST catalog")
@@ -122,14 +129,22 @@ def show_catalog() -> Invocation:
 
 @form(
     LIST,
-    "disable LIST...",
+    "disable LIST... [for TIME] [until END...]",
     "switch lists off, but keep them",
     example="LIST disable adguard",
     writes=NAMES,
 )
-@form(LIST, "enable LIST...", "switch lists on again", example="LIST enable adguard", writes=NAMES)
+@form(
+    LIST,
+    "enable LIST... [for TIME] [until END...]",
+    "switch lists on again",
+    example="LIST enable adguard",
+    writes=NAMES,
+)
 def switch_lists(
     list_: Sequence[arguments.UsedList],
+    time: arguments.Duration | None = None,
+    end: Sequence[arguments.End] = (),
     enable: bool = False,
     *,
     view: View | None = None,
@@ -143,7 +158,8 @@ def switch_lists(
         view,
         device,
         alone,
-        requests.ListChange(enable=on, disable=off),
+        requests.ListChange(enable=on, disable=off, duration_s=time),
+        until(time, end),
     )
 
 
@@ -203,15 +219,26 @@ def _render_lists(view: str | None, found: BlockingOverview, call: Call) -> Iter
         for entry in group.disabled_lists if group is not found.everybody else ():
             if not has_list((each for each, _ in _lists_of(group)), entry):
                 yield f"{label} has switched off {list_label(entry)}"
+        for rule in (each for each in group.temporary_rules if each.kind == "list"):
+            yield f"temporary for {label}: {rule.effect} until {rule.until}"
 
 
 def _is_off(entry: str, *groups: BlockingGroup) -> bool:
-    return any(is_same_list(entry, each) for group in groups for each in group.disabled_lists)
+    for group in groups:
+        is_on = not has_list(group.disabled_lists, entry)
+        for rule in group.temporary_rules:
+            if rule.kind == "list" and is_same_list(entry, rule.value):
+                is_on = rule.enabled
+        if not is_on:
+            return True
+    return False
 
 
 def _lists_of(group: BlockingGroup) -> Iterator[tuple[str, str]]:
     yield from ((entry, "block") for entry in group.block_lists)
     yield from ((entry, "allow") for entry in group.allow_lists)
+    for rule in (each for each in group.temporary_rules if each.kind.endswith("_list")):
+        yield rule.value, f"{rule.kind.removesuffix('_list')} until {rule.until}"
     for period in (each.period for each in group.schedule):
         yield from ((entry, f"block {period.start}-{period.end}") for entry in period.block_lists)
 

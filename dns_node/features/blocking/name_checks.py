@@ -42,6 +42,8 @@ def _hint_for(word: str) -> str:
         return f"For a time, write: for {word}"
     if word[0].isdigit() or word == "until":
         return "A time is written like: for 2h"
+    if word in ("all", "*"):
+        return "BLOCK add all blocks every name, and BLOCKING pause lifts blocking."
     if word in ("add", "remove", "delete", "show"):
         return f"Write {word} before the names."
     if word in ("pause", "resume", "on", "off"):

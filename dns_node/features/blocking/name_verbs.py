@@ -7,7 +7,14 @@ from typing import Final, Literal
 
 from dns_node.features.blocking import arguments, controls, requests
 from dns_node.features.blocking.overview import BlockingOverview, NameEntry
-from dns_node.features.blocking.verbs import LAYER_OPTIONS, change, groups_for, with_reach
+from dns_node.features.blocking.verbs import (
+    LAYER_OPTIONS,
+    TEMPORARY,
+    change,
+    groups_for,
+    until,
+    with_reach,
+)
 from dns_node.resolver.feeds.name_entries import covering_names, parse_entry
 from dns_node.service.actions.arguments import View, read_name
 from dns_node.service.actions.endpoint import Call
@@ -18,10 +25,11 @@ from dns_node.service.actions.tables import table
 from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.requests.request import FORCE
 from dns_node.system.threads import run_in_pool
+from dns_node.wire.names import ROOT
 
 _DETAILS: Final = (
     "An entry covers a name and all names below it. It is for all clients, unless it names a view "
-    f"or a device. A time is like 30m or 2h. {LAYER_OPTIONS}\n\n"
+    f"or a device. {TEMPORARY} {LAYER_OPTIONS}\n\n"
     "LIST subscribes to whole lists of names. WHY says whether a name is blocked, and by what."
 )
 BLOCK: Final = Verb("BLOCK", "block single domains", _DETAILS, rank=322, topic=Topic.BLOCKING)
@@ -59,15 +67,20 @@ def show_blocked(
 
 @form(
     BLOCK,
-    "add NAME... [for TIME]",
-    "block names, permanently or for a time",
-    example=("BLOCK add example.com", "BLOCK add example.com for 2h view=kids"),
-    also=("[add|create|new] NAME... [for TIME]",),
+    "add NAME... [for TIME] [until END...]",
+    "block names or all, permanently or for a time",
+    example=(
+        "BLOCK add example.com",
+        "BLOCK add example.com for 2h view=kids",
+        "BLOCK add all for 1h device=Tablet",
+    ),
+    also=("[add|create|new] NAME... [for TIME] [until END...]",),
     writes=(*NAMES, FORCE),
 )
 def add_blocked(
-    name: Sequence[arguments.Names],
+    name: Sequence[arguments.NamesOrAll],
     time: arguments.Duration | None = None,
+    end: Sequence[arguments.End] = (),
     add: bool = False,
     *,
     view: View | None = None,
@@ -84,6 +97,7 @@ def add_blocked(
         device,
         alone,
         rule(_joined(name), time, keep_own_rules or not lift_own_rules),
+        until(time, end),
     )
 
 
@@ -141,18 +155,19 @@ def show_allowed(
 
 @form(
     ALLOW,
-    "add NAME... [for TIME]",
+    "add NAME... [for TIME] [until END...]",
     "exempt names, permanently or for a time",
     example=(
         "ALLOW add example.com",
         "ALLOW add example.com for 2h device=Tablet",
     ),
-    also=("[add|create|new] NAME... [for TIME]",),
+    also=("[add|create|new] NAME... [for TIME] [until END...]",),
     writes=(*NAMES, FORCE),
 )
 def add_allowed(
     name: Sequence[arguments.Names],
     time: arguments.Duration | None = None,
+    end: Sequence[arguments.End] = (),
     add: bool = False,
     *,
     view: View | None = None,
@@ -169,6 +184,7 @@ def add_allowed(
         device,
         alone,
         rule(_joined(name), time, keep_own_rules or not lift_own_rules),
+        until(time, end),
     )
 
 
@@ -220,7 +236,11 @@ def _list_entries(
     names: Sequence[str],
     found: BlockingOverview,
 ) -> VerbReply:
-    covering = {each for name in names for each in covering_names(read_name(name))}
+    covering = {
+        each
+        for name in names
+        for each in covering_names(ROOT if name == requests.ALL else read_name(name))
+    }
     rows = [
         (entry.name, with_reach(_owner(label, entry), entry), entry.until or "no end")
         for label, group in groups_for(found, view)

@@ -1,6 +1,8 @@
 """The API's report of the blocking settings, for all clients, each view and each device."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import cache, partial
+from pathlib import Path
 
 from msgspec import Struct
 
@@ -17,8 +19,11 @@ from dns_node.features.blocking.effective_rules import (
     optional_instant,
 )
 from dns_node.features.blocking.requests import SchedulePeriod
+from dns_node.features.blocking.state import BlockingState, best_state, blocking_state
 from dns_node.resolver.feeds.layers import Layers, Section, pause_keeps_own_rules
 from dns_node.resolver.feeds.name_entries import current_entries, parse_entry
+from dns_node.resolver.feeds.policy_tables import has_rules
+from dns_node.service.actions.versions import version_of
 
 
 class NameEntry(Struct, gc=False):
@@ -39,6 +44,16 @@ class ScheduledPeriod(Struct):
     is_active: bool
 
 
+class TemporaryEntry(Struct):
+    """A temporary rule, as in the setting `temporary_rules`, with its *effect* in words."""
+
+    kind: str
+    value: str
+    enabled: bool
+    until: str
+    effect: str
+
+
 class BlockingGroup(Struct):
     """The settings of one *view* or one *device*, or of all clients if both are null. Pauses and
     names that have ended are left out.
@@ -48,6 +63,12 @@ class BlockingGroup(Struct):
     *disabled_lists* of all clients are also off in every view. A view *has_only_devices* if it
     selects no clients by network, place or key. *timed_rules* are the pauses, extra time and
     periods of all layers that the group's clients have, without exceptions and obstacles.
+    The *temporary_rules* lie on top of the services, lists and switches in the other fields; the
+    last one for the same thing decides.
+
+    *state* is `on` if a rule of any layer blocks something for the group's clients, at least at
+    some hours or after a pause. Otherwise it is `not_loaded` if their lists are empty or missing on
+    this node, `off` if they are switched off, or `no_rules`.
     """
 
     view: str | None
@@ -71,12 +92,15 @@ class BlockingGroup(Struct):
     filter_aaaa: bool | None
     filter_aaaa_names: list[str]
     timed_rules: list[EffectiveRule]
+    temporary_rules: list[TemporaryEntry]
+    state: BlockingState
 
 
 class BlockingOverview(Struct):
     """The state of blocking at the node's time *now*: the settings of *everybody*, and of each of
     the *views*. It next changes by itself at *changes_at*. Schedules follow *time_zone* (null:
-    UTC). *devices* have rules of their own. *has_layers* is always true."""
+    UTC). *devices* have rules of their own. *has_layers* is always true. *state* is the best
+    state of any group."""
 
     now: str
     changes_at: str | None
@@ -86,15 +110,25 @@ class BlockingOverview(Struct):
     views: list[BlockingGroup]
     blocking_mode: str
     blocking_addresses: list[str]
+    mode_version: str
+    """The version of the mode and its addresses, for `If-Match`."""
     devices: list[BlockingGroup]
     has_layers: bool
+    state: BlockingState
+
+
+def mode_version(settings: Settings) -> str:
+    """Return the version of the answer for blocked names."""
+    policy = settings.recursion.policy
+    return version_of((policy.blocking_mode, policy.blocking_addresses))
 
 
 def describe_blocking(
-    settings: Settings, now_s: float, *, device: str | None = None
+    settings: Settings, now_s: float, directory: Path, *, device: str | None = None
 ) -> BlockingOverview:
     """Return the state of blocking under *settings* at the Unix time *now_s*, for all layers or
-    those of one *device*. Raises ActionError if there is no such device."""
+    those of one *device*. *directory* has this node's downloads. Raises ActionError if there is no
+    such device."""
     policy, views, rules = settings.recursion.policy, settings.views, settings.device_rules
     locator = DeviceLocator(settings)
     if device is not None:
@@ -104,22 +138,31 @@ def describe_blocking(
     common = Layers(policy, None, None, now_s)
     of_views = [Layers(policy, each, None, now_s) for each in views]
     of_devices = [Layers(policy, None, each, now_s) for each in rules]
+    is_loaded = cache(partial(has_rules, directory))
+    everybody = _group(common, locator, is_loaded)
+    view_groups = [_group(each, locator, is_loaded, settings.views) for each in of_views]
+    device_groups = [_group(each, locator, is_loaded) for each in of_devices]
     return BlockingOverview(
         compose_instant(now_s),
         optional_instant(min(each.until_s for each in (common, *of_views, *of_devices))),
         policy.time_zone,
         policy.canary_domains,
-        _group(common, locator),
-        [_group(each, locator, settings.views) for each in of_views],
+        everybody,
+        view_groups,
         policy.blocking_mode,
         list(policy.blocking_addresses),
-        [_group(each, locator) for each in of_devices],
+        mode_version(settings),
+        device_groups,
         has_layers=True,
+        state=best_state(each.state for each in (everybody, *view_groups, *device_groups)),
     )
 
 
 def _group(
-    layers: Layers, locator: DeviceLocator, views: Sequence[ViewSection] = ()
+    layers: Layers,
+    locator: DeviceLocator,
+    is_loaded: Callable[[str], bool],
+    views: Sequence[ViewSection] = (),
 ) -> BlockingGroup:
     """Return the settings of the highest of the *layers*. A view may inherit from the *views*."""
     layer, view = max(layers.sections), layers.view
@@ -155,6 +198,11 @@ def _group(
         filter_aaaa=section.filter_aaaa,
         filter_aaaa_names=[each.removesuffix(".") or "." for each in section.filter_aaaa_names],
         timed_rules=RuleReport(applied, locator).timed_rules(),
+        temporary_rules=[
+            TemporaryEntry(*each.subject, each.enabled, compose_instant(each.until_s), each.effect)
+            for each in layers.temporary[layer]
+        ],
+        state=blocking_state(applied, is_loaded),
     )
 
 

@@ -5,10 +5,11 @@ from typing import Annotated, Final, Literal
 from msgspec import Meta, Struct, field
 
 from dns_node.service.actions.messages import ChangeOptions
+from dns_node.service.actions.times import DURATION_S_MAX
 
+ALL: Final = "all"
 PAUSE_S: Final = 300
 MORE_TIME_S: Final = 1800
-DURATION_S_MAX: Final = 366 * 86_400
 
 Duration = Annotated[int, Meta(ge=1, le=DURATION_S_MAX)]
 Names = Annotated[list[str], Meta(min_length=1, max_length=5000)]
@@ -44,9 +45,10 @@ class DeviceChoice(Struct, forbid_unknown_fields=True):
 
 
 class MoreTime(Struct, forbid_unknown_fields=True):
-    """The time by which a bedtime is put off."""
+    """The time by which a bedtime is put off, or with *from_now*, the time until it begins."""
 
     duration_s: Duration = MORE_TIME_S
+    from_now: bool = False
 
 
 class BlockingPause(Struct, forbid_unknown_fields=True):
@@ -60,7 +62,7 @@ class BlockingPause(Struct, forbid_unknown_fields=True):
 class NameRule(Struct, forbid_unknown_fields=True):
     """The *names* to block or allow, each with all names below it: for *duration_s*, or
     permanently if that is null. Unless *keep_own_rules* is false, the rules of higher layers stay
-    in force.
+    in force. The name `all` blocks every name; for all clients, that has to be forced.
 
     To edit an entry, give its name in *replaces*. If the name has several entries, *replaces_until*
     selects one by its end, which is a time or `never`.
@@ -79,23 +81,29 @@ class NewNames(NameRule):
 
 class NameRemoval(Struct, forbid_unknown_fields=True):
     """The names to take off the *blocked* names, and off the *allowed* names. With *until*,
-    which is a time or `never`, only the entries with that end are removed."""
+    which is a time or `never`, only the entries with that end are removed. *temporary* ends the
+    temporary rules for services, lists, domains of the AAAA filter, `safe-search` or
+    `filter-aaaa`."""
 
     blocked: Annotated[list[str], Meta(max_length=5000)] = []
     allowed: Annotated[list[str], Meta(max_length=5000)] = []
     until: str | None = None
+    temporary: Services = []
 
 
 class ListChange(Struct, forbid_unknown_fields=True):
     """The lists to *add* and to *remove*: URLs, zones of the cluster, or ids from the catalog. They
     are block lists, unless *is_allow_list* is set. Lists of both kinds are switched on with
-    *enable*, and off with *disable*."""
+    *enable*, and off with *disable*. With *duration_s*, the change is temporary. With
+    *delete_uploads*, a removed list that was uploaded is deleted, unless other clients have it."""
 
     add: Lists = []
     remove: Lists = []
     is_allow_list: bool = False
     enable: Lists = []
     disable: Lists = []
+    duration_s: Duration | None = None
+    delete_uploads: bool = False
 
 
 class ListUpdate(Struct, forbid_unknown_fields=True):
@@ -142,18 +150,22 @@ class PeriodMove(Struct):
 
 class AaaaFilter(Struct, forbid_unknown_fields=True):
     """Whether the removal of AAAA records is *enabled*: for the domains in *names*, or else for
-    all. With null, a view or a device follows the layer below it."""
+    all. With null, a view or a device follows the layer below it. With *duration_s*, the change is
+    temporary."""
 
     enabled: bool | None
     names: Annotated[list[str], Meta(max_length=500)] = []
+    duration_s: Duration | None = None
 
 
 class SafeSearch(Struct, forbid_unknown_fields=True):
     """Whether safe search is *enabled*. With null, a view follows the cluster. *youtube* says
-    whether it includes YouTube's restricted mode; null leaves that as it is."""
+    whether it includes YouTube's restricted mode; null leaves that as it is. With *duration_s*,
+    the change is temporary."""
 
     enabled: bool | None
     youtube: bool | None = None
+    duration_s: Duration | None = None
 
 
 class BlockingMode(Struct, forbid_unknown_fields=True):
@@ -165,10 +177,12 @@ class BlockingMode(Struct, forbid_unknown_fields=True):
 
 class ServiceChange(Struct, forbid_unknown_fields=True):
     """The ids of the services to *add* to the blocked ones, and to *remove* from them. Removing
-    an inherited service exempts the view or the device from it."""
+    an inherited service exempts the view or the device from it. With *duration_s*, the change is
+    temporary, and a removed service is also allowed during the periods that name it."""
 
     add: Services = []
     remove: Services = []
+    duration_s: Duration | None = None
 
 
 class ServiceSource(Struct, forbid_unknown_fields=True):

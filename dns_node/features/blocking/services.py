@@ -9,10 +9,11 @@ from msgspec import Struct
 
 from dns_node.diagnostics.messages import warning_line
 from dns_node.features.blocking import arguments, controls, requests
-from dns_node.features.blocking.draft import change_blocking, current_settings
+from dns_node.features.blocking.draft import current_settings
 from dns_node.features.blocking.edits import services as edits
 from dns_node.features.blocking.overview import BlockingOverview
-from dns_node.features.blocking.verbs import change, groups_for
+from dns_node.features.blocking.parents import make_exception
+from dns_node.features.blocking.verbs import TEMPORARY, change, groups_for, until
 from dns_node.resolver.feeds.policy_settings import service_feeds, services_source
 from dns_node.resolver.feeds.policy_tables import policy_directory, read_state
 from dns_node.resolver.feeds.services import DEFAULT_URL, stored_services
@@ -20,6 +21,7 @@ from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.arguments import View
 from dns_node.service.actions.endpoint import Call
+from dns_node.service.actions.exceptions_right import unless_excepted
 from dns_node.service.actions.grammar import form
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.options import NAMES
@@ -66,13 +68,14 @@ async def show_services(call: Call) -> KnownServices:
 @action(
     "POST /v1/blocking/services",
     Changed,
-    right=Need("settings"),
+    right=lambda call: unless_excepted(call, "settings"),
     query=requests.ClientOptions,
     body=requests.ServiceChange,
+    may_be_local=True,
 )
 async def change_services(call: Call[requests.ClientOptions, requests.ServiceChange]) -> Answer:
     """Block or unblock services. Those of a view are additional."""
-    return await change_blocking(call, edits.change_services)
+    return await make_exception(call, edits.change_services)
 
 
 @action(
@@ -92,7 +95,8 @@ SERVICE: Final = Verb(
     "SERVICE",
     "block whole services, such as YouTube or TikTok",
     "A change is for all clients, unless it names a view or a device. The definitions of the "
-    "services are downloaded like a list, by default from AdGuard.\n\n"
+    "services are downloaded like a list, by default from AdGuard. "
+    f"{TEMPORARY}\n\n"
     "To block a service at certain hours, give service=ID to BLOCKING schedule add.",
     rank=327,
     topic=Topic.BLOCKING,
@@ -119,40 +123,44 @@ def show_service(
 
 @form(
     SERVICE,
-    "add ID...",
+    "add ID... [for TIME] [until END...]",
     "block services",
-    example="SERVICE add tiktok device=Tablet",
-    also=("block ID...",),
+    example=("SERVICE add tiktok device=Tablet", "SERVICE add youtube until 18:00 view=kids"),
+    also=("block ID... [for TIME] [until END...]",),
     writes=NAMES,
 )
 def block_services(
     id_: Sequence[arguments.ServiceId],
+    time: arguments.Duration | None = None,
+    end: Sequence[arguments.End] = (),
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
     alone: bool = False,
 ) -> Invocation:
-    return change("SERVICE", change_services, view, device, alone, requests.ServiceChange([*id_]))
+    wanted = requests.ServiceChange([*id_], duration_s=time)
+    return change("SERVICE", change_services, view, device, alone, wanted, until(time, end))
 
 
 @form(
     SERVICE,
-    "remove ID...",
+    "remove ID... [for TIME] [until END...]",
     "stop blocking services, or exempt a view or a device",
-    example="SERVICE remove tiktok device=Tablet",
-    also=("unblock ID...",),
+    example=("SERVICE remove tiktok device=Tablet", "SERVICE remove youtube for 30m view=kids"),
+    also=("unblock ID... [for TIME] [until END...]",),
     writes=NAMES,
 )
 def unblock_services(
     id_: Sequence[arguments.ServiceId],
+    time: arguments.Duration | None = None,
+    end: Sequence[arguments.End] = (),
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
     alone: bool = False,
 ) -> Invocation:
-    return change(
-        "SERVICE", change_services, view, device, alone, requests.ServiceChange(remove=[*id_])
-    )
+    wanted = requests.ServiceChange(remove=[*id_], duration_s=time)
+    return change("SERVICE", change_services, view, device, alone, wanted, until(time, end))
 
 
 @form(SERVICE, "catalog", "list the services that can be blocked", example="SERVICE catalog")
@@ -178,6 +186,10 @@ def _render_blocked(
     for label, group in groups_for(found, view):
         rows += [(each, label, "always") for each in group.blocked_services]
         rows += [(each, label, "exempt") for each in group.exempt_services]
+        for rule in (each for each in group.temporary_rules if each.kind == "service"):
+            rows.append(
+                (rule.value, label, "allowed " * (not rule.enabled) + f"until {rule.until}")
+            )
         for period in (each.period for each in group.schedule):
             when = f"{period.start}-{period.end} {','.join(period.days)}"
             rows += [(each, label, when) for each in period.blocked_services]

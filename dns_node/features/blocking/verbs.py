@@ -23,13 +23,16 @@ LAYER_OPTIONS: Final = (
     "The own rules of views and devices stay in force, unless you add the word lift-own-rules. "
     "The words alone and keep-own-rules only state the default."
 )
+TEMPORARY: Final = (
+    "A change is temporary with a TIME like 30m or 2h, or an END like 18:00 or fri 07:00."
+)
 _SWITCHES: Final = {"on": True, "off": False, "default": None}
 
 BLOCKING: Final = Verb(
     "BLOCKING",
     "pause blocking, or set schedules and safe search",
     "A change is for all clients, unless it names a view or a device. "
-    f"{LAYER_OPTIONS}\n\nIn a schedule, such as a bedtime, HOURS are like "
+    f"{TEMPORARY} {LAYER_OPTIONS}\n\nIn a schedule, such as a bedtime, HOURS are like "
     "21:00-07:00, and DAYS like sun-thu or sat,sun. A period takes lists, name= and service=, "
     "or all, which blocks every name.\n\n"
     "BLOCK and ALLOW are for single names, LIST for lists, and SERVICE for whole services.",
@@ -45,6 +48,7 @@ def change(
     device: str | None,
     alone: bool,
     body: object = None,
+    end: str = "",
 ) -> Invocation:
     """Return the invocation of *action* for *view* or *device*, or else for all clients."""
     return Invocation(
@@ -53,7 +57,16 @@ def change(
         body=body,
         subject=subject,
         may_ask=True,
+        until=end,
     )
+
+
+def until(time: int | None, end: Sequence[str]) -> str:
+    """Return the words *end* that follow ``until`` as one text. Raises InputError if the line also
+    has a *time* after ``for``."""
+    if time and end:
+        raise bad_line("the line has two ends.", "Write either for or until.")
+    return " ".join(end)
 
 
 def groups_for(found: BlockingOverview, view: str | None) -> Iterator[tuple[str, BlockingGroup]]:
@@ -85,14 +98,15 @@ def show_blocking(
 
 @form(
     BLOCKING,
-    "pause [for TIME]",
+    "pause [for TIME] [until END...]",
     "lift lists and blocked names, by default for 5 minutes",
     example="BLOCKING pause for 30m",
     also=("pause TIME",),
     writes=NAMES,
 )
 def pause(
-    time: arguments.Duration = requests.PAUSE_S,
+    time: arguments.Duration | None = None,
+    end: Sequence[arguments.End] = (),
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
@@ -106,27 +120,31 @@ def pause(
         view,
         device,
         alone,
-        requests.BlockingPause(time, keep_own_rules or not lift_own_rules),
+        requests.BlockingPause(time or requests.PAUSE_S, keep_own_rules or not lift_own_rules),
+        until(time, end),
     )
 
 
 @form(
     BLOCKING,
-    "more-time [for TIME]",
+    "more-time [for TIME] [until END...]",
     "put off only the bedtime, by default by 30 minutes",
     example="BLOCKING more-time device=Tablet",
     also=("more-time TIME",),
     writes=NAMES,
 )
 def give_more_time(
-    time: arguments.Duration = requests.MORE_TIME_S,
+    time: arguments.Duration | None = None,
+    end: Sequence[arguments.End] = (),
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
     alone: bool = False,
 ) -> Invocation:
-    wanted = requests.MoreTime(time)
-    return change("BLOCKING more-time", controls.give_more_time, view, device, alone, wanted)
+    wanted = requests.MoreTime(time or requests.MORE_TIME_S, from_now=bool(end))
+    return change(
+        "BLOCKING more-time", controls.give_more_time, view, device, alone, wanted, until(time, end)
+    )
 
 
 @form(
@@ -152,26 +170,53 @@ def resume(
 
 @form(
     BLOCKING,
-    "safe-search SWITCH",
+    "cancel RULE...",
+    "end the temporary rules for services, lists or switches",
+    example="BLOCKING cancel youtube device=Tablet",
+    writes=NAMES,
+)
+def cancel_temporary(
+    rule: Sequence[arguments.RuleWord],
+    *,
+    view: View | None = None,
+    device: arguments.Device | None = None,
+) -> Invocation:
+    wanted = requests.NameRemoval(temporary=list(rule))
+    return change("BLOCKING cancel", controls.remove_names, view, device, False, wanted)
+
+
+@form(
+    BLOCKING,
+    "safe-search SWITCH [for TIME] [until END...]",
     "make search engines filter their results",
     example="BLOCKING safe-search on view=kids",
     writes=NAMES,
 )
 def set_safe_search(
     switch: Literal["on", "off", "default"],
+    time: arguments.Duration | None = None,
+    end: Sequence[arguments.End] = (),
     *,
     youtube: Literal["on", "off"] | None = None,
     view: View | None = None,
     device: arguments.Device | None = None,
     alone: bool = False,
 ) -> Invocation:
-    wanted = requests.SafeSearch(_SWITCHES[switch], _SWITCHES[youtube or "default"])
-    return change("BLOCKING safe-search", controls.set_safe_search, view, device, alone, wanted)
+    wanted = requests.SafeSearch(_SWITCHES[switch], _SWITCHES[youtube or "default"], time)
+    return change(
+        "BLOCKING safe-search",
+        controls.set_safe_search,
+        view,
+        device,
+        alone,
+        wanted,
+        until(time, end),
+    )
 
 
 @form(
     BLOCKING,
-    "filter-aaaa SWITCH [NAME...]",
+    "filter-aaaa SWITCH [NAME...] [for TIME] [until END...]",
     "remove IPv6 addresses from answers, for all names or some domains",
     example=(
         "BLOCKING filter-aaaa on",
@@ -182,13 +227,23 @@ def set_safe_search(
 def set_aaaa_filter(
     switch: Literal["on", "off", "default"],
     name: Sequence[arguments.Names] = (),
+    time: arguments.Duration | None = None,
+    end: Sequence[arguments.End] = (),
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
     alone: bool = False,
 ) -> Invocation:
-    wanted = requests.AaaaFilter(_SWITCHES[switch], list(chain(*name)))
-    return change("BLOCKING filter-aaaa", controls.set_aaaa_filter, view, device, alone, wanted)
+    wanted = requests.AaaaFilter(_SWITCHES[switch], list(chain(*name)), time)
+    return change(
+        "BLOCKING filter-aaaa",
+        controls.set_aaaa_filter,
+        view,
+        device,
+        alone,
+        wanted,
+        until(time, end),
+    )
 
 
 @form(
@@ -241,9 +296,9 @@ def change_schedule(
     device: arguments.Device | None = None,
     alone: bool = False,
 ) -> Invocation:
-    lists = [each for each in list_ if each != arguments.ALL]
+    lists = [each for each in list_ if each != requests.ALL]
     each_day = list(dict.fromkeys(chain(*days)))
-    names, is_all = list(chain(*name)), arguments.ALL in list_
+    names, is_all = list(chain(*name)), requests.ALL in list_
     periods = [requests.SchedulePeriod(*hours, each_day, is_all, lists, names, list(service))]
     wanted = requests.ScheduleChange(periods if add else [], [] if add else periods)
     return change("BLOCKING schedule", controls.change_schedule, view, device, alone, wanted)
@@ -282,6 +337,7 @@ def _group_lines(group: BlockingGroup, time_zone: str) -> Iterator[str]:
         yield f"safe search: {'on' if group.safe_search else 'off'}"
     if group.safe_search_youtube is False or (not is_common and group.safe_search_youtube):
         yield f"safe search includes YouTube: {'yes' if group.safe_search_youtube else 'no'}"
+    yield from (f"temporary: {each.effect} until {each.until}" for each in group.temporary_rules)
     for each in group.schedule:
         state = ", in effect now" if each.is_active else ""
         yield f"schedule: {period_text(each.period)} ({time_zone}{state})"

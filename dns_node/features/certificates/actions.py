@@ -8,6 +8,7 @@ from typing import Any, Final, Literal
 from cryptography.hazmat.primitives.hashes import SHA256
 from msgspec import Struct, structs, to_builtins
 
+from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.replication.proposer import answer_of
 from dns_node.config.acme_section import AcmeSection
@@ -34,6 +35,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of, submit
+from dns_node.service.actions.versions import check_version, version_of
 from dns_node.service.keys.zone_keys import time_text
 from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Done, Refused, answer_to
@@ -79,7 +81,8 @@ class IssuedCertificate(Struct):
 class CertificateStatus(Struct):
     """The cluster's certificate. *state* is `ordering` while a new one is due, and `failing` if the
     last attempt has failed because of *problem*. *next_order_at_ms* is the time of the renewal or
-    the next attempt. *overridden*: the configuration file of this node has the settings."""
+    the next attempt. *overridden*: the configuration file of this node has the settings.
+    *version* is that of the *settings*, for `If-Match`."""
 
     state: Literal["off", "ordering", "failing", "valid"]
     settings: CertificateSettings | None = None
@@ -88,6 +91,7 @@ class CertificateStatus(Struct):
     problem: str = ""
     warnings: list[str] = []
     overridden: bool = False
+    version: str = ""
 
 
 @action("GET /v1/certificate", CertificateStatus, right=Need("read"))
@@ -97,6 +101,8 @@ async def show_certificate(call: Call) -> CertificateStatus:
     with api.store.snapshot() as snapshot:
         section = effective_section(snapshot, api.settings)
         status = CertificateStatus("off", overridden=is_in_file(api.settings, "acme"))
+        status.settings = _shown_settings(section)
+        status.version = version_of(status.settings)
         if not section.is_enabled:
             return status
         state = read_state(snapshot, api.store.keys())
@@ -106,11 +112,6 @@ async def show_certificate(call: Call) -> CertificateStatus:
         status.state = "failing" if status.problem else "ordering"
     if (order_s := schedule.order_time(state, section, now_s)) > now_s:
         status.next_order_at_ms = int(order_s * 1000)
-    external = section.external_account
-    status.settings = CertificateSettings(
-        list(section.names), hide_keys(section.directory or ""), section.email, section.profile,
-        section.alias, ExternalAccountKey(external.key_id) if external else None,
-    )  # fmt: skip
     status.certificate = _describe(state.issued) if state.issued else None
     status.warnings = _find_warnings(api, section)
     if state.issued and not state.issued.certificate().subject:
@@ -118,8 +119,23 @@ async def show_certificate(call: Call) -> CertificateStatus:
     return status
 
 
+def _shown_settings(section: AcmeSection) -> CertificateSettings | None:
+    if not section.is_enabled:
+        return None
+    external = section.external_account
+    return CertificateSettings(
+        list(section.names), hide_keys(section.directory or ""), section.email, section.profile,
+        section.alias, ExternalAccountKey(external.key_id) if external else None,
+    )  # fmt: skip
+
+
 @action(
-    "PUT /v1/certificate", Changed, right=_SETTINGS, query=ChangeOptions, body=CertificateSettings
+    "PUT /v1/certificate",
+    Changed,
+    right=_SETTINGS,
+    query=ChangeOptions,
+    body=CertificateSettings,
+    is_versioned=True,
 )
 async def put_certificate(call: Call[ChangeOptions, CertificateSettings]) -> Answer:
     """Have the cluster get and renew a certificate. This accepts the authority's terms of service.
@@ -132,6 +148,11 @@ async def put_certificate(call: Call[ChangeOptions, CertificateSettings]) -> Ans
     await api.store.begin()
     with api.store.snapshot() as snapshot:
         section = effective_section(snapshot, api.settings, changed)
+        if call.if_match is not None:
+            stored = _shown_settings(effective_section(snapshot, api.settings))
+            check_version(call.if_match, "The setup of the certificate", version_of(stored))
+            unchanged = tuple(SettingIs(name, snapshot.setting(name)) for name in changed)
+            edits = replace(edits, preconditions=unchanged)
     if not section.is_enabled:
         raise ActionError.of(Code.INVALID, "A certificate needs a name and a directory.")
     # No request goes to the authority for a change that would be refused.
@@ -170,7 +191,11 @@ async def _set(call: Call[ChangeOptions], edits: Edits, account: Edits) -> Answe
     # The caller may have lost its rights while the authority was answering.
     if not isinstance(answer := await _try(call, edits), Done):
         return answer
-    both = replace(account, operations=(*edits.operations, *account.operations))
+    both = replace(
+        account,
+        operations=(*edits.operations, *account.operations),
+        preconditions=(*edits.preconditions, *account.preconditions),
+    )
     return await call.api.store.change(_unrestricted(call), both, options_of(call, call.query))
 
 

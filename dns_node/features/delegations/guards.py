@@ -16,7 +16,13 @@ from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import is_secondary
 from dns_node.features.delegations.plans import search_managed
-from dns_node.features.dnssec.hosted_parent import Cut, compute_due_ds, find_cut, find_managed_cut
+from dns_node.features.dnssec.hosted_parent import (
+    Cut,
+    compute_due_ds,
+    find_cut,
+    find_managed_cut,
+    find_parent_obstacle,
+)
 from dns_node.service.changes.domain_guard import find_named
 from dns_node.service.changes.validation import (
     AcceptedChange,
@@ -93,9 +99,9 @@ def may_apply(change: PendingChange, operations: Sequence[Operation]) -> bool:
 
 def _remove_delegation(change: PendingChange, cut: Cut) -> Iterator[Operation]:
     """Yield the operations that remove the delegation *cut* and its glue, if it is still as the
-    cluster wrote it."""
+    cluster wrote it. That reveals no name, so the two zones may have different clients."""
     snapshot = change.snapshot
-    if find_managed_cut(snapshot, cut.apex, change.settings, change.keys) is None:
+    if snapshot.zone(cut.apex) is None or find_parent_obstacle(snapshot, cut, change.keys):
         return
     if cut.servers != cut.note.servers or compute_due_ds(snapshot, cut, change.keys).others:
         return

@@ -21,8 +21,10 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.settings_draft import SettingsDraft, edit_settings
+from dns_node.service.actions.versions import check_version, version_of
 from dns_node.service.known_views import view_names_hint
 from dns_node.service.reports.answer import Answer
+from dns_node.store.lmdb_snapshot import LmdbSnapshot
 
 
 class Device(Struct):
@@ -38,9 +40,10 @@ class Device(Struct):
 
 
 class DeviceList(Struct):
-    """All devices that have been given a name."""
+    """All devices that have been given a name, and their *versions* for `If-Match`, by name."""
 
     devices: list[Device]
+    versions: dict[str, str] = {}
 
 
 class DeviceChange(Struct, forbid_unknown_fields=True):
@@ -61,16 +64,21 @@ class DeviceChange(Struct, forbid_unknown_fields=True):
 async def show_devices(call: Call) -> DeviceList:
     """List the devices that have been given a name, with their views."""
     with call.api.store.snapshot() as snapshot:
-        settings = in_force(call.api.settings, dict(snapshot.settings()))
+        devices = _list_devices(call, snapshot)
+    return DeviceList(devices, {each.name: version_of(each) for each in devices})
+
+
+def _list_devices(call: Call, snapshot: LmdbSnapshot) -> list[Device]:
+    settings = in_force(call.api.settings, dict(snapshot.settings()))
     devices = Devices(settings.devices)
     views = devices.assign((view.name, view.devices) for view in settings.views)
-    return DeviceList([
+    return [
         Device(
             each.name, list(each.addresses), list(each.macs), list(each.ids), each.roaming,
             next(filter(None, map(views.get, each.identifiers)), None),
         )
         for each in devices.sections
-    ])  # fmt: skip
+    ]  # fmt: skip
 
 
 @action(right=Need("settings"))
@@ -86,13 +94,20 @@ async def add_device(call: Call[object, DeviceChange]) -> Answer:
     query=ChangeOptions,
     body=DeviceChange,
     may_create=True,
+    is_versioned=True,
 )
 async def put_device(call: Call[object, DeviceChange]) -> Answer:
     """Name a device, change it, or move it into a view."""
     return await _change(call, lambda draft: draft.put(call.body, is_new_only=call.is_new_only))
 
 
-@action("DELETE /v1/devices/{device}", Changed, right=Need("settings"), query=ChangeOptions)
+@action(
+    "DELETE /v1/devices/{device}",
+    Changed,
+    right=Need("settings"),
+    query=ChangeOptions,
+    is_versioned=True,
+)
 async def delete_device(call: Call) -> Answer:
     """Remove a device, also from the view that lists it."""
     return await _change(call, _Draft.remove)
@@ -100,7 +115,15 @@ async def delete_device(call: Call) -> Answer:
 
 async def _change(call: Call, edit: Callable[["_Draft"], None]) -> Answer:
     name = call.path["device"]
-    return await edit_settings(call, WITH_DEVICE_IDS, lambda values: edit(_Draft(values, name)))
+
+    def edit_device(values: SettingsDraft) -> None:
+        if call.if_match is not None:
+            devices, wanted = _list_devices(call, values.snapshot), name.strip().lower()
+            versions = (version_of(each) for each in devices if each.name.lower() == wanted)
+            check_version(call.if_match, f"The device {name[:64]}", next(versions, None))
+        edit(_Draft(values, name))
+
+    return await edit_settings(call, WITH_DEVICE_IDS, edit_device)
 
 
 def _missing(name: str, known: list[str]) -> ActionError:

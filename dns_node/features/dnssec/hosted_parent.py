@@ -96,7 +96,7 @@ def find_obstacle(
     snapshot: StoreSnapshot, cut: Cut, settings: Settings, keys: Mapping[str, bytes]
 ) -> Problem | None:
     """Return why the cluster must not write a delegation at *cut*, or None if it may."""
-    name, above, zone_id = name_text(cut.apex), name_text(cut.above), cut.header.zone_id
+    name, above = name_text(cut.apex), name_text(cut.above)
     visibility = find_visibility(snapshot, settings)
     child_views, parent_views = (
         (apex in visibility.private, visibility.views_listing(apex))
@@ -108,6 +108,14 @@ def find_obstacle(
             "moved records would reveal private names."
         )
         return Problem("", what, "Clients that may see a zone here reach it without a delegation.")
+    return find_parent_obstacle(snapshot, cut, keys)
+
+
+def find_parent_obstacle(
+    snapshot: StoreSnapshot, cut: Cut, keys: Mapping[str, bytes]
+) -> Problem | None:
+    """Return why the cluster can't edit the zone above at *cut*, or None if it can."""
+    name, above, zone_id = name_text(cut.apex), name_text(cut.above), cut.header.zone_id
     by_hand = f"Add NS records for {name}, and its DS record if it is signed, there."
     if is_foreign(owner := owner_of(cut.header)):
         return Problem("", belonging(cut.above, owner), by_hand)

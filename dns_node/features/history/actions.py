@@ -1,7 +1,7 @@
 """API actions that list and undo the changes to the cluster, a zone or a name."""
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 from functools import partial
 from itertools import islice
 from typing import Final
@@ -22,7 +22,12 @@ from dns_node.dns.zone.pool_choices import POOLS
 from dns_node.features.blocking.restored_rules import submit_undo
 from dns_node.features.history.search import AUTOMATIC_INTERFACES, DNS_UPDATE, search_history
 from dns_node.features.history.selection import Selection, read_selection
-from dns_node.features.history.wording import history_lines, is_slow_to_describe, with_account_name
+from dns_node.features.history.wording import (
+    describe_list_change,
+    history_lines,
+    is_slow_to_describe,
+    with_account_name,
+)
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.action import Access, action
 from dns_node.service.actions.endpoint import Call
@@ -43,6 +48,7 @@ from dns_node.service.actions.results import changed
 from dns_node.service.reports.replaced import as_in_force
 from dns_node.service.requests.request import Undo
 from dns_node.service.slices import run_step
+from dns_node.service.uploaded_lists import find_changed_lists
 from dns_node.store.history import (
     FileEvent,
     HistoryRow,
@@ -55,6 +61,7 @@ from dns_node.store.rewind import LEARNT_KEYS
 from dns_node.wire.account_names import display_name
 from dns_node.wire.display import display_text
 from dns_node.wire.names import ParseError, name_text, parse_name
+from dns_node.wire.rrset import WireName
 
 REVISIONS_MAX: Final = 50_000
 """Maximum number of revisions scanned per page when filtering by more than a zone."""
@@ -94,7 +101,10 @@ async def list_history(call: Call[HistoryQuery], *, may_be_name: bool = False) -
                 if len(found.revisions) == query.limit or lines >= PAGE_LINES_MAX:
                     found.next = found.revisions[-1].revision
                     break
-                describe = partial(_describe, step.row, step.part, shown, query.lines, settings)
+                lists = find_changed_lists(snapshot, step.part)
+                describe = partial(
+                    _describe, step.row, step.part, shown, query.lines, settings, lists
+                )
                 entry = await run_step(
                     describe, call.api.reactor, is_slow=is_slow_to_describe(step.row)
                 )
@@ -142,15 +152,19 @@ def _describe(
     shown: ReadFilter,
     lines_max: int | None,
     settings: Settings,
+    lists: Container[WireName],
 ) -> Revision:
     """Return the entry for *row* in a history listing. *part* is the portion of *row* that matches
-    the request's filter. The caller has yet to check `can_undo`."""
+    the request's filter, and *lists* are its uploaded lists. The caller has yet to check
+    `can_undo`."""
     found = revision_of(part, lines_max, is_whole=lines_max is None)
     readable, is_whole = shown.filter_revision(row) or part, shown.may_read_revision(row)
     found.zones = [name_text(apex) for apex in zones_of(readable)]
     in_force = replace(part, settings=tuple(as_in_force(each, settings) for each in part.settings))
-    words = _in_words(in_force, is_whole=lines_max is None)
+    words = _in_words(in_force, lists, is_whole=lines_max is None)
     found.description = list(islice(map(display_text, words), lines_max))
+    if any(zone.apex in lists for zone in part.zones):
+        found.affects = [*(found.affects or ()), "lists"]
     found.partial = not is_whole or (part is not row and _has_more(readable, part))
     found.undoable = is_whole and (not found.automatic or row.interface == DNS_UPDATE)
     return found
@@ -177,7 +191,9 @@ def _lines(row: HistoryRow, is_whole: bool) -> Iterator[str]:
     return (line.strip() for line in islice(lines, 1, None))
 
 
-def _in_words(row: HistoryRow, *, is_whole: bool = False) -> Iterator[str]:
+def _in_words(
+    row: HistoryRow, lists: Container[WireName] = (), *, is_whole: bool = False
+) -> Iterator[str]:
     """Yield a readable description of *row*: sentences, and records prefixed with `-` or `+`."""
     nothing = replace(row, zones=(), keys=(), settings=(), others=())
     for setting in row.setting_changes():
@@ -197,6 +213,9 @@ def _in_words(row: HistoryRow, *, is_whole: bool = False) -> Iterator[str]:
             )
             yield from map(str, sentences)  # The JSON encoder rejects subclasses of str.
     for zone in row.zones:
+        if zone.apex in lists:
+            yield describe_list_change(row, zone)
+            continue
         lines = islice(_lines(replace(nothing, zones=(zone,)), is_whole), 1, None)
         first = next(lines, None)
         if row.is_expired and zone.zone_id_before == zone.zone_id_after:

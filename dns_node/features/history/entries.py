@@ -18,7 +18,7 @@ from dns_node.wire.names import ParseError, name_text, parse_name
 
 _LISTS: Final = (
     "blocked_names", "allowed_names", "blocked_services", "exempt_services", "filter_aaaa_names",
-    "block_lists", "extra_block_lists", "allow_lists", "disabled_lists",
+    "block_lists", "extra_block_lists", "allow_lists", "disabled_lists", "temporary_rules",
 )  # fmt: skip
 """The keys of a layer or a period whose items can be searched for."""
 ENTRY_SETTINGS: Final = frozenset((*NAMED_BY, LOCAL_NAMES, *(POLICY + key for key in _LISTS)))
@@ -139,8 +139,9 @@ class EntryHistory:
         lists = {key: list(filter(self._is_wanted, layer.get(key) or ())) for key in _LISTS}
         return {key: items for key, items in lists.items() if items}
 
-    def _is_wanted(self, entry: str) -> bool:
-        return _canonical(entry.partition(" ")[0]) == self._name
+    def _is_wanted(self, entry: str | dict[str, Any]) -> bool:
+        text = entry if isinstance(entry, str) else entry.get("value") or ""
+        return _canonical(text.partition(" ")[0]) == self._name
 
 
 def _canonical(name: str) -> str:

@@ -41,6 +41,7 @@ from dns_node.service.actions.verb import Invocation, Topic, Verb
 from dns_node.service.reports.answer import Answer
 from dns_node.service.requests.request import FORCE, BringBack, Undo
 from dns_node.service.slices import run_step
+from dns_node.service.uploaded_lists import find_changed_lists
 from dns_node.wire.names import ParseError, name_text, parse_name
 from dns_node.wire.rrset import WireName
 
@@ -210,7 +211,8 @@ async def history(call: Call[ShowHistory]) -> VerbReply:
             if found == value.limit:
                 lines.append("… there are older changes; raise limit=, or add format=csv for all")
                 break
-            text = history_lines(row, is_whole=wanted.is_narrow)
+            lists = find_changed_lists(snapshot, row)
+            text = history_lines(row, is_whole=wanted.is_narrow, lists=lists)
             more = islice(text, HISTORY_LINES_MAX + 1 - len(lines))
             await run_step(partial(lines.extend, more), reactor, is_slow=is_slow_to_describe(row))
             if len(lines) > HISTORY_LINES_MAX:

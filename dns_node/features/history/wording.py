@@ -2,7 +2,7 @@
 
 import re
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 
 from dns_node.cluster.operations.comments import shown_zone_of, zone_of
 from dns_node.cluster.operations.derived_marks import shown_comment
@@ -28,6 +28,7 @@ from dns_node.features.schedule.pending import describe_diff
 from dns_node.service.reports.overlay_wording import describe_hiding, describe_pool_change, in_view
 from dns_node.store.entry_lists import LISTS
 from dns_node.store.history import (
+    UNDO_REASON,
     FileEvent,
     HistoryRow,
     KeyDiff,
@@ -65,11 +66,16 @@ def is_hidden_setting(name: str) -> bool:
 
 
 def history_lines(
-    row: HistoryRow, *, has_json: bool = False, is_whole: bool = False
+    row: HistoryRow,
+    *,
+    has_json: bool = False,
+    is_whole: bool = False,
+    lists: Container[WireName] = (),
 ) -> Iterator[str]:
     """Yield one line for the revision, and an indented line per zone, key, or other change.
     Rules, devices and local names are described in sentences, unless *has_json* is set. Long
-    lists and values are abridged, unless *is_whole* is set."""
+    lists and values are abridged, unless *is_whole* is set. The zones at *lists* are described as
+    uploaded lists."""
     shorten = str if is_whole else _shorten
     at = time.strftime("%Y-%m-%d %H:%M:%S", time.gmtime(row.at_ms / 1000))
     # For its own changes a node is both the actor and the node: name it once.
@@ -78,7 +84,10 @@ def history_lines(
     reason = f'  "{row.reason}"' if row.reason else ""
     yield f"revision {row.revision}  {at} UTC  by {who}{reason}"
     for zone in row.zones:
-        yield from _zone_lines(zone, is_whole)
+        lines = _zone_lines(zone, is_whole)
+        serials = next(lines)
+        yield f"    {describe_list_change(row, zone)}" if zone.apex in lists else serials
+        yield from lines
     for key in row.keys:
         if key.key.startswith(SCHEDULE):
             yield from (f"    {line}" for line in describe_diff(key))
@@ -108,6 +117,17 @@ def history_lines(
         if (owner := Event.NEW_OWNER.parse(other)) and owner[0] in converted:
             continue
         yield f"    {_describe_event(other if has_json else with_account_name(other))}"
+
+
+def describe_list_change(row: HistoryRow, zone: ZoneDiff) -> str:
+    """Return a sentence about what *row* did to the uploaded list that is stored as *zone*."""
+    if not zone.zone_id_after:
+        verb = "Deleted"
+    elif row.reason.startswith(UNDO_REASON):
+        verb = "Restored"
+    else:
+        verb = "Replaced" if zone.zone_id_before else "Uploaded"
+    return f"{verb} the list {name_text(zone.apex).removesuffix('.')}"
 
 
 def with_account_name(line: str) -> str:

@@ -18,6 +18,7 @@ from dns_node.cluster.operations.zones import RestoreZone
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.node_row import owner_key
+from dns_node.dns.zone.owner import BlockList, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.dns.zone.zone_text import LineFormat
 from dns_node.features.backups.as_of import parse_moment, unix_ms
@@ -44,6 +45,7 @@ from dns_node.store.past_zone import PastZone, search_deleted_zones, search_rows
 from dns_node.store.reader import LmdbReader
 from dns_node.store.rewind import check_history_covers, search_revision_at
 from dns_node.store.rows import DeadZone
+from dns_node.wire.display import display_name
 from dns_node.wire.names import name_text
 from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import Node, RRset, WireName
@@ -60,11 +62,11 @@ class FileQuery(Struct, forbid_unknown_fields=True):
     *at* selects a version by revision or time; the default is the current one. *view* exports the
     zone as that view sees it; past versions of a view have no signatures. Without *at*, the records
     and signatures that the cluster's signer makes are left out, as by `EXPORT`, unless *signatures*
-    is set."""
+    is true. If it is false, those of another signer are left out too."""
 
     at: str | None = None
     view: ViewName | None = None
-    signatures: bool = False
+    signatures: bool | None = None
 
 
 class DifferenceQuery(Struct, forbid_unknown_fields=True):
@@ -113,11 +115,12 @@ class Differences(Struct):
 
 class DeletedZoneQuery(Struct, forbid_unknown_fields=True):
     """Filters for listing deleted zones. *search* matches a substring of the name. *after* is the
-    `next` value of the previous page."""
+    `next` value of the previous page. If *lists* is false, uploaded block lists are left out."""
 
     search: Annotated[str, Meta(max_length=255)] = ""
     after: str | None = None
     limit: Limit = 100
+    lists: bool = True
 
 
 class DeletedZone(Struct):
@@ -195,7 +198,9 @@ async def _format_records(
     records = open_zone(snapshot, find_view_sections(call, snapshot), apex, header, view_name)
     is_current = call.query.at is None
     is_plain = is_current and not call.query.signatures
-    has_signing = not (is_plain and is_ours(snapshot, apex, header, call.api.store.keys()))
+    has_signing = not is_plain or (
+        call.query.signatures is None and not is_ours(snapshot, apex, header, call.api.store.keys())
+    )
     comment_on = records.comment_on if is_current else None
     text = ZoneFileFormat(LineFormat(), comment_on, has_signing=has_signing)
     noted = {name async for name in in_slices(records.noted_names(), call.api.reactor)}
@@ -360,7 +365,10 @@ async def list_deleted_zones(call: Call[DeletedZoneQuery]) -> DeletedZones:
         def places() -> Iterator[tuple[tuple[int, bytes], WireName] | None]:
             for apex, (_, dead) in deleted.items():
                 place = place_of(-dead.revision, apex)
-                is_wanted = wanted in name_text(apex) and shown.may_read_zone(apex)
+                name = name_text(apex) if wanted.isascii() else display_name(apex)
+                is_list = dead.header is not None and owner_of(dead.header) == BlockList()
+                is_wanted = wanted in name and (query.lists or not is_list)
+                is_wanted = is_wanted and shown.may_read_zone(apex)
                 is_wanted = is_wanted and shown.may_read_version(snapshot, apex, dead.revision)
                 is_next = is_wanted and (after is None or place > after)
                 yield (place, apex) if is_next else None

@@ -187,7 +187,7 @@ async def _replace_selected(
         elif query.type is not None:
             wanted += (canonical_type(query.type),)
     except ParseError as error:
-        raise InputError([Problem("", f"{error}.".replace("?.", "?"))]) from None
+        raise InputError([Problem("", f"{error}.")]) from None
 
     def replace(draft: SettingsDraft) -> Refused | None:
         if not (removed := _find(draft, wanted)):

@@ -166,7 +166,7 @@ def find_conditions(state: ClusterState) -> dict[Subject, str]:
                 text, console=f"for good: MEMBER remove {node}", page="for good, remove it."
             )
         else:
-            text += f"No changes are accepted: {state.count}."
+            text += f"No lasting changes are accepted: {state.count}."
         found[MEMBER.about(node)] = text
     return found
 
@@ -177,7 +177,7 @@ def _describe_minority(state: ClusterState) -> AlarmText:
     if not voters:  # Their connections have not ended yet.
         silent = "The other voters or the network are not responding"
         cause = Hint(f"{silent}: see MEMBER list.", page=f"{silent}.")
-    facts = f"{state.count}. No changes are accepted; {ANSWERS} "
+    facts = f"{state.count}. No lasting changes are accepted; {ANSWERS} "
     label = Hint("NO MAJORITY", page="No majority")
     if state.too_old:  # The other voters are running, so a recovery would split the cluster.
         advice = next(iter(state.too_old.values()))

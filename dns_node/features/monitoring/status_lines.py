@@ -121,7 +121,7 @@ def _describe_blocking(settings: Settings, now_s: float) -> str:
         "block list": sum(each.state is not RuleState.OFF for each in common.block_lists),
         "policy zone": len(policy.zones),
         "name": len(policy.blocked_names) - len(timed) + len(current_entries(timed, now_s)),
-        "service": len(policy.blocked_services),
+        "service": sum(each.state is not RuleState.OFF for each in common.services),
     }
     rules = ", ".join(counted(number, noun) for noun, number in counts.items() if number)
     text = f"{rules or 'nothing'} for all clients"

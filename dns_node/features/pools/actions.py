@@ -5,8 +5,9 @@ from typing import Annotated
 from msgspec import Meta, Struct
 
 from dns_node.cluster.operations.needs import Need, plain
+from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.dns.zone.pool import Pool
+from dns_node.dns.zone.pool import Pool, canonical_address
 from dns_node.dns.zone.pool_choices import MEMBERS_MAX
 from dns_node.features.pools import state
 from dns_node.features.pools.commands import NoPoolError, PoolEdit, change_pool, pausing
@@ -19,14 +20,17 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.paging import read_parameter
 from dns_node.service.actions.results import changed, options_of
+from dns_node.service.actions.versions import check_version, version_of
 from dns_node.service.reports.answer import Answer
 from dns_node.wire.names import parse_name
 
 
 class PoolsQuery(Struct, forbid_unknown_fields=True):
-    """Filter for listing pools: *zone* limits the list to one zone."""
+    """Filter for listing pools: *zone* limits the list to one zone, and *member* to the pools that
+    have this address, in any spelling."""
 
     zone: str | None = None
+    member: Annotated[str, Meta(max_length=64)] | None = None
 
 
 class PoolStates(Struct):
@@ -73,6 +77,12 @@ class PoolActions:
             call.actor.name,
             lambda snapshot: all_pools(snapshot) if apex is None else pools_of_zone(snapshot, apex),
         )
+        if call.query.member is not None:
+            try:
+                address = canonical_address(call.query.member)
+            except InputError:
+                return PoolStates([])
+            found = [each for each in found if each.pool.member(address)]
         return PoolStates(await self._describe([p for p in found if call.may(_need(p))]))
 
     @action("GET /v1/pools/{name}", PoolState, right=_right_to_read, is_survey=True)
@@ -92,11 +102,17 @@ class PoolActions:
         query=ChangeOptions,
         body=Pool,
         may_create=True,
+        is_versioned=True,
     )
     async def put_pool(self, call: Call[ChangeOptions, Pool]) -> Changed:
         """Create or replace a pool.  The pool replaces the A and AAAA records at its name."""
+        if call.if_match is not None:  # A match tells what is stored.
+            for need in _right_to_read(call):
+                call.require(need)
 
         def edit(before: Pool | None) -> Pool:
+            version = None if before is None else version_of(before)
+            check_version(call.if_match, f"The pool {call.path['name']}", version)
             if before is not None and call.is_new_only:
                 hint = "Choose another name, or edit the existing one."
                 raise ActionError.of(

@@ -92,6 +92,28 @@ def pausing(addresses: tuple[str, ...], is_paused: bool) -> PoolEdit:
     return edit
 
 
+def readdressing(addresses: Mapping[str, str]) -> PoolEdit:
+    """Return the edit that gives members new *addresses*, a map from old to new. Where a new
+    address is that of a member that stays, the old member is removed."""
+
+    def edit(before: Pool | None) -> Pool:
+        pool = existing(before)
+        moves = {canonical_address(old): canonical_address(new) for old, new in addresses.items()}
+        if unknown := [each for each in moves if pool.member(each) is None]:
+            raise NoPoolError([Problem(each, "the pool has no such member.") for each in unknown])
+        taken, members = {each.address for each in pool.members} - moves.keys(), []
+        for member in pool.members:
+            if (new := moves.get(member.address)) is None:
+                members.append(member)
+            elif new not in taken:
+                taken.add(new)
+                location = None if member.locate else member.location
+                members.append(replace(member, address=new, location=location))
+        return replace(pool, members=tuple(members))
+
+    return edit
+
+
 async def change_pool(
     api: "NodeApi",
     pools: PoolStates,
@@ -105,11 +127,11 @@ async def change_pool(
 
     Raises InputError if the pool is invalid or not allowed at that name.
     """
-    plan = partial(_plan, api, pools, find_owners, actor, owner, edit, options)
+    plan = partial(plan_pool, api, pools, find_owners, actor, owner, edit, options)
     return await api.store.change_as_planned(actor, (Resource("pool", owner),), plan, options)
 
 
-async def _plan(
+async def plan_pool(
     api: "NodeApi",
     pools: PoolStates,
     find_owners: FindOwners,

@@ -9,6 +9,7 @@ from dns_node.dns.zone.pool import Pool, PoolMember
 from dns_node.dns.zone.pool_checks import State
 from dns_node.features.pools.stored import StoredPool
 from dns_node.features.pools.votes import Opinion, Report, Verdict, key_of, verdicts_on
+from dns_node.service.actions.versions import version_of
 from dns_node.wire.names import name_text
 
 Reports = Mapping[str, Report | str]
@@ -48,7 +49,7 @@ class MemberState(Struct, frozen=True):
 class PoolState(Struct, frozen=True):
     """The saved definition of the *pool* at *name*, the addresses currently served (*answered*),
     and the state of its *members*.  *problem* says why the addresses can't be published, if that is
-    the case."""
+    the case. *version* is that of the *pool*, for `If-Match`."""
 
     name: str
     zone: str
@@ -56,6 +57,7 @@ class PoolState(Struct, frozen=True):
     answered: tuple[str, ...]
     members: tuple[MemberState, ...]
     problem: str
+    version: str
 
 
 class PoolStates:
@@ -100,7 +102,15 @@ def describe_pool(
         return MemberState(address, state, is_answered, verdict.reason, verdict.since_ms, nodes)
 
     members = tuple(map(describe, pool.members))
-    return PoolState(stored.name, name_text(stored.apex), pool, answered, members, stored.obstacle)
+    return PoolState(
+        stored.name,
+        name_text(stored.apex),
+        pool,
+        answered,
+        members,
+        stored.obstacle,
+        version_of(pool),
+    )
 
 
 def _find_opinions(key: str, reports: Reports) -> Iterable[NodeOpinion]:

@@ -35,6 +35,7 @@ from dns_node.service.actions.paging import read_name, read_parameter
 from dns_node.service.known_views import find_sections, view_overlays, visibility_in
 from dns_node.service.requests.view_zones import search_view_zones
 from dns_node.service.slices import Slices
+from dns_node.service.uploaded_lists import find_uploaded_lists
 from dns_node.store.reader import LmdbReader
 from dns_node.wire.display import display_name, display_rdata, may_differ
 from dns_node.wire.names import ROOT, ParseError, name_text, parse_name
@@ -60,7 +61,8 @@ class RecordQuery(msgspec.Struct, forbid_unknown_fields=True):
     Each word of *search* must occur in the name, the data or the comment (ignoring case), or equal
     the type. A type name in capitals matches only the type. Internationalized names and text also
     match in their Unicode form. A network, as a word or as *content*, matches the addresses in it,
-    and an address matches in any spelling.
+    and an address matches in any spelling. If *lists* is false, a search of all zones leaves out
+    the uploaded block lists that any clients have.
     """
 
     name: Annotated[str, Meta(max_length=255)] = ""
@@ -72,6 +74,7 @@ class RecordQuery(msgspec.Struct, forbid_unknown_fields=True):
     view: ViewName | None = None
     differences: bool = False
     disabled: bool = False
+    lists: bool = True
 
 
 class RecordSetQuery(msgspec.Struct, forbid_unknown_fields=True):
@@ -172,6 +175,8 @@ def _readable_zones(
     sections = find_view_sections(call, snapshot)
     check_reading(sections, view_name, None, is_differences_only=is_only)
     hidden = () if is_only else visibility_in(snapshot, sections).hidden_from(view_name)
+    if not query.lists:
+        hidden = frozenset(hidden) | find_uploaded_lists(snapshot, call.api.settings)
     shown = call.read_filter()
     following = (
         search_view_zones(snapshot, first)

@@ -10,6 +10,7 @@ from dns_node.cluster.operations.needs import plain
 from dns_node.cluster.operations.overlays import InView
 from dns_node.cluster.operations.records import Replace
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.pools.member_edits import MemberEdits
 from dns_node.features.records.disabled_records import plan_disabling
 from dns_node.features.records.edits import EditReader, absence_of
 from dns_node.features.schedule.scheduling import make_timed
@@ -22,45 +23,67 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed
 from dns_node.service.actions.results import changed, make, options_of
+from dns_node.service.reports.answer import Refused
 from dns_node.service.requests.request import Edits
-from dns_node.service.requests.resources import find_resources
+from dns_node.service.requests.resources import Resource, find_resources
 from dns_node.store.rows import StoreSnapshot
 from dns_node.wire.rrset import WireName
 
 ChangeOptions = messages.ChangeOptions
 
 
-@action(
-    "POST /v1/changes", Changed, right=Access.BY_CHANGE, body=messages.Change, is_optimistic=True
-)
-async def change(call: Call[object, messages.Change]) -> Changed:
-    """Apply several edits, in any number of zones, as one atomic change."""
-    body = call.body
-    reader = EditReader(call.default_ttl_s(), call.api.reactor)
-    operations = await reader.operations(body.changes)
-    if not reader.disabled:
-        edits = Edits(operations, await _read_conditions(call, reader))
-        return _with_notes(await make_timed(call, edits, body), reader)
-    store = call.api.store
+class Changes:
+    """The action that makes several edits at once."""
 
-    async def plan() -> Edits:
-        replacements = (operations[index] for index in reader.disabled)
-        _check_planned(call, call.watch(store.shared_snapshot()), replacements)
-        conditions = await _read_conditions(call, reader)
-        edits = await store.plan(
-            call.actor.name,
-            lambda snapshot: plan_disabling(call.watch(snapshot), operations, reader.disabled),
-        )
-        return Edits(edits.operations, tuple(dict.fromkeys((*conditions, *edits.preconditions))))
+    def __init__(self, members: MemberEdits):
+        self._members = members
 
-    options = options_of(call, body)
-    if options.is_timed:
-        await store.verify_reads(call.actor)
-        return _with_notes(await make_timed(call, await plan(), body), reader)
-    with store.snapshot() as snapshot:
-        resources = find_resources(snapshot, Edits(operations))
-    answer = await store.change_as_planned(call.actor, resources, plan, options)
-    return _with_notes(changed(with_cname_hints(call.api, Edits(operations), answer)), reader)
+    @action(
+        "POST /v1/changes",
+        Changed,
+        right=Access.BY_CHANGE,
+        body=messages.Change,
+        is_optimistic=True,
+    )
+    async def change(self, call: Call[object, messages.Change]) -> Changed:
+        """Apply several edits, in any number of zones, as one atomic change."""
+        body = call.body
+        reader = EditReader(call.default_ttl_s(), call.api.reactor)
+        operations = await reader.operations(body.changes)
+        if not reader.disabled and not reader.pools:
+            edits = Edits(operations, await _read_conditions(call, reader))
+            return _with_notes(await make_timed(call, edits, body), reader)
+        store = call.api.store
+
+        async def plan() -> Edits:
+            replacements = (operations[index] for index in reader.disabled)
+            _check_planned(call, call.watch(store.shared_snapshot()), replacements)
+            conditions = await _read_conditions(call, reader)
+            edits = await store.plan(
+                call.actor.name,
+                lambda snapshot: plan_disabling(call.watch(snapshot), operations, reader.disabled),
+            )
+            return Edits(
+                edits.operations, tuple(dict.fromkeys((*conditions, *edits.preconditions)))
+            )
+
+        options = options_of(call, body)
+        if reader.pools:
+            if options.is_timed:
+                raise ActionError.of(Code.INVALID, "A change of a pool can't be scheduled.")
+            await store.verify_reads(call.actor)
+        elif options.is_timed:
+            await store.verify_reads(call.actor)
+            return _with_notes(await make_timed(call, await plan(), body), reader)
+        with store.snapshot() as snapshot:
+            resources = find_resources(snapshot, Edits(operations))
+        resources |= {Resource("pool", owner) for owner, _ in reader.pools.values()}
+
+        async def plan_with_pools() -> Edits | Refused:
+            return await self._members.plan(call, await plan(), reader.pools, options)
+
+        answer = await store.change_as_planned(call.actor, resources, plan_with_pools, options)
+        return _with_notes(changed(with_cname_hints(call.api, Edits(operations), answer)), reader)
 
 
 def _with_notes(reply: Changed, reader: EditReader) -> Changed:

@@ -30,7 +30,7 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.cluster_settings import LARGE, large_text_max, parse_setting
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import find_setting
-from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.errors import InputError, Problem, first_problems
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.differences import HIDDEN, hidden_types
@@ -69,6 +69,9 @@ class EditReader:
         self.disabled: dict[int, tuple[bytes, ...]] = {}
         """Maps the index of each edit that lists disabled records to their case-preserving
         rdata."""
+        self.pools: dict[int, tuple[WireName, dict[str, str]]] = {}
+        """Maps the index of each edit of a pool to the pool's name and its new addresses. The
+        operation at that index is an empty placeholder."""
 
     async def operations(self, edits: Sequence[messages.Edit]) -> tuple[Operation, ...]:
         """Return the operations for *edits*. Raises ActionError listing all problems found so
@@ -85,11 +88,15 @@ class EditReader:
             if len(self.problems) >= PROBLEMS_MAX:
                 break
         if self.problems:
-            raise ActionError(Code.INVALID, *self.problems)
+            raise ActionError(Code.INVALID, *first_problems(self.problems, PROBLEMS_MAX))
         return tuple(found)
 
     def _numbered(self, edit: messages.Edit, n: int) -> Operation | None:
         """Return the operation for the *edit* with the index *n*, and note its disabled records."""
+        if isinstance(edit, messages.ReplaceMembers):
+            if owner := self.name(edit.name, f"/changes/{n}/name"):
+                self.pools[n] = owner, edit.addresses
+            return PutComments(())
         made = self._placed(edit, f"/changes/{n}")
         if made is not None and isinstance(edit, messages.Replace) and edit.disabled is not None:
             where = f"/changes/{n}/disabled"
@@ -102,7 +109,7 @@ class EditReader:
             partial(self._placed, edit, "/0"), self._reactor, is_slow=is_long(edit)
         )
         if made is None or self.problems:
-            raise ActionError(Code.INVALID, *self.problems)
+            raise ActionError(Code.INVALID, *first_problems(self.problems, PROBLEMS_MAX))
         return made
 
     def _placed(self, edit: messages.Edit, at: str) -> Operation | None:
@@ -136,6 +143,8 @@ class EditReader:
             case messages.Comment(name, rrtype, text):
                 found = self._rrset(name, rrtype, [], at)
                 return found and PutComments(((*found[:2], text),))
+            case messages.ReplaceMembers():
+                raise AssertionError("pools are edited only in a list of edits")
             case messages.Drop(zone):
                 apex = self.name(zone, f"{at}/zone")
                 return None if apex is None else DropZone(apex)
@@ -254,7 +263,7 @@ class EditReader:
                 continue
             found += await self._records_condition(snapshot, settings, condition, check, at, unmet)
         if self.problems:
-            raise ActionError(Code.INVALID, *self.problems)
+            raise ActionError(Code.INVALID, *first_problems(self.problems, PROBLEMS_MAX))
         if unmet:
             raise ActionError(Code.CONFLICT, *unmet)
         return tuple(dict.fromkeys(found))

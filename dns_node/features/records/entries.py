@@ -134,11 +134,13 @@ class PastedSet(Struct):
 
 
 class ReadLines(Struct):
-    """The records in the valid lines, and the *problems* of the other lines."""
+    """The records in the valid lines, and the *problems* of the other lines. *rest* is the text
+    that remains to be corrected once these records are added."""
 
     rrsets: list[PastedSet]
     problems: list[EntryNote]
     warnings: list[EntryNote]
+    rest: str
 
 
 class EnteredZone(Struct, forbid_unknown_fields=True):
@@ -392,7 +394,7 @@ async def read_pasted_lines(call: Call[object, PastedLines]) -> ReadLines:
         if line not in refused:
             _add_note(notes.warnings, text, line=line)
     notes.warnings.sort(key=lambda note: note.line or 0)
-    return ReadLines(rrsets, notes.problems, notes.warnings)
+    return ReadLines(rrsets, notes.problems, notes.warnings, pasted.unfinished_text())
 
 
 def _allowance(clock: Clock) -> ReadBudget:
@@ -473,7 +475,7 @@ def _replace_all(body: Replacement, clock: Clock) -> Replaced:
 @action(
     "POST /v1/read/display",
     DisplayTexts,
-    right=in_some_zone("read", "update"),
+    right=in_some_zone("read", "update", "exceptions"),
     body=PlainTexts,
     is_search=True,
 )

@@ -105,6 +105,9 @@ def _rules(layer: PolicySection | ViewSection | DeviceRules, now_s: float) -> It
     yield from _names("blocked_name", layer.blocked_names, now_s)
     yield from _names("allowed_name", layer.allowed_names, now_s)
     yield from (FoundEntry("blocked_service", each, "") for each in layer.blocked_services)
+    for rule in layer.temporary_rules:
+        if rule.kind == "service" and rule.enabled and rule.until_s > now_s:
+            yield FoundEntry("blocked_service", rule.subject[1], f"until {rule.until}")
     if not isinstance(layer, PolicySection):
         yield from map(_schedule, layer.schedule)
 

@@ -31,6 +31,7 @@ FEATURE = Feature(
         hiding_guard,
         RecordListing,
         actions,
+        changes.Changes,
         changes,
         entries,
         entry_search,

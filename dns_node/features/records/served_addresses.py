@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from itertools import islice
 from typing import Final
 
-from dns_node.cluster.operations.overlays import InView
+from dns_node.cluster.operations.overlays import InView, PutInOverlay
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.answer.visibility import PUBLIC
@@ -38,7 +38,12 @@ _Edit = Add | Remove | Replace
 def refuse_unserved_addresses(change: PendingChange) -> Refused | None:
     """Refuse a change that edits addresses without effect."""
     is_strict = change.actor.interface == "dns" or change.options.must_be_served
-    is_own = change.is_direct and all(each.is_small for each in change.edits.operations)
+    puts = [each for each in change.edits.operations if isinstance(each, PutInOverlay)]
+    pools = {owner for each in puts if each.overlay == POOLS for owner, _, _ in each.rrsets}
+    is_own = change.is_direct and all(
+        each.is_small or (pools and isinstance(each, PutInOverlay))
+        for each in change.edits.operations
+    )
     if not (is_strict or is_own or change.options.is_foreign):
         return None
     zones: dict[tuple[WireName, str], dict[WireName, list[_Edit]]] = defaultdict(dict)
@@ -52,6 +57,8 @@ def refuse_unserved_addresses(change: PendingChange) -> Refused | None:
         assert header is not None
         zone = _EditedZone(change, apex, header, view_name, edits)
         for owner in edits:
+            if is_own and not is_strict and owner in pools:
+                continue  # The pool itself has chosen these addresses.
             if is_strict and (obstacle := zone.find_obstacle(owner)):
                 why = f"the address of {name_text(owner)} would not be served: {obstacle}"
                 return Refused.because(Code.CONFLICT, why)

@@ -128,7 +128,7 @@ def _suggest(verb: str, record: str) -> str:
 
 def _invalid(error: ParseError, rest: str) -> InputError:
     """Return *error* as a sentence, with a hint if *rest* has addresses that don't fit its type."""
-    what = str(error) if str(error).endswith("?") else f"{error}."
+    what = f"{error}."
     with suppress(ParseError):
         _, rrtype, data = parse_fields(rest)
         values = data.replace(",", " ").split()

@@ -2,7 +2,7 @@
 
 from msgspec import Struct
 
-from dns_node.diagnostics.errors import InputError
+from dns_node.diagnostics.errors import InputError, first_problems
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.comment_lines import read_comments
 from dns_node.dns.zone.reading_limits import FileLimits, ReadBudget
@@ -70,8 +70,8 @@ async def read_text(call: Call[object, ZoneText]) -> WrittenSets:
     try:
         return await run_in_pool(call.api.reactor, _read, call.body.text, apex, call.api.clock)
     except InputError as error:
-        items = (ProblemItem(_placed(f"{p.where}: {p.what}"), "/text") for p in error.problems[:20])
-        raise ActionError(Code.INVALID, *items) from None
+        items = [ProblemItem(_placed(f"{p.where}: {p.what}"), "/text") for p in error.problems]
+        raise ActionError(Code.INVALID, *first_problems(items, 20)) from None
 
 
 def _read(text: str, apex: WireName, clock: Clock) -> WrittenSets:

@@ -38,6 +38,7 @@ from dns_node.service.actions.rights import in_some_zone, to_read_zone
 from dns_node.service.known_views import find_private, view_overlays
 from dns_node.service.requests.name_servers import default_name_servers
 from dns_node.service.slices import find_smallest, in_slices
+from dns_node.service.uploaded_lists import find_uploaded_lists
 from dns_node.store.reader import LmdbReader
 from dns_node.store.suspension import parse_unlisted_file, suspension_key
 from dns_node.wire.display import display_name
@@ -49,7 +50,8 @@ _Found = tuple[WireName, ZoneHeader]
 
 class ZoneQuery(msgspec.Struct, forbid_unknown_fields=True):
     """Filters for listing zones. *search* matches a substring of the name in ASCII or Unicode, and
-    *source* selects zones by source. *after* is the `next` value of the previous page."""
+    *source* selects zones by source. *after* is the `next` value of the previous page.
+    If *lists* is false, the uploaded block lists that any clients have are left out."""
 
     search: Annotated[str, Meta(max_length=255)] = ""
     source: str | None = None
@@ -57,6 +59,7 @@ class ZoneQuery(msgspec.Struct, forbid_unknown_fields=True):
     descending: bool = False
     after: str | None = None
     limit: Limit = 100
+    lists: bool = True
 
 
 class ZoneDetails(Zone):
@@ -83,6 +86,7 @@ def _search(
     query = call.query
     wanted = unicodedata.normalize("NFC", query.search.strip().lower())
     shown = call.read_filter()
+    left_out = _lists_to_leave_out(call, snapshot)
     is_backwards = query.descending and query.sort == "name"
     # An A-label keeps the ASCII letters of its U-label in their order.
     part = octets_in(wanted) if wanted.isascii() else b"xn--"
@@ -92,10 +96,14 @@ def _search(
             is_right = not wanted or wanted in name_text(apex) or wanted in display_name(apex)
             if is_right and query.source is not None:
                 is_right = query.source == _source(apex, owner_of(header))[0]
-            if is_right and shown.may_read_in_zone(apex):
+            if is_right and apex not in left_out and shown.may_read_in_zone(apex):
                 yield zone
                 continue
         yield None
+
+
+def _lists_to_leave_out(call: Call[ZoneQuery], snapshot: LmdbReader) -> set[WireName]:
+    return set() if call.query.lists else find_uploaded_lists(snapshot, call.api.settings)
 
 
 def octets_in(search: str) -> bytes:
@@ -124,9 +132,12 @@ class ZoneListing:
         with call.api.store.snapshot() as snapshot:
             await self._zone_times.follow(snapshot)
             await self._secondaries.follow(snapshot)
-            if call.query.sort == "name":
-                return await self._list_by_name(call, snapshot)
-            return await self._list_by_number(call, snapshot)
+            list_page = self._list_by_name if call.query.sort == "name" else self._list_by_number
+            page = await list_page(call, snapshot)
+            if not call.query.lists:
+                left_out = _lists_to_leave_out(call, snapshot)
+                page.lists_left_out = sum(map(call.read_filter().may_read_in_zone, left_out))
+            return page
 
     async def _list_by_name(self, call: Call[ZoneQuery], snapshot: LmdbReader) -> Zones:
         query = call.query

@@ -1,4 +1,4 @@
-"""References to zones in accounts' rules, `transfers.rules`, `openid.groups` and access lists."""
+"""References to zones and devices in the rules of accounts, settings and access lists."""
 
 from collections.abc import Callable, Container, Iterator, Mapping
 from dataclasses import dataclass
@@ -17,10 +17,10 @@ from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.stored_messages import Note
 from dns_node.features.accounts.accounts import RULES_OCTETS_MAX
 from dns_node.features.accounts.openid.people import rules_of
-from dns_node.features.references.changed_names import ChangedNames, NameKind, ZoneMove
+from dns_node.features.references.changed_names import ChangedNames, NameKind, Renames, ZoneMove
 from dns_node.features.references.draft import READ_SETTINGS, ReferenceDraft
 from dns_node.features.references.rule_moves import allows_more, follow_move, is_widened
-from dns_node.service.access.rules import Rule, known_rules
+from dns_node.service.access.rules import NO_RIGHT, Rule, known_rules, with_renamed_devices
 from dns_node.service.access.zone_access import listed_clients, zone_rules
 from dns_node.store.rows import AccountRow
 from dns_node.store.setting_entries import access_name
@@ -44,16 +44,25 @@ class _RuleHolder:
 
 
 def follow_in_rules(draft: ReferenceDraft, changed: ChangedNames) -> None:
-    """Make access rules follow splits and merges, and report the rules that stay behind."""
+    """Make access rules follow splits, merges and devices, and report the rules that stay
+    behind."""
     deleted, now_ms = changed.gone[NameKind.ZONE], draft.change.now_ms
-    for holder in _find_holders(draft, changed) if changed.moves or deleted else ():
-        lists, followed = holder.lists, []
+    devices = changed.gone[NameKind.DEVICE]
+    for holder in _find_holders(draft, changed) if changed.moves or deleted or devices else ():
+        lists: _RuleLists = {
+            key: _follow_devices(old, devices) for key, old in holder.lists.items()
+        }
+        has_devices, followed = lists != holder.lists, []
         for move in changed.moves:
             if (after := _follow(lists, move, now_ms)) != lists:
                 lists = after
                 followed.append(move)
-        if followed and not holder.put(lists):
+        if lists != holder.lists and not holder.put(lists):
             lists, followed = holder.lists, []
+        if has_devices and lists == holder.lists:
+            draft.warn(holder.need, f"the rules of {holder.label} keep the device's former name")
+        elif has_devices:
+            draft.tell(holder.need, f"the right of {holder.label} to pause follows the device")
         for move in followed:
             draft.tell(holder.need, _describe_following(holder, move))
         for rules in _combine(lists, now_ms):
@@ -67,6 +76,13 @@ def follow_in_rules(draft: ReferenceDraft, changed: ChangedNames) -> None:
         else:
             for holder, rules in _in_access_lists(draft, move):
                 _report_move(draft, holder, rules, move)
+
+
+def _follow_devices(texts: tuple[str, ...], renames: Renames) -> tuple[str, ...]:
+    """Return the rules *texts* with the new names of devices, and without deleted ones."""
+    after = {rule.text: with_renamed_devices(rule, renames) for rule in known_rules(texts)}
+    kept = tuple(filter(None, (after.get(text, text) for text in texts)))
+    return kept if kept or not texts else (NO_RIGHT,)
 
 
 def _copy_access_list(draft: ReferenceDraft, move: ZoneMove) -> None:
@@ -183,10 +199,11 @@ def _combine(lists: _RuleLists, now_ms: int) -> Iterator[list[Rule]]:
 def _find_holders(draft: ReferenceDraft, changed: ChangedNames) -> Iterator[_RuleHolder]:
     """Yield everything with rules that *changed* may concern, as it is after the change."""
     operations, deleted = draft.change.edits.operations, changed.gone.get(NameKind.ZONE, {})
+    devices = changed.gone.get(NameKind.DEVICE, {})
     written = {each.name: each.account for each in operations if isinstance(each, PutAccount)}
     for name, stored in draft.change.snapshot.accounts():
         row = written.get(name, stored)
-        if row and (changed.moves or _names_any(row.rules, deleted)):
+        if row and (changed.moves or _names_any(row.rules, deleted, devices)):
             put = partial(_put_account, draft, AccountIs(name, stored), row)
             yield _RuleHolder(f"the account {name}", Need("accounts"), {"": row.rules}, put)
     yield _RuleHolder(
@@ -201,8 +218,11 @@ def _find_holders(draft: ReferenceDraft, changed: ChangedNames) -> Iterator[_Rul
     yield _RuleHolder(f"the setting {_GROUPS}", READ_SETTINGS, groups, put)
 
 
-def _names_any(rules: tuple[str, ...], zones: Container[str]) -> bool:
-    return any(zone in zones for rule in known_rules(rules) for zone in rule.zones)
+def _names_any(rules: tuple[str, ...], zones: Container[str], devices: Container[str]) -> bool:
+    return any(
+        any(zone in zones for zone in rule.zones) or any(name in devices for name in rule.devices)
+        for rule in known_rules(rules)
+    )
 
 
 def _put_account(

@@ -10,7 +10,7 @@ from typing import Final
 
 from dns_node.cluster.operations.settings import PutSetting, find_item_edits
 from dns_node.cluster.operations.staging import PublishRows
-from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.errors import InputError, Problem, first_problems
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.references.access_rules import find_widened_rules, follow_in_rules
 from dns_node.features.references.changed_names import (
@@ -78,8 +78,8 @@ def refuse_broken_references(change: PendingChange) -> Refused | None:
     draft = ReferenceDraft(change)
     follow_in_settings(draft, changed)
     follow_in_lists(draft, changed)
-    problems = tuple(Problem("", each, HINT) for each in draft.breaks[:PROBLEMS_MAX])
-    return Refused(Code.NEEDS_FORCE, problems) if problems else None
+    problems = first_problems([Problem("", each, HINT) for each in draft.breaks], PROBLEMS_MAX)
+    return Refused(Code.NEEDS_FORCE, tuple(problems)) if problems else None
 
 
 @guard(Stage.NOT_SMALL)
@@ -103,7 +103,7 @@ def _require_same_access(change: PendingChange, changed: ChangedNames, hint: str
     draft = ReferenceDraft(change)
     found = (*find_widened_rules(draft, changed), *find_exposed_records(draft, changed))
     if problems := dict.fromkeys(Problem("", each.what, hint or each.hint) for each in found):
-        raise InputError(list(problems)[:PROBLEMS_MAX])
+        raise InputError(first_problems(list(problems), PROBLEMS_MAX))
 
 
 def _find_unchecked(change: PendingChange) -> ChangedNames | None:

@@ -11,6 +11,7 @@ from dns_node.config.devices_section import CLIENT_LISTS
 from dns_node.config.local_names import LOCAL_NAMES, with_renamed_views
 from dns_node.config.patterns import matches
 from dns_node.config.secondary_servers import SecondaryServer, parse_secondary
+from dns_node.config.shared_settings import read_shared
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.stored_messages import Note
 from dns_node.dns.answer.visibility import PUBLIC, effective_visibility
@@ -98,7 +99,12 @@ def _report_backends(draft: ReferenceDraft, move: ZoneMove) -> None:
 
 
 def _follow_in_local_names(draft: ReferenceDraft, renames: Renames) -> None:
+    stored = read_shared(LOCAL_NAMES, draft.change.snapshot.setting(LOCAL_NAMES))
     before = draft.value(LOCAL_NAMES)
+    left = {each.view for each in stored} & {each.view for each in before}
+    for name in sorted(left.intersection(filter(None, renames.values())) - renames.keys()):
+        what = f"the view gets the local names that a removed view {name} has left."
+        draft.break_reference(READ_SETTINGS, f"{what} Remove them, or choose another name.")
     if (after := with_renamed_views(before, renames)) != before:
         draft.put_setting(LOCAL_NAMES, [each.as_json() for each in after])
 

@@ -23,6 +23,7 @@ from dns_node.service.actions.endpoint import Call
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of
+from dns_node.service.actions.versions import check_version, version_of
 from dns_node.service.reports.answer import Answer
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
@@ -60,7 +61,8 @@ class ReverseState(Struct):
     """Whether the addresses of a zone get PTR records, and in which *networks* (none: in all).
     *matching* address records have a PTR record that points back, and *missing* ones don't.
     *first_missing* lists up to 1,000 of those. *adoptable* of the matching PTR records were set by
-    hand, and follow their address only after a change with *adopt*."""
+    hand, and follow their address only after a change with *adopt*. *version* is that of
+    *enabled* and *networks*, for `If-Match`."""
 
     enabled: bool
     networks: list[str]
@@ -68,6 +70,7 @@ class ReverseState(Struct):
     missing: int
     first_missing: list[MissingReverseRecord]
     adoptable: int = 0
+    version: str = ""
 
 
 class ReverseChange(Struct, forbid_unknown_fields=True):
@@ -99,9 +102,18 @@ async def show_reverse_records(call: Call) -> ReverseState:
     """Return whether the addresses of a zone get PTR records, and which of them have none."""
     apex, settings, keys = call.name("zone"), call.api.settings, call.api.store.keys()
     _require_zone(call.api.store.shared_snapshot(), apex)
-    return await call.api.store.plan(
-        call.actor.name, lambda snapshot: _describe(Plan(snapshot, Effects(), settings, keys), apex)
-    )
+
+    def describe(snapshot: LmdbSnapshot) -> ReverseState:
+        state = _describe(Plan(snapshot, Effects(), settings, keys), apex)
+        state.version = _version(snapshot, apex)
+        return state
+
+    return await call.api.store.plan(call.actor.name, describe)
+
+
+def _version(snapshot: LmdbSnapshot, apex: WireName) -> str:
+    networks = read_followed_zones(snapshot.setting(SETTING)).get(apex)
+    return version_of(None if networks is None else list(map(str, networks)))
 
 
 def _describe(plan: Plan, apex: WireName) -> ReverseState:
@@ -132,6 +144,7 @@ def _describe(plan: Plan, apex: WireName) -> ReverseState:
     right=Need("settings"),
     query=ChangeOptions,
     body=ReverseChange,
+    is_versioned=True,
 )
 async def put_reverse_records(call: Call[ChangeOptions, ReverseChange]) -> Answer:
     """Turn reverse records on or off for a zone. The PTR records change in the same revision. This
@@ -145,6 +158,7 @@ async def put_reverse_records(call: Call[ChangeOptions, ReverseChange]) -> Answe
     def edits(snapshot: LmdbSnapshot) -> Edits:
         if wanted.enabled or apex not in read_followed_zones(snapshot.setting(SETTING)):
             _require_zone(snapshot, apex)
+        check_version(call.if_match, "The choice of reverse records", _version(snapshot, apex))
         put = put_switch(snapshot, apex, wanted.networks if wanted.enabled else None)
         effects = Effects(settings={put.name: put.value} if wanted.adopt else {})
         plan = Plan(snapshot, effects, settings, keys)

@@ -15,6 +15,7 @@ from dns_node.features.settings import (
 )
 from dns_node.features.settings.agreement import SettingsAgreement
 from dns_node.features.settings.in_force import SettingsManager
+from dns_node.features.settings.present_warnings import PresentWarnings
 from dns_node.service.features import Feature
 
 FEATURE = Feature(
@@ -33,5 +34,6 @@ FEATURE = Feature(
         view_verbs,
         SettingsManager,
         SettingsAgreement,
+        PresentWarnings,
     ),
 )

@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
@@ -14,9 +15,10 @@ from dns_node.config.shared_settings import (
 )
 from dns_node.diagnostics import logs
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.errors import InputError, Problem, StoreError
 from dns_node.diagnostics.messages import Hint, warning_line
 from dns_node.diagnostics.printable import printable
+from dns_node.features.blocking.local_changes import local_values
 from dns_node.features.blocking.policy_feeds import PolicyFeeds
 from dns_node.features.configuration.acceptance import find_unusable_settings, prepare_reload
 from dns_node.features.configuration.overridden_edits import (
@@ -61,6 +63,7 @@ class SettingsManager:
         self._warnings: list[Problem] = []
         self._overridden_edits: list[Problem] = []
         self._is_joining = False
+        api.local_journal.changed.add_listener(self._follow_journal)
 
     @on(NodeEvent.STORE_OPENED)
     def start(self) -> None:
@@ -121,9 +124,11 @@ class SettingsManager:
 
     @on(NodeEvent.SETTINGS_CHANGED)
     def follow(self) -> None:
-        """Apply the cluster-wide settings if they have changed in the store."""
+        """Apply the cluster-wide settings if they have changed, in the store or by this node's own
+        temporary changes."""
         with self._api.store.snapshot() as snapshot:
             rows, members = dict(snapshot.settings()), {each.node for each in snapshot.members()}
+            rows |= (local := local_values(self._api, snapshot))
         self._orders.follow(rows.items())
         self._note_unreadable(rows)
         shared = {name: value for name, value in rows.items() if name in LIVE}
@@ -142,9 +147,14 @@ class SettingsManager:
         after = self._api.launch.settings
         for change in plan(before.settings, after, before.node.id, _LOGGED_CHARACTERS_MAX).live:
             is_long = len(str(change)) > _LOGGED_CHARACTERS_MAX
-            _log.info("set for the cluster: %s", change.path if is_long else change)
+            where = "on this node" if change.path in local else "for the cluster"
+            _log.info("set %s: %s", where, change.path if is_long else change)
         if left:
             _log.warning("%s", left)
+
+    def _follow_journal(self) -> None:
+        with suppress(StoreError):  # `follow` runs again when another store has been opened.
+            self.follow()
 
     def _follow_overridden(self, launch: Launch) -> None:
         """Find the edits in the file of *launch* that a variable or an option overrides."""

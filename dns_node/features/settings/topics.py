@@ -8,7 +8,7 @@ from msgspec import Struct
 from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.setting_forms import Form, form_of
 from dns_node.config.setting_origin import config_path, find_override
-from dns_node.config.setting_topics import SCREENS, find_topic
+from dns_node.config.setting_topics import SCREENS, find_topic, title_of
 from dns_node.config.shared_settings import ALL, is_in_file, node_local_keys
 from dns_node.features.settings.actions import HIDDEN, describe_setting
 from dns_node.service.access.rules import Need
@@ -47,6 +47,7 @@ class OwnKey(Struct):
     it."""
 
     name: str
+    title: str
     description: str
     given: bool
 
@@ -89,7 +90,8 @@ async def list_topics(call: Call) -> SettingTopics:
         topics.setdefault(title, []).append(_in_force(call, state, may_see_all))
     launch = call.api.launch
     own = [
-        OwnKey(name, text, is_in_file(launch.settings, name)) for name, text in node_local_keys()
+        OwnKey(name, title_of(name), text, is_in_file(launch.settings, name))
+        for name, text in node_local_keys()
     ]
     found = [SettingTopic(*each) for each in topics.items()]
     return SettingTopics(call.api.node_id, found, own, config_path(launch))

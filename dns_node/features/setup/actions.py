@@ -111,7 +111,7 @@ class SetupActions:
 
     async def _clients(self, call: Call, lan: Lan) -> list[str] | None:
         api, access = call.api, call.api.settings.access
-        if not api.settings.logging.top_lists or not call.may(Need("resolver")):
+        if not api.settings.logging.has_top_clients or not call.may(Need("resolver")):
             return None
         question = Question("1h", api.store.now_ms() // 1000)
         report = (await self._traffic.ask([api.node_id], question))[api.node_id]

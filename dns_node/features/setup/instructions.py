@@ -157,8 +157,11 @@ def router_steps(api: NodeApi, lan: Lan) -> Iterator[Instruction]:
             "Publish port 53 at the host's address in your network, not at 127.0.0.1:",
             "-p ADDRESS:53:53/udp -p ADDRESS:53:53/tcp",
         )
+    only = "as the only DNS server"
+    if len(api.members()) > 1:
+        only = "and the addresses of your other nodes as the only DNS servers"
     yield Instruction(
-        f"In your router's DHCP or LAN settings, enter {which} as the only DNS server"
+        f"In your router's DHCP or LAN settings, enter {which} {only}"
         + (":" if addresses else "."),
         "\n".join(addresses),
     )

@@ -178,7 +178,7 @@ class RefusalWatch:
         api, settings = self._api, self._api.settings
         ignored = Ignored(settings.logging, settings.devices)
         shown = [each for each in clients if not ignored.has_client(each)][-CLIENTS_SHOWN:]
-        shown = shown if shows_clients and settings.logging.top_lists else []
+        shown = shown if shows_clients and settings.logging.has_top_clients else []
         if is_within(network, self._lan.proxied):
             return RefusedNetwork(api.node_id, network, shown, "", PROXIED_ADVICE)
         # A global IPv6 prefix changes, and then belongs to somebody else.

@@ -14,8 +14,9 @@ from dns_node.features.statistics.history import Report, SpanName
 from dns_node.features.statistics.messages import Question
 from dns_node.features.statistics.readings import Readings, add_readings
 from dns_node.features.statistics.recent_blocks import Block, merge_blocks
-from dns_node.features.statistics.summary import History, summarize
+from dns_node.features.statistics.summary import SHOWN, History, summarize
 from dns_node.features.statistics.traffic import TrafficStatistics
+from dns_node.query_log.privacy import LogPrivacy
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -60,7 +61,8 @@ class Statistics(Struct):
 class RecentBlock(Struct):
     """A *name* that was last blocked at about *at_s* (Unix time) for the client at *address*, which
     is null if a MAC address or an id has identified the client. *device* is the client's name, and
-    *is_named* says that it comes from the setting `devices`. *view* is the client's view."""
+    *is_named* says that it comes from the setting `devices`. *view* is the client's view. With
+    `logging.without_clients`, *address*, *device* and *view* are null."""
 
     name: str
     at_s: int
@@ -152,7 +154,7 @@ class StatisticsActions:
         is_survey=True,
         may_lag=True,
     )
-    async def show_traffic(self, call: Call[TrafficQuery]) -> Traffic:
+    async def show_traffic(self, call: Call[TrafficQuery], *, shown: int = SHOWN) -> Traffic:
         """Return the traffic of up to 30 days, and its top clients, names and upstream servers.
 
         The top lists are included only if the account has the right `resolver`, which reading the
@@ -173,7 +175,10 @@ class StatisticsActions:
         found = await self._traffic.ask(filter(members.get, members), question)
         answers = {node: found.get(node, NOT_CONNECTED) for node in members}
         macs = self._seen.macs_of(Devices(api.settings.devices))
-        history = summarize(question.span, question.now_s, answers, api.settings.devices, macs)
+        history = summarize(
+            question.span, question.now_s, answers, api.settings.devices, macs, shown
+        )
+        history.privacy = LogPrivacy.of(api.settings.logging)
         if not call.may(Need("resolver")):
             history.top = None
         clients = history.top.clients if history.top else []
@@ -218,7 +223,7 @@ class StatisticsActions:
                 sender.address or None,
                 names.get(sender),
                 bool(devices.find(sender)),
-                views.rules_of(sender).view_name or None,
+                (views.rules_of(sender).view_name or None) if block.client else None,
             )
             for block, sender in zip(blocks, senders, strict=True)
         ]

@@ -10,10 +10,12 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Annotated, Final, Literal, NamedTuple, TypeVar
 
 from msgspec import Meta, Struct
+from msgspec.structs import replace
 
 from dns_node.diagnostics.metrics import LATENCIES
 from dns_node.features.statistics.recent_blocks import BLOCKS_MAX, Block
 from dns_node.query_log.ignored_queries import ClientSet, Ignored
+from dns_node.query_log.privacy import LogPrivacy
 
 SpanName = Literal["1h", "24h", "7d", "30d"]
 
@@ -38,7 +40,7 @@ KEPT: Final = (
     "queries_udp", "queries_tcp", "noerror", "nxdomain", "servfail", "refused", "formerr", "notimp",
     "badcookie", "other_rcodes", "message_cache_hits", "message_cache_misses", "recursion_blocked",
     "rrset_cache_hits", "shared_cache_hits", "shared_cache_misses", "shared_cache_late",
-    "blocked_noerror", "blocked_refused", "blocked_other", *LATENCIES,
+    "blocked_noerror", "blocked_refused", "blocked_other", "recursion_policy", *LATENCIES,
 )  # fmt: skip
 """The counters that are recorded in the history."""
 
@@ -86,6 +88,11 @@ class Top(Struct):
     def without_names(self) -> "Top":
         """Return a copy with the upstream server statistics only, without clients or names."""
         return Top(asked=self.asked, answered=self.answered, took_us=self.took_us)
+
+    def redact(self, privacy: LogPrivacy) -> "Top":
+        """Return a copy with only the lists that *privacy* allows."""
+        clients = {} if privacy.without_clients else self.clients
+        return replace(self, clients=clients, names={} if privacy.only_blocked else self.names)
 
     def without(self, ignored: Ignored, uncounted: ClientSet) -> "Top":
         """Return a copy without the *ignored* clients and names, and the *uncounted* clients."""
@@ -182,6 +189,11 @@ class Ranked(Struct):
             if top != Top():
                 tops[start_s] = add_tops((tops[start_s], top), GROWING_ENTRIES)
         return has_changed
+
+    def redact(self, privacy: LogPrivacy) -> None:
+        """Erase the lists that *privacy* does not allow."""
+        for tops in self.tops.values():
+            _change(tops, lambda top: top.redact(privacy))
 
     def forget_names(self) -> None:
         """Erase client addresses and query names from all top lists."""

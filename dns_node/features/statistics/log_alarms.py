@@ -43,7 +43,7 @@ class LogAlarms:
     def _state(self) -> object:
         """Return the settings of the logs and the number of lost events; None if all are off."""
         logging = self._api.settings.logging
-        has_logs = logging.keep_queries or logging.query_log or logging.dnstap
+        has_logs = logging.keep_queries or logging.query_log or logging.syslog or logging.dnstap
         if not has_logs or self._api.launch.node.is_witness:
             return None
         return logging, self._api.counters().get("log_dropped")

@@ -89,12 +89,12 @@ def _render(found: Queries, call: Call) -> Iterator[str]:
         device = f' "{query.device}"' if query.device else ""
         view = f" (view {query.view})" if query.view else ""
         yield printable(
-            f"{query.time[:19]}Z node {query.node} {query.client}{device}{view} "
+            f"{query.time[:19]}Z node {query.node} {query.client or '-'}{device}{view} "
             f"{query.name or '-'} {query.type or '-'} {query.result}: {query.reason}"
             f"{_details(query)}"
         )
     if not found.queries and not found.next:
-        yield "no queries match"
+        yield "no queries match" + "; only blocked queries are logged" * found.privacy.only_blocked
     for node in found.nodes:
         if node.problem:
             yield printable(f"WARNING {missing_text(node.id, node.problem)}")

@@ -25,6 +25,7 @@ from dns_node.features.statistics.spreadsheet import compose_csv
 from dns_node.features.statistics.traffic import TrafficStatistics
 from dns_node.query_log.events import Source
 from dns_node.query_log.logged_answer import readable_record
+from dns_node.query_log.privacy import LogPrivacy
 from dns_node.query_log.query_filter import BLOCKED, REDIRECTING_ZONE, LoggedQuery, QueryFilter
 from dns_node.query_log.query_search import Search
 from dns_node.resolver.feeds.generated_zones import describe_zone
@@ -65,6 +66,8 @@ class Query(Struct):
     replaced the answer, named as in `/v1/resolver/policy`. *reason* is a sentence that explains the
     answer, *node* the node that gave it, and *result* is `blocked` or the rcode.
 
+    With `logging.without_clients`, *client* is empty, and nothing else identifies it.
+
     *device* is the client's present name, and *is_named* says that it comes from the setting
     `devices`. *mac* is the MAC address that a listed router has added, and *device_id* the listed
     id that the client has sent, or for a roaming device, its hash.
@@ -100,7 +103,8 @@ class Queries(Struct):
     """Queries, newest first, as collected by *node*. For a search of the log, *nodes* lists all
     nodes that were asked, and *oldest* is the time at which their logs begin. If the search is
     incomplete, *reached* is the time it has searched back to; repeat the request with *next* as
-    `after` to continue. *is_kept* is the value of `logging.keep_queries` on *node*."""
+    `after` to continue. *is_kept* is the value of `logging.keep_queries` on *node*, and
+    *privacy* says what is left out of every query log."""
 
     queries: list[Query]
     node: str = ""
@@ -109,6 +113,7 @@ class Queries(Struct):
     next: str | None = None
     nodes: list[SearchedNode] = []
     is_kept: bool = False
+    privacy: LogPrivacy = LogPrivacy()
 
 
 class Filter(Struct, frozen=True, forbid_unknown_fields=True):
@@ -158,8 +163,11 @@ class QueryActions:
             for row in reply["queries"]
         ]
         rows.sort(key=lambda row: row.time, reverse=True)
-        is_kept = call.api.settings.logging.keep_queries
-        return Queries(await self._describe(call, wanted, rows), call.api.node_id, is_kept=is_kept)
+        logging = call.api.settings.logging
+        return Queries(
+            await self._describe(call, wanted, rows), call.api.node_id,
+            is_kept=logging.keep_queries, privacy=LogPrivacy.of(logging),
+        )  # fmt: skip
 
     @action(
         "GET /v1/queries/csv",
@@ -199,6 +207,15 @@ class QueryActions:
         given = call.query
         name = _name_part(given.name or "") or None
         result, client = _result(given.result), (given.client or "").strip()
+        privacy = LogPrivacy.of(call.api.settings.logging)
+        if privacy.without_clients and (client or given.view):
+            what = "The nodes don't record who asked, so there is no search by client or view."
+            raise _refuse_as_private(what, "logging.without_clients")
+        if privacy.only_blocked:
+            if result not in (None, BLOCKED):
+                what = "The nodes record only blocked queries, so there are no other results."
+                raise _refuse_as_private(what, "logging.only_blocked")
+            result = BLOCKED
         network = _network(client)
         identifiers = await self._find_identifiers(call, client) if client and not network else None
         return QueryFilter(network, name, result, given.view, identifiers)
@@ -266,6 +283,7 @@ class QueryActions:
             await self._describe(call, search.wanted, page.queries), call.api.node_id,
             min((node.oldest for node in page.nodes if node.oldest), default=None), page.reached,
             page.next, page.nodes, call.api.settings.logging.keep_queries,
+            LogPrivacy.of(call.api.settings.logging),
         )  # fmt: skip
 
     async def _describe(
@@ -292,6 +310,14 @@ class QueryActions:
             )
             for row, sender in zip(rows, senders, strict=True)
         ]  # fmt: skip
+
+
+def _refuse_as_private(what: str, setting: str) -> ActionError:
+    hint = Hint(
+        f"Leave out that filter. To record more from now on, write: SETTINGS {setting} false",
+        page="Leave out that filter.",
+    )
+    return ActionError.of(Code.INVALID, what, hint)
 
 
 def _cells(query: Query) -> list[object]:

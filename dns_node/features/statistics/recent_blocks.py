@@ -14,7 +14,7 @@ BLOCKS_MAX: Final = 200
 
 class Block(Struct, frozen=True):
     """A *name* that was blocked for a *client* from *first_s* to *last_s* (Unix time). The client
-    is identified as in the top lists."""
+    is identified as in the top lists, or empty if clients are not recorded."""
 
     name: str
     client: str

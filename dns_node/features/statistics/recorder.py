@@ -20,6 +20,7 @@ from dns_node.features.statistics.history import (
     make_report,
 )
 from dns_node.features.statistics.recent_blocks import Block, merge_blocks
+from dns_node.query_log.privacy import LogPrivacy
 
 RECORD_S: Final = 10.0
 SERVERS_S: Final = 60.0
@@ -61,7 +62,7 @@ class Recorder:
         self._servers_s = float("-inf")
         self._servers: dict[tuple[int, str], tuple[int, int]] | None = None
         self._asked_at = {"top": 0, "upstreams": 0}
-        self._keeps_names = True
+        self._keeps_names, self._privacy = True, LogPrivacy()
         self.recent_blocks: list[Block] = []
         self._has_traffic = self._has_new_top = self._is_forgetting = False
         if not self._before["upstream_queries"]:
@@ -73,9 +74,20 @@ class Recorder:
         if self._keeps_names and not is_on:
             self._ranked.forget_names()
             self.recent_blocks = []
-            self._is_forgetting = self._has_new_top = True
-            self._saved_s = float("-inf")
+            self._erase_saved()
         self._keeps_names = is_on
+
+    def use_privacy(self, privacy: LogPrivacy) -> None:
+        """Record only what *privacy* allows, and erase the rest of what is already recorded."""
+        before, self._privacy = self._privacy, privacy
+        if privacy and privacy != before:
+            self._ranked.redact(privacy)
+            self._add_blocks([])
+            self._erase_saved()
+
+    def _erase_saved(self) -> None:
+        self._is_forgetting = self._has_new_top = True
+        self._saved_s = float("-inf")
 
     def is_due(self) -> bool:
         """Return whether `RECORD_S` seconds have passed since the last call of `record`."""
@@ -104,7 +116,7 @@ class Recorder:
             tops.append(self._compare_servers(await self._ask(ListUpstreams())))
         top = add_tops(tops, GROWING_ENTRIES)
         # The setting may have changed while waiting for the workers.
-        top = top if self._keeps_names else top.without_names()
+        top = top.redact(self._privacy) if self._keeps_names else top.without_names()
         self._has_new_top |= self._ranked.add(self._now_s(), top)
         return sampled
 
@@ -121,8 +133,10 @@ class Recorder:
     def _add_blocks(self, keys: list[str]) -> None:
         now_s = self._now_s()
         pairs = (key.split(" ", 1) for key in keys)
-        added = [Block(name, client, now_s, now_s) for name, client in pairs]
-        self.recent_blocks = merge_blocks([*added, *self.recent_blocks], now_s)
+        blocks = [Block(name, client, now_s, now_s) for name, client in pairs] + self.recent_blocks
+        if self._privacy.without_clients:
+            blocks = [msgspec.structs.replace(block, client="") for block in blocks]
+        self.recent_blocks = merge_blocks(blocks, now_s)
 
     def _has_changed(self, verb: str, number: int) -> bool:
         before, self._asked_at[verb] = self._asked_at[verb], number
@@ -195,7 +209,8 @@ class Recorder:
 
     def note_unsaved(self) -> None:
         """Record that a save failed, so that the next save writes everything."""
-        self._has_new_top, self._is_forgetting = True, not self._keeps_names
+        self._has_new_top = True
+        self._is_forgetting = not self._keeps_names or bool(self._privacy)
 
     def close(self) -> None:
         """Record the latest counts and save. Raises InputError or OSError."""

@@ -18,6 +18,7 @@ from dns_node.features.statistics.history import (
     add_tops,
     find_starts,
 )
+from dns_node.query_log.privacy import LogPrivacy
 
 SHOWN: Final = 10
 """Number of entries shown in each top list."""
@@ -46,7 +47,8 @@ class Counts(Struct):
 
     *cache_hits* and *cache_misses* refer to the message cache. A miss there counts as an RRset
     cache hit if that cache held the whole answer. The shared cache counts lookups, and one query
-    may need several; a lookup that took too long counts as a miss.
+    may need several; a lookup that took too long counts as a miss. *policy_decisions* are the
+    misses of the message cache that a blocking rule or an exception decided.
     """
 
     queries: int
@@ -65,6 +67,7 @@ class Counts(Struct):
     shared_cache_hits: int
     shared_cache_misses: int
     results: QueryResults
+    policy_decisions: int
 
 
 class Point(Struct):
@@ -121,7 +124,8 @@ class Source(Struct):
 
 class History(Struct):
     """The traffic of the *nodes* in a *span*: the *sum*, and *points* that are *step_s* apart.
-    *top* is null for an account that may not see clients and names."""
+    *top* is null for an account that may not see clients and names. *privacy* says which
+    lists are empty because they are not kept."""
 
     span: SpanName
     step_s: int
@@ -129,6 +133,7 @@ class History(Struct):
     sum: Counts
     points: list[Point]
     top: TopLists | None
+    privacy: LogPrivacy = LogPrivacy()
 
 
 def summarize(
@@ -137,9 +142,11 @@ def summarize(
     answers: Mapping[str, Report | str],
     devices: Iterable[DeviceSection] = (),
     macs: Mapping[str, str] | None = None,
+    shown: int = SHOWN,
 ) -> History:
     """Merge *answers*, a report or an error message for each node, into one history. Each of the
-    *devices* counts as one client, also at the IP addresses that *macs* maps to it."""
+    *devices* counts as one client, also at the IP addresses that *macs* maps to it. Each top
+    list has at most *shown* entries."""
     reports = [answer for answer in answers.values() if isinstance(answer, Report)]
     step_s, points, total = SPANS[span].step_s, [], Counter[str]()
     for at_s in find_starts(span, now_s):
@@ -161,7 +168,7 @@ def summarize(
     ]
     top = add_tops((report.top for report in reports), ENTRIES)
     top.clients = _add_by_device(top.clients, Devices(devices), macs or {})
-    return History(span, step_s, nodes, _counts(total), points, _top_lists(top))
+    return History(span, step_s, nodes, _counts(total), points, _top_lists(top, shown))
 
 
 def _add_by_device(
@@ -199,7 +206,7 @@ def _counts(found: Counter[str]) -> Counts:
         found["recursion_blocked"], found["message_cache_hits"], found["message_cache_misses"],
         p50_us, p99_us, found["rrset_cache_hits"], found["rrset_cache_misses"],
         found["shared_cache_hits"], found["shared_cache_misses"] + found["shared_cache_late"],
-        _results(found),
+        _results(found), found["recursion_policy"],
     )  # fmt: skip
 
 
@@ -216,9 +223,9 @@ def _results(found: Counter[str]) -> QueryResults:
     return QueryResults(*known, max(0, found["queries_udp"] + found["queries_tcp"] - sum(known)))
 
 
-def _top_lists(top: Top) -> TopLists:
+def _top_lists(top: Top, shown: int) -> TopLists:
     clients, names, blocked = (
-        [TopEntry(*entry) for entry in Counter(numbers).most_common(SHOWN)]
+        [TopEntry(*entry) for entry in Counter(numbers).most_common(shown)]
         for numbers in (top.clients, top.names, top.blocked)
     )
     servers = []
@@ -227,7 +234,7 @@ def _top_lists(top: Top) -> TopLists:
         rtt_ms = round(top.took_us[server] / answered / 1000, 1) if answered else None
         if queries := max(asked, answered):
             servers.append(SlowServer(server, queries, queries - answered, rtt_ms))
-    return TopLists(clients, names, blocked, sorted(servers, key=_mean_wait_ms)[::-1][:SHOWN])
+    return TopLists(clients, names, blocked, sorted(servers, key=_mean_wait_ms)[::-1][:shown])
 
 
 def _mean_wait_ms(server: SlowServer) -> float:

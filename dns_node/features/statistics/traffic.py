@@ -20,6 +20,7 @@ from dns_node.features.statistics.messages import Question, parse_message
 from dns_node.features.statistics.readings import OwnStatistics
 from dns_node.features.statistics.recorder import READ, Recorder
 from dns_node.query_log.ignored_queries import ClientSet, Ignored
+from dns_node.query_log.privacy import LogPrivacy
 from dns_node.service.lifecycle import NodeEvent, on
 from dns_node.service.node import NodeApi
 from dns_node.service.scheduler import task
@@ -106,6 +107,7 @@ class TrafficStatistics:
 
     def _follow_switch(self) -> None:
         self._recorder.keep_names(is_on=self._api.settings.logging.top_lists)
+        self._recorder.use_privacy(LogPrivacy.of(self._api.settings.logging))
 
     def _report(self, question: Question, *, shows_names: bool) -> Report:
         self._follow_switch()

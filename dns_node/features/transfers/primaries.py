@@ -21,7 +21,7 @@ from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import belonging
 from dns_node.features.transfers.conversion import with_conversions
-from dns_node.features.transfers.secondary_entries import SecondaryEntries
+from dns_node.features.transfers.secondary_entries import SecondaryEntries, entry_version
 from dns_node.features.transfers.setting_warnings import KEY_HINT, has_key
 from dns_node.service.actions.action import action
 from dns_node.service.actions.endpoint import Call
@@ -29,6 +29,7 @@ from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed, ChangeOptions
 from dns_node.service.actions.results import options_of
 from dns_node.service.actions.settings_draft import SettingsDraft
+from dns_node.service.actions.versions import check_version
 from dns_node.service.reports.answer import Answer
 from dns_node.service.requests.request import Edits
 from dns_node.service.requests.resources import Resource
@@ -92,12 +93,24 @@ def plan_primaries(
     return edits if entry.get("own_catalog") else with_conversions(snapshot, edits, [apex])
 
 
+def _check_headers(call: Call[Any, Any], snapshot: LmdbSnapshot, apex: WireName) -> None:
+    """Raise ActionError unless `If-Match` and `If-None-Match` fit the primaries of *apex*."""
+    source, what = (
+        SecondaryEntries().source(snapshot, apex),
+        f"The secondary zone {name_text(apex)}",
+    )
+    if source and call.is_new_only:
+        raise ActionError.of(Code.PRECONDITION_FAILED, f"{what} exists already.")
+    check_version(call.if_match, what, entry_version(source.entry) if source else None)
+
+
 async def _change(
     call: Call[ChangeOptions, Any], fields: Mapping[str, Any], *, is_new: bool
 ) -> Answer:
     store, apex, options = call.api.store, call.name("zone"), options_of(call, call.query)
 
     def plan(snapshot: LmdbSnapshot) -> Edits:
+        _check_headers(call, snapshot, apex)
         entry = stored_entry(snapshot, apex)
         written = fields if entry or not is_new else {"zone": call.path["zone"], **fields}
         edits = plan_primaries(call, snapshot, apex, written, is_forced=options.is_forced)
@@ -120,6 +133,8 @@ async def _change(
     right=Need("settings"),
     query=ChangeOptions,
     body=Primaries,
+    may_create=True,
+    is_versioned=True,
 )
 async def set_primaries(call: Call[ChangeOptions, Primaries]) -> Answer:
     """Add a secondary zone, or change its primaries or key. A zone of the cluster becomes a

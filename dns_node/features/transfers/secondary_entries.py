@@ -16,6 +16,7 @@ from dns_node.config.secondary_section import SecondarySection, secondaries
 from dns_node.config.shared_settings import is_in_file
 from dns_node.config.typed_values import UNREADABLE, ParseContext
 from dns_node.dns.zone.owner import Secondary, owner_of
+from dns_node.service.actions.versions import version_of
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.setting_entries import zone_of_entry
 from dns_node.wire.names import parse_name
@@ -39,6 +40,11 @@ class Source(NamedTuple):
 def entries_in_file(settings: Settings) -> EntriesInFile:
     """Return the entries that override those of the store on the node with *settings*."""
     return settings.transfers.secondaries if is_in_file(settings, SECONDARIES) else None
+
+
+def entry_version(entry: SecondarySection) -> str:
+    """Return the version of the servers, key and TLS of *entry*, for `If-Match`."""
+    return version_of((list(map(str, entry.primaries)), entry.key, entry.tls))
 
 
 class SecondaryEntries:

@@ -13,6 +13,7 @@ from dns_node.config.shared_settings import effective_value, is_in_file
 from dns_node.dns.zone.owner import PROVISIONAL, Secondary, compose_owner, owner_of
 from dns_node.dns.zone.snapshot import ZoneHeader
 from dns_node.features.transfers.processes.zone_tables import ROWS_AT_ONCE
+from dns_node.features.transfers.secondary_entries import entry_version
 from dns_node.features.transfers.secondary_zones import SecondaryZones
 from dns_node.service.access.read_filter import ReadFilter
 from dns_node.service.actions.messages import SecondaryZoneState
@@ -147,4 +148,5 @@ class SecondaryListing:
             problem=check.problem,
             is_expired=check.is_expired,
             is_in_file=is_in_file(self._api.settings, SECONDARIES),
+            version=entry_version(entry),
         )

@@ -15,7 +15,13 @@ from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import Import
 from dns_node.config.cluster_settings import VIEWS
-from dns_node.config.private_zones import INHERITED, OWN, PRIVACY_SINCE, privacy_name
+from dns_node.config.private_zones import (
+    INHERITED,
+    OWN,
+    PRIVACY_SINCE,
+    PRIVATE_PREFIX,
+    privacy_name,
+)
 from dns_node.config.schema import Settings
 from dns_node.config.stored_views import listed_zones
 from dns_node.diagnostics.errors import InputError, Problem, StoreError
@@ -46,12 +52,15 @@ from dns_node.wire.rrset import WireName
 @rewrite
 @only_for(PutSetting)
 def record_listed_zones(change: PendingChange) -> Edits:
-    """Return the edits, with the rows for the zones that a change of `views` lists. A name that is
-    no longer listed stays private, unless it has never had a zone."""
+    """Return the edits, with a row for each zone that the views list afterwards, also if an UNDO
+    would remove it. A name that is no longer listed stays private, unless it has never had a zone.
+    """
     snapshot, changed = change.snapshot, changed_settings(change.edits.operations)
-    if VIEWS not in changed or snapshot.meta().schema < PRIVACY_SINCE:
+    is_concerned = any(name == VIEWS or name.startswith(PRIVATE_PREFIX) for name in changed)
+    if not is_concerned or snapshot.meta().schema < PRIVACY_SINCE:
         return change.edits
-    before, after = listed_zones(snapshot.setting(VIEWS)), listed_zones(changed[VIEWS])
+    stored = snapshot.setting(VIEWS)
+    before, after = listed_zones(stored), listed_zones(changed.get(VIEWS, stored))
     rows: dict[str, str | None] = {privacy_name(apex): OWN for apex in after}
     for apex in before - after:
         name = privacy_name(apex)

@@ -19,7 +19,7 @@ from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import zone_limits
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zones import RestoreZone
-from dns_node.diagnostics.errors import InputError, Problem
+from dns_node.diagnostics.errors import InputError, Problem, first_problems
 from dns_node.diagnostics.stored_messages import in_view
 from dns_node.dns.zone.check import ZoneFinding, ZoneLimits, check_node
 from dns_node.dns.zone.differences import merge_all
@@ -52,7 +52,7 @@ def check_view_versions(change: PendingChange, command: Command) -> None:
         for finding in _find_new_errors(snapshot, zone, overlay)
     ]
     if problems:
-        raise InputError(problems[:PROBLEMS_MAX])
+        raise InputError(first_problems(problems, PROBLEMS_MAX))
 
 
 def _may_break_rules(snapshot: StoreSnapshot, operation: Operation) -> bool:

@@ -152,13 +152,16 @@ class ZoneUploads:
         apex: WireName,
         text: str | BinaryIO,
         pointer: str,
+        *,
+        default_note: str = "",
         **more: Any,
     ) -> Changed:
         """Replace the contents of the zone *apex* with the zone file *text*. Problems are reported
-        at the JSON *pointer*; *more* is passed to `ManagedFiles.load_text`."""
-        options = structs.replace(options_of(call, call.query), is_measured=True)
-        if pointer == _TEMPLATE:
-            options = structs.replace(options, reason=options.reason or "new zone")
+        at the JSON *pointer*; *more* is passed to `ManagedFiles.load_text`. The history gets
+        *default_note* if the request has no note."""
+        options = options_of(call, call.query)
+        note = options.reason or ("new zone" if pointer == _TEMPLATE else default_note)
+        options = structs.replace(options, is_measured=True, reason=note)
         report = await self._files.load_text(apex, text, options, call.actor, call.progress, **more)
         if report.problems:
             is_http = call.options is None

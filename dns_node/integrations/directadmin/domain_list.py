@@ -11,6 +11,7 @@ from urllib.parse import parse_qsl
 
 import msgspec
 
+from dns_node.diagnostics.decoding_errors import describe_decoding_error
 from dns_node.diagnostics.errors import DnsNodeError
 from dns_node.wire.names import ParseError, parse_name
 from dns_node.wire.rrset import WireName
@@ -64,7 +65,7 @@ def _read(octets: msgspec.Raw, kind: Any) -> Any:
     try:
         return msgspec.json.decode(octets, type=kind)
     except (msgspec.DecodeError, RecursionError) as error:
-        raise ListError(f"its list is malformed: {error}") from None
+        raise ListError(f"its list is malformed: {describe_decoding_error(error)}") from None
 
 
 def take_page(found: set[WireName], page: Page) -> None:

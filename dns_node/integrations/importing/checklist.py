@@ -45,6 +45,7 @@ class SwitchTask(enum.Enum):
         "transfers are refused."
     )
     NOTIFY = "Set transfers.notify as shown above. Otherwise, other servers get changes late."
+    DHCP = "Move DHCP as shown above. Otherwise, devices get no addresses without the Pi-hole."
     REVIEW = "Read the report above for warnings, and for what works differently here."
     DRY_RUN = "Run the import itself: this dry run has changed nothing."
     VERIFY = "Compare the answers of both servers; the import command does that with --verify."

@@ -104,7 +104,7 @@ def _list_facts(value: object, path: str = "") -> Iterator[str]:
     elif isinstance(value, list | set):
         yield from (f"{path} {each!r}" for each in value)
     elif is_dataclass(value):
-        for name in (each.name for each in fields(value) if not each.name.startswith("_")):
+        for name in (x.name for x in fields(value) if x.compare and not x.name.startswith("_")):
             yield from _list_facts(getattr(value, name), f"{path}/{name}")
     else:
         yield f"{path} {value!r}"

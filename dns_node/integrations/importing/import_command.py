@@ -18,6 +18,7 @@ from dns_node.integrations.importing.checklist import (
     Checklist,
     SwitchTask,
 )
+from dns_node.integrations.importing.dhcp_import import parse_dhcp_host
 from dns_node.integrations.importing.identity import identify
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_steps import import_all
@@ -82,6 +83,7 @@ def import_command(words: list[str], world: World) -> int:
         source = with_transfers(source, found.zones, server, world)
     access = launch.settings.access
     result = ImportRun(running, here, source, _name_of(options), access.recursion, access.query)
+    result.dhcp_host, result.is_saving_files = parse_dhcp_host(options.dhcp_host), True
     checklist = Checklist()
     with running.locked():
         for line in identify(result, options.server):
@@ -181,6 +183,10 @@ def _new_parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--view", metavar="NAME", help="with BIND: import only this view, for all clients"
     )
+    parser.add_argument(
+        "--dhcp-host", metavar="ADDRESS", default="",
+        help="with Pi-hole: the machine whose dnsmasq takes over DHCP (default: this one)",
+    )  # fmt: skip
     parser.add_argument(
         "--root", metavar="DIR", default="",
         help="root directory of the other server's files: its chroot, or a copy",

@@ -20,6 +20,7 @@ from dns_node.integrations.importing.checklist import (
     Checklist,
     SwitchTask,
 )
+from dns_node.integrations.importing.dhcp_import import parse_dhcp_host
 from dns_node.integrations.importing.identity import identify
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_steps import import_all
@@ -101,6 +102,7 @@ def _import(request: ImportRequest, start: Start, world: World) -> ImportReport:
     source = without_stock_zones(source, node.zone_names())
     here = parse_address(start.query_address)
     run = ImportRun(node, here, source, name, start.file_clients, start.file_querying)
+    run.dhcp_host = parse_dhcp_host(given.dhcp_host) if isinstance(given, UploadSource) else ""
     topics: dict[Topic, list[str]] = {"gaps": [], "not_imported": []}
     checklist = Checklist()
     with node.locked():
@@ -124,7 +126,7 @@ def _import(request: ImportRequest, start: Start, world: World) -> ImportReport:
     is_complete = not topics["not_imported"]
     unchanged = sorted(run.taken - run.changed)
     gaps = [gap for gap in Gap if gap in checklist.gaps]
-    return ImportReport(is_complete, sorted(run.changed), unchanged, sections, gaps)
+    return ImportReport(is_complete, sorted(run.changed), unchanged, sections, gaps, run.files)
 
 
 if __name__ == "__main__":

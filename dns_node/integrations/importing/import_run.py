@@ -25,6 +25,7 @@ from dns_node.integrations.importing.node_client import Loaded, RunningNode
 from dns_node.integrations.importing.notes import import_notes
 from dns_node.integrations.importing.overlay_import import Overlays
 from dns_node.integrations.importing.printed import in_groups
+from dns_node.integrations.importing.report import ImportFile
 from dns_node.integrations.importing.signed_zones import (
     OtherKeysError,
     Takeover,
@@ -71,6 +72,11 @@ class ImportRun:
     """The value of `access.recursion` on this node, which matters if its file sets the key."""
     file_querying: Sequence[str] = ()
     """Likewise, the value of `access.query`."""
+    dhcp_host: str = ""
+    """The operator's choice of the machine that takes over a Pi-hole's DHCP."""
+    is_saving_files: bool = False
+    """Whether *files* go into the data directory. Otherwise, the caller passes them on."""
+    files: list[ImportFile] = field(default_factory=list)
     facts: set[str] = field(default_factory=set)
     """Digests of everything that a resolver has, by which a later import recognizes it."""
     suffix: str = ""

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import msgspec
 
+from dns_node.diagnostics.decoding_errors import describe_decoding_error
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.json_checksum import add_checksum, strip_checksum
 from dns_node.integrations.importing.model.clients import Addresses, Clients
@@ -95,7 +96,8 @@ def read_remembered(data_dir: str) -> Remembered:
         return Remembered()
     except (OSError, ValueError, msgspec.MsgspecError) as error:
         hint = "Remove it, and import with --replace."
-        raise InputError([Problem(str(path), f"it can't be read: {error}.", hint)]) from None
+        what = f"it can't be read: {describe_decoding_error(error, 'the file')}."
+        raise InputError([Problem(str(path), what, hint)]) from None
 
 
 def save_remembered(data_dir: str, remembered: Remembered) -> None:

@@ -61,7 +61,7 @@ def import_all(
     *checklist*. Commands in the lines are marked with `to_copy`. Raises InputError."""
     resolver = ResolverImport(run, run.source.resolver) if run.source.resolver else None
     if resolver:
-        found = resolver.plan()
+        found = resolver.plan(node_id)
         run.source = replace(run.source, configuration=found)
     found, sets = _with_domain_sets(found, run.name)
     found = with_valid_settings(found, node_id)
@@ -87,6 +87,9 @@ def import_all(
     run.run(found.zones)
     if resolver:
         yield ImportSection("settings", resolver.finish(found))
+        yield ImportSection("dhcp", resolver.finish_dhcp())
+        if run.files:
+            checklist.add(SwitchTask.DHCP)
     zones = tuple(zone for zone in found.zones if zone.apex not in run.left_out)
     yield ImportSection("secondaries", list(_take_secondaries(run, zones, checklist)))
     _list_zone_tasks(run, zones, checklist)

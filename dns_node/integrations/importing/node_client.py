@@ -102,6 +102,12 @@ class _RRset(_Named, frozen=True):
     records: list[str]
 
 
+class _Member(msgspec.Struct, frozen=True):
+    id: str
+    role: str
+    address: str
+
+
 class _Account(_Named, frozen=True):
     rules: list[str]
 
@@ -199,6 +205,11 @@ class RunningNode:
     def accounts(self) -> dict[str, list[str]]:
         """Return the access rules of each account, by account name."""
         return {one.name: one.rules for one in self._get("ACCOUNT", "accounts", list[_Account])}
+
+    def serving_members(self) -> dict[str, str]:
+        """Return the host at which the cluster reaches each member that serves DNS, by its id."""
+        members = self._get("MEMBER list", "members", list[_Member])
+        return {x.id: x.address.rpartition(":")[0] for x in members if x.role != "witness"}
 
     def setting(self, name: str) -> Setting:
         """Return the cluster setting *name*."""

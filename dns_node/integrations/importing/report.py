@@ -6,7 +6,7 @@ from msgspec import Struct
 
 Topic = Literal[
     "files", "not_taken_over", "settings", "notify", "secondaries", "warnings", "not_imported",
-    "zones", "rights", "before_switching", "gaps",
+    "zones", "rights", "before_switching", "gaps", "dhcp",
 ]  # fmt: skip
 
 
@@ -15,3 +15,10 @@ class ImportSection(Struct, frozen=True):
 
     topic: Topic
     lines: list[str]
+
+
+class ImportFile(Struct, frozen=True):
+    """A file that an import has composed for another program. The report says where it goes."""
+
+    name: str
+    text: str

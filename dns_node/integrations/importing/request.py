@@ -6,7 +6,7 @@ from msgspec import Meta, Struct
 
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.integrations.importing.model.differences import Gap
-from dns_node.integrations.importing.report import ImportSection
+from dns_node.integrations.importing.report import ImportFile, ImportSection
 from dns_node.service.actions.errors import ActionError
 
 FILES_MAX: Final = 5000
@@ -24,11 +24,13 @@ class UploadedFile(Struct, forbid_unknown_fields=True):
 
 class UploadSource(Struct, tag="upload", tag_field="kind", forbid_unknown_fields=True):
     """The *files* of the old server; *configuration* is the path of the main one. *server* is any
-    name that tells this server from others: a later upload with this name updates its import."""
+    name that tells this server from others: a later upload with this name updates its import.
+    *dhcp_host* is the IPv4 address of the machine whose dnsmasq takes over a Pi-hole's DHCP."""
 
     configuration: str
     files: list[UploadedFile]
     server: Annotated[str, Meta(max_length=255)] = ""
+    dhcp_host: Annotated[str, Meta(max_length=255)] = ""
 
     def check(self) -> None:
         """Raise ActionError if the upload is over a limit, or a path is invalid."""
@@ -69,10 +71,12 @@ class ImportRequest(Struct, forbid_unknown_fields=True):
 class ImportReport(Struct):
     """The result of an import, or of a dry run. *changed* and *unchanged* list the primary zones.
     If the import is not *complete*, the section `not_imported` says why. If the cluster blocks
-    less or admits more than the old server, *gaps* says which, and the first section says why."""
+    less or admits more than the old server, *gaps* says which, and the first section says why.
+    *files* are for the dnsmasq that takes over a Pi-hole's DHCP."""
 
     complete: bool
     changed: list[str]
     unchanged: list[str]
     sections: list[ImportSection]
     gaps: list[Gap] = []
+    files: list[ImportFile] = []

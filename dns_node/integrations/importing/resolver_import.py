@@ -13,12 +13,14 @@ from dns_node.config.device_rules import DEVICE_RULES
 from dns_node.config.devices_section import DEVICES, hash_id, is_hashed_id
 from dns_node.config.local_names import LOCAL_NAMES
 from dns_node.config.network_ranges import CONNECTED
+from dns_node.config.route_names import ROUTES
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.config.setting_secrets import WITH_DEVICE_IDS, Spelling
 from dns_node.config.shared_settings import find_setting
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.printable import counted, to_copy
 from dns_node.dns.answer.closest_zone import may_be_public_copy
+from dns_node.integrations.importing.dhcp_import import DhcpImport
 from dns_node.integrations.importing.import_run import ImportRun
 from dns_node.integrations.importing.import_state import (
     ImportedResolver,
@@ -45,6 +47,7 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
     OtherResolver,
     shown_url,
 )
+from dns_node.integrations.importing.resolvers.reserved_devices import adopt_reserved, name_reserved
 from dns_node.integrations.importing.resolvers.valid_settings import (
     NAMING_KEYS,
     make_valid,
@@ -92,11 +95,15 @@ class ResolverImport:
         self._nested = tuple(compose_nested_zones(found, self._hosted, earlier))
         self._private = OtherConfiguration(())
         """The configuration to import if the cluster answers other clients too."""
+        self._dhcp = DhcpImport(run, found, found.dhcp) if found.dhcp else None
 
-    def plan(self) -> OtherConfiguration:
+    def plan(self, node_id: str) -> OtherConfiguration:
         """Work out the new settings, and return the zones and views to import. Nothing is written.
         Raises InputError."""
         found, recursion = self._found, self._node.setting(RECURSION)
+        if self._dhcp:
+            self._dhcp.plan(node_id, self._hosted)
+        self._plan_devices()
         own = compose_access(found, list_interfaces() or ())
         own = make_valid(found, {RECURSION: own})[RECURSION]
         present = self._run.file_clients if recursion.overridden else recursion.value
@@ -120,6 +127,14 @@ class ResolverImport:
         return replace(
             configuration, left=(*found.problems(), *self._edited, *self._check_access())
         )
+
+    def _plan_devices(self) -> None:
+        """Name the devices that have reservations, in agreement with those of other imports."""
+        found, present = self._found, self._node.setting(DEVICES).value
+        if found.dhcp:
+            name_reserved(found, found.dhcp.reserved, present, self._last.settings.get(DEVICES, ()))
+        theirs = [x for each in self._others.values() for x in each.settings.get(DEVICES, ())]
+        adopt_reserved(found, (each for each in theirs if each in present))
 
     def _check_access(self) -> Iterator[Problem]:
         """Report where the planned access lists differ from those of the old server."""
@@ -166,6 +181,12 @@ class ResolverImport:
         lines = [f"  {name}: {_shown(value)}" for name, value in self._changes.items()]
         title = "Would set:" if self._node.is_dry_run else "Set for the whole cluster:"
         return [title, *lines] if lines else []
+
+    def finish_dhcp(self) -> list[str]:
+        """Hand over the files for dnsmasq, if any, and return the lines about them."""
+        if not self._dhcp:
+            return []
+        return self._dhcp.finish(self._changes.get(ROUTES, self._node.setting(ROUTES).value))
 
     def _destination(self) -> Destination:
         earlier = self._remembered.views.get(self._run.name, {})

@@ -12,6 +12,7 @@ import msgspec
 from cryptography.exceptions import UnsupportedAlgorithm
 
 from dns_node.cluster.operations.needs import plain
+from dns_node.diagnostics.decoding_errors import describe_decoding_error
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.dnssec.keys import RSA_BITS_MAX, RSA_HASHES, digest_of
 from dns_node.dns.dnssec.signing import ALGORITHMS, CSK, FLAGS, KSK, RSA_BITS, ZSK, SigningKey
@@ -74,7 +75,7 @@ def _read_fields(call: Call) -> _Fields:
     try:
         return msgspec.convert(call.body or {}, _Fields, strict=False)
     except msgspec.ValidationError as error:
-        raise _invalid(str(error)) from None
+        raise _invalid(describe_decoding_error(error, "the request")) from None
 
 
 def _find_keys(call: Call) -> dict[bytes, dict[str, Any]]:

@@ -8,6 +8,8 @@ from msgspec import ValidationError, convert
 from msgspec.structs import replace as with_members
 
 from dns_node.cluster.operations.note_keys import split_variant
+from dns_node.diagnostics.decoding_errors import describe_decoding_error
+from dns_node.diagnostics.errors import first_problems
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.check import check_node
 from dns_node.dns.zone.record_template import ZoneTemplate
@@ -51,7 +53,8 @@ def read_fields(body: Any) -> dict[str, Any]:
             convert(fields[name], _TYPES[name])
         except ValidationError as error:
             if fields.pop(name):
-                raise ActionError.of(Code.INVALID, f"Key '{name}': {error}") from None
+                why = describe_decoding_error(error)
+                raise ActionError.of(Code.INVALID, f"Key '{name}': {why}") from None
     if kind := fields.pop("kind", ""):
         if kind.lower() not in KINDS:
             raise ActionError.of(Code.INVALID, "The kind can be Native, Master, Slave or Consumer")
@@ -180,5 +183,6 @@ async def compose_contents(
                 where = f"RRset {name_text(owner)} IN {type_text(finding.rrtype)}"
                 problems.append(f"{where}: Conflicts with another RRset: {finding.text}")
     if problems:
-        raise ActionError(Code.INVALID, *map(ProblemItem, problems[:PROBLEMS_MAX]))
+        items = [ProblemItem(each) for each in problems]
+        raise ActionError(Code.INVALID, *first_problems(items, PROBLEMS_MAX))
     return tuple((owner, rrset) for owner, node in nodes.items() for rrset in node.values())

@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any, Final, Literal, TypeVar, cast
 
 from dns_node.cluster.operations.note_values import COMMENTS_MAX, Comment
+from dns_node.diagnostics.errors import first_problems
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.record_line import TTL_S_MAX
 from dns_node.integrations.powerdns.support import refusals
@@ -120,7 +121,8 @@ async def read_rrsets(
         if len(problems) >= PROBLEMS_MAX:
             break
     if problems:
-        raise ActionError(Code.INVALID, *map(ProblemItem, problems))
+        items = [ProblemItem(each) for each in problems]
+        raise ActionError(Code.INVALID, *first_problems(items, PROBLEMS_MAX))
     return found
 
 

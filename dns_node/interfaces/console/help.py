@@ -14,7 +14,7 @@ ALL: Final = "all"
 _FIRST_LINES: Final = (
     ("ADD: www.example.com A 192.0.2.1", "add a record; REMOVE: removes one"),
     ("SEARCH www", "find records"),
-    ("UNDO", "reverse your last change"),
+    ("UNDO [REVISION]", "reverse a change; ctl needs the number"),
     ("SETUP", "block ads, host zones, or import a server"),
 )
 _FOOTER: Final = (

@@ -62,11 +62,13 @@ from dns_node.service.actions.replies import (
     reply_to,
 )
 from dns_node.service.actions.results import Change, options_of
+from dns_node.service.actions.times import lasting_until
 from dns_node.service.actions.verb import Invocation
 from dns_node.service.changes.preparation import EDITS_MAX
 from dns_node.service.reports.answer import Answer, Done, Refused, Unknown
 from dns_node.service.requests.request import Edits, Undo
 from dns_node.service.slices import SHORT_INPUT_MAX, Slices, run_step
+from dns_node.service.uploaded_lists import find_changed_lists
 from dns_node.system.out_of_memory import is_out_of_memory
 from dns_node.wire.names import name_text
 
@@ -227,6 +229,8 @@ class Session:
     async def invoke(self, invocation: Invocation, call: Call) -> Any:
         """Call the action that *invocation* names with *call*, and return its result."""
         assert invocation.action is not None
+        if invocation.until:
+            call = lasting_until(call, invocation.until)
         return await self.table.bind(invocation.action, self.talk.features)(call)
 
     async def invoke_and_remember(self, request: Request, call: Call) -> Any:
@@ -558,7 +562,10 @@ def _describe_revision(answer: Done, call: Call[Any, Any]) -> list[str]:
         return []
     with call.api.store.snapshot() as snapshot:
         row = snapshot.history(answer.revision)
-    lines = list(islice(history_lines(row), 1, UNDO_LINES_MAX + 2)) if row else []
+        if row is None:
+            return []
+        lists = find_changed_lists(snapshot, row)
+    lines = list(islice(history_lines(row, lists=lists), 1, UNDO_LINES_MAX + 2))
     if len(lines) > UNDO_LINES_MAX:
         lines[-1] = "    HISTORY shows more"
     return lines

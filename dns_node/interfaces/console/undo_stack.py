@@ -6,7 +6,7 @@ from dns_node.features.zone_files.verbs import LoadResult
 from dns_node.service.actions.endpoint import NeedsConfirmationError
 from dns_node.service.actions.errors import ActionError
 from dns_node.service.actions.messages import Changed
-from dns_node.service.reports.answer import Done, Refused, Unknown
+from dns_node.service.reports.answer import LOCAL_REVISION, Done, Refused, Unknown
 
 REVISIONS_MAX = 1000
 
@@ -22,6 +22,8 @@ class UndoStack:
     def note(self, verb_name: str, result: object, *, has_store_changed: bool) -> None:
         """Record the *result* of a writing action, or the error that it raised."""
         match result:
+            case Done(revision, True) if revision == LOCAL_REVISION:
+                self._clear(f"The last {verb_name} had no majority, and so has no revision.")
             case Done(revision, has_changed) | Changed(revision, has_changed):
                 if has_changed and self._revisions[-1:] != [revision]:
                     self._revisions.append(revision)

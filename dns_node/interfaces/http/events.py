@@ -8,7 +8,7 @@ from typing import Any, Final
 import msgspec
 from twisted.internet.task import deferLater
 
-from dns_node.cluster.operations.needs import EXCEPTIONS
+from dns_node.cluster.operations.needs import EXCEPTIONS, PAUSE
 from dns_node.diagnostics.metrics import latency_quantile_us, without_uncounted
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.accounts.logins import Logins
@@ -39,14 +39,15 @@ _encoder = msgspec.json.Encoder()
 
 
 def _right_to_follow(call: Call) -> list[Need]:
-    """Require the right to read at least one zone. A parent may connect too, and gets no data."""
+    """Require the right to read at least one zone. An account that may only make exceptions or
+    pause can connect too, and gets no data."""
     return [] if _may_follow(call) else [READ]
 
 
 def _may_follow(call: Call) -> bool:
-    return call.actor.may_in_some_zone("read", call.api.store.now_ms()) or call.may(
-        Need(EXCEPTIONS)
-    )
+    now_ms = call.api.store.now_ms()
+    is_allowed = any(call.actor.may_in_some_zone(verb, now_ms) for verb in ("read", PAUSE))
+    return is_allowed or call.may(Need(EXCEPTIONS))
 
 
 def _jobs(call: Call) -> dict[str, Job]:

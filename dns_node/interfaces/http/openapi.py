@@ -148,7 +148,7 @@ def _may_be_stale(endpoint: Endpoint) -> bool:
     catch up with the leader."""
     if endpoint.is_open:
         return endpoint.body is not None  # A login.
-    return not endpoint.may_lag and endpoint.reply not in ONCE
+    return endpoint.may_be_local or (not endpoint.may_lag and endpoint.reply not in ONCE)
 
 
 def _parameters(query: dict[str, Any]) -> Iterator[dict[str, Any]]:
@@ -162,6 +162,8 @@ def _responses(endpoint: Endpoint, schemas: dict[Any, Any]) -> Iterator[tuple[st
     kinds = [endpoint.content if is_text else "application/json"]
     kinds += [endpoint.on_request] if endpoint.on_request else []
     schema = {"type": "string"} if is_text else schemas[endpoint.reply]
+    if is_text and endpoint.content.endswith("+json"):
+        schema = {"type": "object"}
     yield "200", {"description": "Done", "content": dict.fromkeys(kinds, {"schema": schema})}
     if endpoint.is_long:
         job = {"application/json": {"schema": schemas[Job]}}

@@ -126,6 +126,25 @@ async def program(call: Call[Build]) -> WithHeaders:
     return _as_accepted(call, page.program, _SCRIPT, *headers)
 
 
+@action("GET /manifest.json", Text, right=Access.ANYBODY, content="application/manifest+json")
+async def manifest(call: Call) -> Text:
+    """Return the web app manifest, with which a phone puts the page on its home screen."""
+    return _plain_file("manifest.json", "application/manifest+json")
+
+
+@action("GET /icon.png", Text, right=Access.ANYBODY, content="image/png")
+async def icon(call: Call) -> Text:
+    """Return the icon for the home screen."""
+    return _plain_file("icon.png", "image/png")
+
+
+def _plain_file(name: str, content_type: str) -> Text:
+    try:
+        return Text((FOLDER / name).read_bytes(), content_type)
+    except OSError:
+        raise ActionError.of(Code.NOT_FOUND, "The web page is not built yet.") from None
+
+
 def _as_accepted(
     call: Call, compressed: bytes, content_type: str, *headers: tuple[str, str]
 ) -> WithHeaders:

@@ -146,6 +146,9 @@ class Router:
             is_needed = not endpoint.may_lag or not self.find_account(request.headers)
         if not is_needed:
             return False
+        if endpoint.may_be_local:
+            refusal = await store.refuse_if_behind()
+            return refusal is not None and (self._api.lacks_majority() or refusal)
         if endpoint.reply in ONCE:
             return await store.refuse_if_behind() or False
         if endpoint.reply is None and endpoint.method != "GET":  # APIs that emulate other products.

@@ -2,7 +2,8 @@
 
 import dataclasses
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
@@ -11,17 +12,6 @@ from dns_node.features.accounts.logins import Logins
 from dns_node.features.alarms.refused_changes import RefusedChanges
 from dns_node.features.zone_files.managed_files import ManagedFiles
 from dns_node.integrations.directadmin.router import PanelRouter
-from dns_node.integrations.dyndns.router import DynDnsRouter
-from dns_node.integrations.external_dns import webhook
-from dns_node.integrations.powerdns import (
-    keys,
-    metadata,
-    replies,
-    server,
-    tsig_keys,
-    view_endpoints,
-    zone_endpoints,
-)
 from dns_node.interfaces.http.listener import DYNDNS_PREFIX, HttpListener
 from dns_node.interfaces.http.router import HttpReply, HttpRequest, Router, endpoints_of
 from dns_node.interfaces.kv import KvListener
@@ -33,10 +23,18 @@ from dns_node.system.sockets import without_unavailable_ipv6
 from dns_node.transports.clients import Proxies, parse_proxies
 from dns_node.transports.server_certificate import ServerCertificate
 
+if TYPE_CHECKING:
+    from dns_node.integrations.dyndns.router import DynDnsRouter
+    from dns_node.integrations.pihole.router import PiholeRouter
+
 NOT_LISTENING: Final = AlarmKind("{}", urgency=Urgency.OUTAGE)
 
 MONITORING_PATHS: Final = ("/health/", "/metrics")
+PIHOLE_PATHS: Final = ("/api/auth", "/api/dns/", "/api/history", "/api/info/", "/api/stats/")
 API_KEY: Final = "x-api-key"
+
+_Translated = tuple[Router, Callable[[HttpReply], HttpReply]]
+"""The router of another product's API, and the function that gives its replies that API's form."""
 
 
 class Listeners:
@@ -121,29 +119,58 @@ class Listeners:
 class Interfaces:
     """Dispatches each HTTP request to an API by its path prefix.
 
-    ``/api`` is the PowerDNS-compatible API, ``/external-dns`` the ExternalDNS webhook, and ``/nic``
-    dyndns2. They accept only tokens; browser sessions are valid only for the native API.
+    `PIHOLE_PATHS` are Pi-hole's API, the rest of ``/api`` is that of PowerDNS, ``/external-dns`` is
+    the ExternalDNS webhook, and ``/nic`` dyndns2. They accept only tokens; browser sessions are
+    valid only for the native API.
     """
 
     def __init__(self, api: NodeApi, files: ManagedFiles, features: Features):
-        powerdns = (
+        self._api, self._files, self._features = api, files, features
+        self._logins, self._refused = features.get(Logins), features.get(RefusedChanges)
+        self._own = Router(api, self._logins, endpoints_of(features))
+
+    # Most nodes never need the other APIs, so each is imported at its first request.
+
+    @cached_property
+    def _powerdns(self) -> _Translated:
+        from dns_node.integrations.powerdns import (
+            keys,
+            metadata,
+            replies,
+            server,
+            tsig_keys,
+            view_endpoints,
+            zone_endpoints,
+        )
+
+        endpoints = (
             *server.ENDPOINTS,
-            *zone_endpoints.endpoints(files, features),
+            *zone_endpoints.endpoints(self._files, self._features),
             *keys.ENDPOINTS,
             *metadata.ENDPOINTS,
             *tsig_keys.ENDPOINTS,
             *view_endpoints.ENDPOINTS,
         )
-        logins, refused = features.get(Logins), features.get(RefusedChanges)
-        self._own = Router(api, logins, endpoints_of(features))
-        self._dyndns = DynDnsRouter(api, logins, refused)
-        self._others: dict[str, tuple[Router, Callable[[HttpReply], HttpReply]]] = {
-            "api": (Router(api, logins, powerdns, "PowerDNS API"), replies.translate),
-            "external-dns": (
-                Router(api, logins, webhook.endpoints(refused), "ExternalDNS"),
-                webhook.translate,
-            ),
-        }
+        return Router(self._api, self._logins, endpoints, "PowerDNS API"), replies.translate
+
+    @cached_property
+    def _external_dns(self) -> _Translated:
+        from dns_node.integrations.external_dns import webhook
+
+        endpoints = webhook.endpoints(self._refused)
+        return Router(self._api, self._logins, endpoints, "ExternalDNS"), webhook.translate
+
+    @cached_property
+    def _dyndns(self) -> "DynDnsRouter":
+        from dns_node.integrations.dyndns.router import DynDnsRouter
+
+        return DynDnsRouter(self._api, self._logins, self._refused)
+
+    @cached_property
+    def _pihole(self) -> "PiholeRouter":
+        from dns_node.integrations.pihole.router import PiholeRouter
+
+        return PiholeRouter(self._api, self._features)
 
     async def answer(self, request: HttpRequest) -> HttpReply:
         """Dispatch *request* to the API that its path selects, and return the reply."""
@@ -151,11 +178,15 @@ class Interfaces:
             return await self._own.answer(request)
         if request.target.startswith(DYNDNS_PREFIX):
             return await self._dyndns.answer(request)
-        first = request.target.partition("?")[0].split("/")[1:2]
-        found = self._others.get(first[0]) if first else None
-        if found is None:
-            return await self._own.answer(request)
-        router, translate = found
+        if request.target.startswith(PIHOLE_PATHS):
+            return await self._pihole.answer(request)
+        match request.target.partition("?")[0].split("/")[1:2]:
+            case ["api"]:
+                router, translate = self._powerdns
+            case ["external-dns"]:
+                router, translate = self._external_dns
+            case _:
+                return await self._own.answer(request)
         headers = _with_token(request.headers)
         only = {"authorization": headers["authorization"]} if "authorization" in headers else {}
         return translate(await router.answer(replace(request, headers=only)))

@@ -10,7 +10,7 @@ import dns.rcode
 import msgspec
 
 from dns_node.query_log.events import Event
-from dns_node.query_log.lines import line_of, may_be_rewritten
+from dns_node.query_log.lines import allowed_lines, may_be_rewritten
 from dns_node.query_log.query_filter import BLOCKED, LoggedQuery, QueryFilter
 from dns_node.transports.answering import Answering
 
@@ -68,6 +68,7 @@ class QuerySample:
 
     def _end(self) -> None:
         self._answering.sinks = [sink for sink in self._answering.sinks if sink is not self]
-        rows = (json.loads(line_of(event, "", 0)) for event in self._events)
+        lines = allowed_lines(self._answering.ignored.privacy, "", 0, self._events)
+        rows = (json.loads(line.octets) for line in lines)
         found = (row for row in rows if self._wanted.matches(msgspec.convert(row, LoggedQuery)))
         self._on_end(list(islice(found, QUERIES_MAX)))

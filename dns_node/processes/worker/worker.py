@@ -22,6 +22,7 @@ import socket
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -54,7 +55,8 @@ from dns_node.native_module import find_module, why_not_built
 from dns_node.processes.worker.query_sample import QuerySample
 from dns_node.query_log.events import EventRing, Writer
 from dns_node.query_log.kept_queries import DIRECTORY, KeptLog
-from dns_node.query_log.lines import QueryLog
+from dns_node.query_log.lines import QueryLog, allowed_lines
+from dns_node.query_log.privacy import LogPrivacy
 from dns_node.resolver.pipeline.control_requests import answer_request
 from dns_node.resolver.pipeline.worker_resolver import DRAIN_S, Resolving
 from dns_node.resolver.question import UrlServer
@@ -160,6 +162,7 @@ class Worker:
             for item in start["udp"]
         ]
         self._logs: dict[tuple[str, str, int], EventRing[Any]] = {}
+        self._privacy = LogPrivacy()
         self._control = Channel(start["control"], self._take)
         self._has_reported = self._is_stopping = False
         self._unapplied: tuple[str, ...] = ()
@@ -529,36 +532,55 @@ class Worker:
 
     def _apply_logs(self, settings: Logging) -> None:
         wanted: dict[tuple[str, str, int], Writer[Any]] = {}
-        size = settings.query_log_mib << 20
+        size, privacy = settings.query_log_mib << 20, LogPrivacy.of(settings)
         if settings.keep_queries:
             directory = self._data_directory / DIRECTORY
             wanted["queries", "", size] = KeptLog(directory, self._node, self._number, size)
         if path := settings.query_log:
             path = for_node(path, self._node)
             wanted["query_log", path, size] = QueryLog(path, self._node, self._number, size)
+        if receiver := settings.syslog:
+            from dns_node.query_log.syslog import Syslog
+
+            wanted["syslog", receiver, 0] = Syslog(self._world, receiver)
         if path := settings.dnstap:
             from dns_node.query_log.dnstap import Dnstap
 
             answers = self._answering.settings
             wanted["dnstap", path, 0] = Dnstap(self._world, path, answers.identity, answers.version)
-        for key in [key for key in self._logs if key not in wanted]:
-            self._logs.pop(key).close()
+        # A ring keeps its privacy choices, so those in force at a query apply to it.
+        for key in [key for key in self._logs if key not in wanted or privacy != self._privacy]:
+            # Answers must not wait for a receiver that hangs.
+            self._logs.pop(key).close(timeout_s=0 if key[0] == "syslog" else 1)
+        self._privacy = privacy
         for key, writer in wanted.items():
             if key not in self._logs:
-                title = f"{key[0].replace('_', '-')}-{self._number}"
-                linger_s = 0 if key[0] == "dnstap" else LOG_LINGER_S
-                self._logs[key] = EventRing(self._world, writer, title, self._on_lost, linger_s)
+                self._logs[key] = self._start_ring(key[0], writer)
         rings = self._logs.items()
         self._answering.sinks = [ring for key, ring in rings if key[0] == "dnstap"]
         query_logs = [ring for key, ring in rings if key[0] != "dnstap"]
         self._answering.use_logs(query_logs, self._node, self._number)
 
+    def _start_ring(self, kind: str, writer: Writer[Any]) -> EventRing[Any]:
+        title = f"{kind.replace('_', '-')}-{self._number}"
+        start = partial(EventRing, self._world, writer, title, self._on_lost)
+        if kind == "dnstap":
+            from dns_node.query_log.dnstap import allowed_events
+
+            return start(0, partial(allowed_events, self._privacy))
+        if self._privacy or kind == "syslog":
+            prepare = partial(allowed_lines, self._privacy, self._node, self._number)
+            return start(LOG_LINGER_S, prepare)
+        return start(LOG_LINGER_S)
+
     def _log_failures(self) -> dict[str, Any]:
         """Return the reply to `CheckLogs`: a reason for each failing log, by configuration key."""
         failures = {}
         for (kind, path, _), ring in self._logs.items():
+            key = "logging.keep_queries" if kind == "queries" else f"logging.{kind}"
+            if kind == "syslog" and ring.take_overflow():
+                failures[key] = f"queries arrive faster than they can be sent to {path}"
             if error := ring.error:
-                key = "logging.keep_queries" if kind == "queries" else f"logging.{kind}"
                 where = path or self._data_directory / DIRECTORY
                 failures[key] = f"can't write to {where}: {error.strerror or error}"
         return {"failures": failures}

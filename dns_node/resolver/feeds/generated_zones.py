@@ -27,6 +27,7 @@ from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey
 from dns_node.resolver.policy.rpz_table import Table
 from dns_node.resolver.policy.safe_search import safe_search_aliases
 from dns_node.resolver.policy.table_writer import make_table
+from dns_node.wire.edns_codes import SYNTHESIZED
 from dns_node.wire.names import ROOT, ancestors, is_wildcard, name_text, parse_name
 from dns_node.wire.rrset import RRset, WireName
 from dns_node.wire.rrtypes import CNAME
@@ -51,6 +52,7 @@ _DESCRIPTIONS: Final = {
     BLOCKED: "an entry in blocked_names",
     parse_name("device-blocked-names."): "one of the device's blocked names",
     parse_name("device-scheduled-names."): "a name in the device's schedule",
+    SCHEDULED: "a name in a schedule",
     BEDTIME: "the bedtime in the schedule",
     CANARY: "the setting canary_domains, which keeps browsers from bypassing the block lists",
     SAFE_SEARCH: "safe search",
@@ -144,7 +146,9 @@ def safe_search_zone() -> PolicyZone:
         for name, target in safe_search_aliases()
         for key in keys_for(parse_name(name))
     )
-    return _zone(SAFE_SEARCH, rules, TTL_S)
+    zone = _zone(SAFE_SEARCH, rules, TTL_S)
+    zone.data_error = SYNTHESIZED  # The site still works, so this must not count as blocked.
+    return zone
 
 
 def _zone_of(table: Table) -> PolicyZone:

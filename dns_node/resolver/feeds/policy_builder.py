@@ -13,6 +13,7 @@ from dns_node.config.device_rules import DeviceRules
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.recursion_policy import PolicySection
 from dns_node.config.recursion_policy import PolicyZoneSection as ZoneSection
+from dns_node.config.temporary_rules import turned_on
 from dns_node.config.views_section import Group, ViewSection, all_block_lists, all_services
 from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
 from dns_node.resolver.feeds.generated_zones import (
@@ -166,6 +167,8 @@ def devices_by_zone(rules: Iterable[DeviceRules]) -> Counter[str]:
     for each in rules:
         names = {*map(list_name, each.extra_block_lists), *map(allow_list_name, each.allow_lists)}
         names.update(map(service_zone_name, each.blocked_services))
+        names.update(map(service_zone_name, turned_on(each.temporary_rules, "service")))
+        names.update(map(list_name, turned_on(each.temporary_rules, "block_list")))
         if each.safe_search:
             names.add(name_text(SAFE_SEARCH))
         for period in each.schedule:
@@ -230,7 +233,8 @@ def _scheduled_zones(layers: Layers, pool: ZonePool) -> Iterator[_Placed]:
         if zone := zone_of_periods(group, (rule.value for rule in naming), layers.now_s):
             yield _own_zone(pool, zone, layer), max(map(layers.rank, naming))
     for rule in active:
-        yield from ((pool.service(each), layers.rank(rule)) for each in rule.value.blocked_services)
+        services = (each.value for each in layers.services_of(rule) if each.is_active)
+        yield from ((pool.service(each), layers.rank(rule)) for each in services)
 
 
 def _scheduled_lists(layers: Layers) -> Iterator[Rule[str]]:
@@ -251,6 +255,7 @@ def _is_filtered(layers: Layers) -> bool:
         any(rule.state is not RuleState.OFF for rule in (*layers.block_lists, *layers.services))
         or any(section.blocked_names for section in layers.sections.values())
         or bool(layers.periods)
+        or any(each.kind != "filter_aaaa" for rules in layers.temporary.values() for each in rules)
         or layers.switch("safe_search").value
     )
 

@@ -10,6 +10,7 @@ from dns_node.config.block_lists import is_zone
 from dns_node.config.list_passwords import find_mark
 from dns_node.config.recursion import RecursionSection
 from dns_node.config.recursion_policy import PolicySection
+from dns_node.config.temporary_rules import turned_on
 from dns_node.config.views_section import Group, all_block_lists, all_services
 from dns_node.resolver.feeds.services import DEFAULT_URL, service_zone_name
 from dns_node.resolver.from_config import DNS_PORT
@@ -26,7 +27,10 @@ def enabled_lists(section: RecursionSection, groups: Iterable[Group]) -> list[st
     """Return the block lists and allow lists that are switched on for some clients."""
     policy = section.policy
     entries = _enabled((*policy.block_lists, *policy.allow_lists), policy)
+    kinds = "list", "block_list", "allow_list"
+    entries += turned_on(policy.temporary_rules, *kinds)
     for group in groups:
+        entries += turned_on(group.temporary_rules, *kinds)
         own = _enabled(sum(group.block_lists_by_key.values(), group.allow_lists), group)
         entries += (
             each for each in own if policy.has_common_list(each) or _enabled([each], policy)
@@ -63,8 +67,12 @@ def lists_by_zone(section: RecursionSection, entries: Iterable[str]) -> dict[str
 
 def allow_lists(section: RecursionSection, groups: Iterable[Group] = ()) -> dict[str, str]:
     """Return the URLs of the allow lists of *section* and *groups*, keyed by policy zone name."""
-    urls = (*section.policy.allow_lists, *(url for group in groups for url in group.allow_lists))
-    return {allow_list_name(url): url for url in urls}
+    layers: tuple[PolicySection | Group, ...] = (section.policy, *groups)
+    return {
+        allow_list_name(url): url
+        for each in layers
+        for url in (*each.allow_lists, *turned_on(each.temporary_rules, "allow_list"))
+    }
 
 
 def allow_list_name(url: str) -> str:

@@ -19,7 +19,7 @@ import msgspec
 from dns_node.diagnostics.messages import Hint
 from dns_node.resolver.policy.rpz_rules import Trigger
 from dns_node.resolver.policy.rpz_table import Table
-from dns_node.wire.names import name_text
+from dns_node.wire.names import name_text, parse_name
 from dns_node.wire.rrset import WireName
 
 if TYPE_CHECKING:  # Slow to load, and the feed process does not need it.
@@ -68,6 +68,14 @@ def write_problem(path: Path, problem: FeedProblem) -> None:
 def policy_directory(data_directory: Path) -> Path:
     """Return the directory with the tables of policy zones."""
     return data_directory / "policy"
+
+
+def has_rules(directory: Path, zone_name: str) -> bool:
+    """Return whether *directory* has a table with at least one rule for a policy zone."""
+    try:
+        return len(open_table(table_path(directory, parse_name(zone_name)))) > 0
+    except (OSError, ValueError):
+        return False
 
 
 def problem_path(directory: Path, apex: WireName) -> Path:

@@ -8,6 +8,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.diagnostics.decoding_errors import describe_decoding_error
 from dns_node.resolver.feeds.policy_tables import definitions_path
 from dns_node.wire.rrset import WireName
 
@@ -37,7 +38,8 @@ def parse_services(octets: bytes) -> dict[str, Service]:
     try:
         services = msgspec.json.decode(octets, type=_Definitions).blocked_services
     except (msgspec.MsgspecError, RecursionError) as error:
-        raise ValueError(f"it is not in the format of services.json ({error})") from None
+        why = describe_decoding_error(error, "the file")
+        raise ValueError(f"it is not in the format of services.json ({why})") from None
     if not services:
         raise ValueError("it defines no services")
     return {each.id.lower(): each for each in services}

@@ -15,7 +15,7 @@ from dns_node.resolver.question import Question
 from dns_node.resolver.upstreams.attempt import first_attempt
 from dns_node.resolver.upstreams.capabilities import SILENT_TRIAL_TIMEOUTS
 from dns_node.resolver.upstreams.delegation import Delegation
-from dns_node.resolver.upstreams.ignored_queries import MINIMISED_NAMES, query_kind
+from dns_node.resolver.upstreams.ignored_queries import ADDRESS_QUERIES, MINIMISED_NAMES, query_kind
 from dns_node.resolver.upstreams.name_servers import NameServer, choose, least_tried
 from dns_node.resolver.upstreams.outage import EXPLANATION
 from dns_node.resolver.upstreams.response_classifier import classify_response
@@ -55,6 +55,10 @@ LAST_RESORT_TIMEOUTS_MAX: Final = 2
 
 RECHECK_S: Final = 4.0
 """Time after a failure from which one question may test a zone that is in backoff."""
+
+ALIVE_S: Final = 15.0
+"""Time after a zone's last answer during which a failed question for type A does not count against
+the client. No server ignores that type, but some ignore names that don't exist."""
 
 _NEVER: Final = 1 << 20
 _ANSWERS: Final = PositiveAnswer, NoDataResponse, NxDomainResponse
@@ -117,7 +121,8 @@ def ask_zone(
             inquiry = _ZoneQuery(state, delegation, search, question, kind, avoided, is_probe)
             classified = yield from inquiry.run()
     finally:
-        load.end(client, kind, is_answered=classified is not None)
+        is_alive = kind == ADDRESS_QUERIES and load.answered_s > max(0.0, state.now_s - ALIVE_S)
+        load.end(client, kind, is_answered=classified is not None or is_alive)
         if classified is not None:
             load.note_answer(state.now_s, kind)
             state.resolver.note_few_servers(delegation, len(servers), state.now_s)

@@ -23,7 +23,7 @@ from dns_node.dns.answer.sections import ANSWER
 from dns_node.dns.answer.settings import AnswerSettings
 from dns_node.dns.zone.snapshot import ZoneSnapshot
 from dns_node.resolver.feeds.generated_zones import SAFE_SEARCH, describe_zone
-from dns_node.resolver.feeds.layers import Layers, pause_keeps_own_rules
+from dns_node.resolver.feeds.layers import Layer, Layers, pause_keeps_own_rules
 from dns_node.resolver.feeds.policy_settings import allow_lists, list_name
 from dns_node.resolver.iterator.resolution import Resolution
 from dns_node.resolver.pipeline.explain_views import (
@@ -390,15 +390,21 @@ class _Explanation:
 def _time_lines(
     settings: AnswerSettings, asking: SimulatedClient, now_s: float
 ) -> Iterator[Message]:
-    """Yield a line for each pause and each scheduled period that is in effect for the client."""
+    """Yield a line for each pause, temporary rule and period that is in effect for the client."""
     policy, views = settings.config.recursion.policy, settings.views
     device = views.rules_of(asking.sender).own
     layers = Layers(policy, views.section(asking.client.view_name), device, now_s)
     for layer, end_s in layers.pauses.items():
         text = "blocking is paused until {time:public}"
-        if layer < max(layers.sections) and pause_keeps_own_rules(layers.sections[layer]):
+        has_own_rules = layer < max(layers.sections) or layer is Layer.DEVICE
+        if has_own_rules and pause_keeps_own_rules(layers.sections[layer]):
             text += ", except for the client's own rules"
         yield trace_line(text, compose_instant(end_s))
+    for layer, rules in layers.deciding.items():
+        clients = f"the {layer.name.lower()}" if layer else "all clients"
+        for one in rules.values():
+            text = "temporary rule for {clients:public}: {effect} until {time:public}"
+            yield trace_line(text, clients, one.effect, one.until)
     for rule in (each for each in layers.periods if each.is_active):
         what = "all names" if rule.value.block_all else "further lists"
         times = f"from {rule.value.start} to {rule.value.end} ({policy.time_zone or 'UTC'})"

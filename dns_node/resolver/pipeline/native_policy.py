@@ -86,6 +86,7 @@ def _loaded_zones(zones: tuple[PolicyZone, ...], layers: Mapping[PolicyZone, int
             zone.is_question_only,
             zone.keeps_higher_layers,
             layers.get(zone, 0),
+            zone.data_error,
         )
         for zone in zones
         if zone.table is not None

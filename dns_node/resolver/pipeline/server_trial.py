@@ -110,7 +110,15 @@ async def try_servers(
     finally:
         # Close later: this code may be running in the callback of one of these sockets.
         reactor.callLater(0, _close, reactor, bootstrap, datagrams, streams)
-    return [next((one for one in each if not one.works), each[0]) for each in verdicts]
+    return [_combine(*each) for each in verdicts]
+
+
+def _combine(first: Verdict, root_keys: Verdict | None = None) -> Verdict:
+    """Return the verdict on a server from those on its `Candidate.questions`."""
+    if not first.works or root_keys is None or root_keys.works:
+        return first
+    text = f"It resolves names, but its answers can't be validated. {root_keys.text}"
+    return Verdict(False, text, root_keys.time_ms)
 
 
 def _report(what: str, error: BaseException) -> None:

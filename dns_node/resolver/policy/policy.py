@@ -199,8 +199,10 @@ class Policy:
         decision = yield from self._steps(request)
         if not isinstance(decision, Answered) or not decision.outcome.answer:
             return decision
-        nodes = self.local_names.matches(decision.outcome.answer[-1].owner)
-        if self._is_local(request) and any(AAAA in node for _, node in nodes):
+        answer = decision.outcome.answer
+        nodes = self.local_names.matches(answer[-1].owner) if self._is_local(request) else ()
+        local = {node[AAAA].rdatas for _, node in nodes if AAAA in node}
+        if any(each.rrset.rdatas in local for each in answer):
             return decision
         outcome = filter_aaaa(decision.outcome, self.settings.without_aaaa)
         return msgspec.structs.replace(decision, outcome=outcome)

@@ -46,7 +46,7 @@ from dns_node.resolver.policy.rpz_match import (
 from dns_node.resolver.policy.rpz_rules import ActionKind, Trigger, redirect, rule_text
 from dns_node.resolver.question import ExtendedError, Outcome, OwnedRRset, Question, Security
 from dns_node.wire.codes import NOERROR, NXDOMAIN, SERVFAIL
-from dns_node.wire.edns_codes import BLOCKED, FORGED_ANSWER
+from dns_node.wire.edns_codes import BLOCKED
 from dns_node.wire.names import ROOT, NameParseError, ancestors, parent, parse_name
 from dns_node.wire.netblock import address_octets
 from dns_node.wire.rrset import RRset, WireName
@@ -390,7 +390,7 @@ def _rewritten(
         + ([] if onward is None else [onward.ttl_s])
     )
     is_data = hit.action.kind is ActionKind.DATA
-    error = ExtendedError(FORGED_ANSWER if is_data else BLOCKED, "by policy")
+    error = ExtendedError(zone.data_error if is_data else BLOCKED, "by policy")
     additional = (
         () if table is None else (OwnedRRset(zone.apex, table.header.soa, Security.INSECURE),)
     )

@@ -10,6 +10,7 @@ from dns_node.resolver.policy.decision import PolicyRequest, ZoneServers
 from dns_node.resolver.policy.filters import Filter, Query, choose_rule
 from dns_node.resolver.policy.rpz_rules import Action, ActionKind, RuleKey, Trigger, address_key
 from dns_node.resolver.policy.rpz_table import FILTERS, Table
+from dns_node.wire.edns_codes import FORGED_ANSWER
 from dns_node.wire.names import ROOT, ancestors, canonical_key
 from dns_node.wire.netblock import address_octets
 from dns_node.wire.rrset import RRset, WireName
@@ -50,6 +51,9 @@ class PolicyZone:
         """Whether the rules for names ignore the targets of aliases."""
         self.keeps_higher_layers = False
         """Whether an exception leaves the zones of higher layers in force."""
+        self.data_error = FORGED_ANSWER
+        """The extended error of answers with a rule's own data. It decides whether they count as
+        blocked."""
 
     def may_need_answer(self) -> bool:
         """Return whether the zone has response IP, NSDNAME or NSIP rules, which can only be matched

@@ -4,14 +4,33 @@ import logging
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable
+from typing import Final
 
+from dns_node.cluster.operations.needs import Need
 from dns_node.diagnostics.logs import LineLimit
 from dns_node.diagnostics.printable import printable
 from dns_node.service.access.rules import Rule
+from dns_node.wire.rdata import type_text
 
 TEXT_MAX = 300
 
 _log = logging.getLogger("dns_node.access")
+
+_ACTIVITIES: Final = {
+    "all": "do this",
+    "apex": "change the SOA, the name servers or the signing of {}",
+    "checks": "set up checks at {}",
+    "notify": "announce changes of {}",
+    "keys": "change the key-value store",
+    "resolver": "manage the resolver",
+    "settings": "change the settings",
+    "exceptions": "make exceptions to blocking",
+    "pause": "pause blocking",
+    "members": "manage the nodes",
+    "accounts": "manage accounts",
+    "plain-http": "use this interface without HTTPS",
+}
+"""What the verbs of rules permit, unless the verb says so itself. The gap is for a name."""
 
 
 class Refusals:
@@ -45,3 +64,21 @@ def explain_expiry(
             day = time.strftime("%Y-%m-%d", time.gmtime(end_ms // 1000 - 1))
             return f": the rule that allowed it until {day} has expired"
     return ""
+
+
+def describe_need(need: Need, everywhere: str = "all zones") -> str:
+    """Return the words that follow "has no right to". They include the verb that a rule needs.
+    *everywhere* stands for the zone if *need* names none."""
+    where = need.name or need.zone or everywhere
+    if need.is_key and need.verb == "read":
+        return f"read the key {need.name}" if need.name else "read all keys"
+    if need.rrtype is not None:
+        where = f"{type_text(need.rrtype)} at {where}"
+    if need.verb not in _ACTIVITIES:
+        return f"{need.verb} {where}"
+    activity = _ACTIVITIES[need.verb].format(where)
+    if need.verb == "apex" and need.rrtype is not None:
+        activity = f"change {where}"
+    elif need.verb == "keys" and need.name:
+        activity = f"change the key {need.name}"
+    return f'{activity} (that needs "allow {need.verb}")'

@@ -16,6 +16,7 @@ _WHOLE_CLUSTER: Final = ("on", "names", "types")
 _INAPPLICABLE_CLAUSES: Final = {
     **dict.fromkeys(("create", "drop", "transfer", "notify"), _WHOLE_ZONE),
     **dict.fromkeys(("resolver", "settings", "exceptions", "members", "accounts"), _WHOLE_CLUSTER),
+    "pause": _WHOLE_CLUSTER,
     "keys": ("on", "types"),
     "checks": ("types",),
 }

@@ -4,7 +4,8 @@
 
 ``allow`` or ``deny`` is followed by one or more verbs (`VERBS`, or ``all``). The other clauses are
 optional and restrict the rule: by zone, name, record type, client network, last valid day (UTC)
-and, with ``through``, interface. ``*`` in a zone or name matches any characters.
+and, with ``through``, interface. ``*`` in a zone or name matches any characters. A rule that
+allows only ``pause`` can also be restricted to ``devices``, whose names are percent-encoded.
 
 The first rule that matches decides, and without one the request is refused. ``allow`` matches if it
 covers all that is needed, and ``deny`` if it may cover any part of it.
@@ -14,13 +15,14 @@ authenticate as the account. It has no effect until `rules_for_principal` has re
 """
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import lru_cache
+from urllib.parse import unquote
 
-from dns_node.cluster.operations.needs import EXCEPTIONS, PRINCIPALS_CLAUSE, Need, is_denial
+from dns_node.cluster.operations.needs import EXCEPTIONS, PAUSE, PRINCIPALS_CLAUSE, Need, is_denial
 from dns_node.config.patterns import matches
 from dns_node.config.spellings import ascii_pattern, network_hint
 from dns_node.config.times import parse_day
@@ -53,8 +55,10 @@ VERBS = {
     "keys": "change the key-value store; `names` are keys",
     "resolver": "read and empty the resolver's caches; with `read`, see the queries of clients",
     "settings": "change the settings of the cluster",
-    EXCEPTIONS: "allow a site or give extra time, and undo that; see the devices, their next "
-    "bedtimes, and recently blocked names. `settings` also allows these changes",
+    EXCEPTIONS: "allow a site or give extra time, and undo that; pause blocking; see the devices, "
+    "their next bedtimes, and recently blocked names. `settings` also allows these changes",
+    PAUSE: "pause and resume the rules for all clients, for everybody or for one device; see the "
+    "names and the pauses of the devices. `exceptions` and `settings` also allow pauses",
     "members": "add and remove nodes; whoever runs a node can change everything",
     "accounts": "create and delete accounts, and thereby grant any right, even to itself",
     "plain-http": "use the interface for DirectAdmin without HTTPS; anyone on the network path can "
@@ -74,8 +78,14 @@ INTERFACES = ("http", "directadmin", "dns", TRANSFER_OVER_TLS)
 
 _PARTS = ("on", "names", "types", "from", "until", "through")
 _LAST_DAY = re.compile(
-    rf"(?<=\suntil\s).{{1,80}}?(?=\s(?:{'|'.join(_PARTS)}|principals)\s|$)", re.IGNORECASE
+    rf"(?<=\suntil\s).{{1,80}}?(?=\s(?:{'|'.join(_PARTS)}|principals|devices)\s|$)", re.IGNORECASE
 )
+_DEVICES = "devices"
+_WIDER_RIGHTS = {
+    EXCEPTIONS: ("read", "resolver", "settings"),
+    PAUSE: ("read", "resolver", "settings", EXCEPTIONS),
+}
+"""These rights are parts of wider ones, and must not bypass their denial."""
 _PRINCIPAL_VERBS = ("update", "apex")
 _EXAMPLE = "For example: allow read, update on example.com"
 
@@ -85,7 +95,7 @@ class Rule:
     """A rule parsed from *text*. Empty *zones*, *names*, *types* or *interfaces* (a subset of
     `INTERFACES`) mean no restriction. *until_ms* is Unix time. *principals* are patterns. *grantor*
     is the account from which a principal has the rule. *has_own_name* says that ``self`` was among
-    the names before the rule was resolved for a machine."""
+    the names before the rule was resolved for a machine. *devices* are names in lower case."""
 
     verbs: frozenset[str]
     zones: tuple[str, ...] = ()
@@ -99,6 +109,7 @@ class Rule:
     principals: tuple[str, ...] = ()
     grantor: str = ""
     has_own_name: bool = False
+    devices: tuple[str, ...] = ()
 
     @property
     def has_own_pointers(self) -> bool:
@@ -112,7 +123,10 @@ class Rule:
         if self.is_denial or not self._is_in_force(now_ms, interface):
             return False
         is_in_all = "all" in self.verbs and need.verb != PLAIN_HTTP
-        if not is_in_all and need.verb not in self.verbs:
+        is_included = is_in_all or (need.verb == PAUSE and EXCEPTIONS in self.verbs)
+        if not is_included and need.verb not in self.verbs:
+            return False
+        if self.devices and (need.device or "").lower() not in self.devices:
             return False
         if self.networks is not None and not (address and self.networks.lists(address)):
             return False
@@ -130,8 +144,7 @@ class Rule:
         A client without an address counts as being in every network."""
         if not self.is_denial or not self._is_in_force(now_ms, interface):
             return False
-        # The right to make exceptions has parts of these rights, and must not bypass their denial.
-        implied = ("read", "resolver", "settings") if need.verb == EXCEPTIONS else ()
+        implied = _WIDER_RIGHTS.get(need.verb, ())
         if need.verb != "all" and self.verbs.isdisjoint(("all", need.verb, *implied)):
             return False
         if self.networks is not None and address and not self.networks.lists(address):
@@ -203,7 +216,9 @@ def split_clauses(text: str) -> tuple[dict[str, list[str]], list[str]]:
     part, problems = words[0].lower(), []
     parts: dict[str, list[str]] = {part: []}
     for word in words[1:]:
-        if word.lower() not in (*_PARTS, " principals"):
+        # In other rules, this word can be a zone or a name.
+        is_devices = word.lower() == _DEVICES and PAUSE in map(str.lower, parts[words[0].lower()])
+        if word.lower() not in (*_PARTS, " principals") and not is_devices:
             parts[part].append(word)
             continue
         part = word.lower().strip()
@@ -229,6 +244,8 @@ class _Fields:
         is_limited = "principals" in self._parts and "allow" in self._parts
         if is_limited and any(verb.lower() not in _PRINCIPAL_VERBS for verb in self._verbs):
             yield f"principals can be allowed only {' and '.join(_PRINCIPAL_VERBS)}."
+        if _DEVICES in self._parts and ("deny" in self._parts or len(self._verbs) > 1):
+            yield f"only a rule that allows {PAUSE}, and nothing else, can name devices."
         for read, part in (
             (parse_type, "types"),
             (_network, "from"),
@@ -262,7 +279,30 @@ class _Fields:
             text,
             is_denial="deny" in parts,
             principals=tuple(parts.get("principals", ())),
+            devices=tuple(unquote(word).lower() for word in parts.get(_DEVICES, ())),
         )
+
+
+def device_word(name: str) -> str:
+    """Return the *name* of a device as one word of a rule."""
+    is_keyword = name.lower() in (*_PARTS, _DEVICES, "principals")
+    return re.sub(
+        "^." if is_keyword else r'[\s,;%"]',
+        lambda found: "".join(f"%{octet:02X}" for octet in found[0].encode()),
+        name,
+    )
+
+
+def with_renamed_devices(rule: Rule, renames: Mapping[str, str | None]) -> str | None:
+    """Return the text of *rule* after *renames*, which has new names by old name in lower case, and
+    None for a deleted device. Return None if none of the rule's devices is left."""
+    if renames.keys().isdisjoint(rule.devices):
+        return rule.text
+    parts, _ = split_clauses(rule.text)
+    names = (renames.get(name.lower(), name) for name in map(unquote, parts[_DEVICES]))
+    parts[_DEVICES] = [device_word(name) for name in names if name]
+    text = " ".join(f"{part} {', '.join(words)}" for part, words in parts.items())
+    return text if parts[_DEVICES] else None
 
 
 @lru_cache(maxsize=4096)
@@ -355,23 +395,33 @@ TEMPLATES: dict[str, tuple[str, ...]] = {
     "operator": ("allow read, update, apex, create, drop, keys, resolver",),
     "viewer": ("allow read",),
     "parent": (f"allow {EXCEPTIONS}",),
+    "pauser": (f"allow {PAUSE}",),
+    "device-pauser": ("allow pause devices {device}",),
     "zone": ("allow read, update on {zone}",),
     "zone-viewer": ("allow read on {zone}",),
     # Only this interface keeps a server from changing other servers' zones.
     "directadmin": ("allow create, update, apex, drop through directadmin",),
     "certificates": ("allow update on {zone} names _acme-challenge.* types TXT",),
 }
-"""The rules of the predefined roles, by name. Some roles take a zone as a parameter."""
+"""The rules of the predefined roles, by name. Some roles take a zone or a device."""
+
+
+def role_parameter(role: str) -> str:
+    """Return ``zone`` or ``device`` if *role* takes one, and otherwise ''."""
+    found = re.search(r"{(\w+)}", TEMPLATES.get(role, ("",))[0])
+    return found[1] if found else ""
 
 
 def expand_role(text: str) -> tuple[str, ...]:
-    """Return the rules for *text*, which is either a role from `TEMPLATES` with its zone, or rules
-    separated by semicolons. Raises InputError if the role's zone is missing or unexpected."""
-    word, _, zone = text.strip().partition(" ")
-    rules = TEMPLATES.get(word.lower())
+    """Return the rules for *text*, which is either a role from `TEMPLATES` with its parameter, or
+    rules separated by semicolons. Raises InputError if the parameter is missing or unexpected."""
+    word, _, value = text.strip().partition(" ")
+    rules, parameter = TEMPLATES.get(word.lower()), role_parameter(word.lower())
     if rules is None:
         return tuple(rule.strip() for rule in text.split(";") if rule.strip())
-    if ("{zone}" in rules[0]) != bool(zone.strip()):
-        what = f"the role {word} takes {'no' if zone.strip() else 'a'} zone."
-        raise InputError([Problem("", what, "For example: viewer, or: zone example.com")])
-    return tuple(rule.format(zone=zone.strip()) for rule in rules)
+    if bool(parameter) != bool(value.strip()):
+        what = f"the role {word} takes {f'a {parameter}' if parameter else 'no zone or device'}."
+        hint = "For example: viewer, zone example.com, or device-pauser Tablet"
+        raise InputError([Problem("", what, hint)])
+    device = device_word(value.strip("; "))  # The console puts semicolons around quoted words.
+    return tuple(rule.format(zone=value.strip(), device=device) for rule in rules)

@@ -51,6 +51,7 @@ class RouteOptions(TypedDict, total=False):
     may_create: bool
     is_versioned: bool
     may_lag: bool
+    may_be_local: bool
     is_optimistic: bool
 
 

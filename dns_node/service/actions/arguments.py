@@ -73,7 +73,7 @@ def read_type(text: str) -> int:
     try:
         return parse_type(text)
     except ParseError as error:
-        raise bad_line(f"{error}.".replace("?.", "?")) from None
+        raise bad_line(f"{error}.") from None
 
 
 def read_view(text: str) -> str:

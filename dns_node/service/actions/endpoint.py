@@ -15,7 +15,7 @@ from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.sent_files import FetchFiles
 from dns_node.service.access.local_user import THIS_MACHINE, Place, find_user
 from dns_node.service.access.read_filter import ReadFilter
-from dns_node.service.access.refusals import explain_expiry
+from dns_node.service.access.refusals import describe_need, explain_expiry
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.errors import ActionError, filter_error
 from dns_node.service.changes.pipeline import Turn
@@ -119,6 +119,11 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
         """Whether the request has `If-None-Match: *` (see `creation.only_new`)."""
         return self.headers.get("if-none-match", "").strip() == "*"
 
+    @property
+    def if_match(self) -> str | None:
+        """The header `If-Match`, if the request has it (see `versions.check_version`)."""
+        return self.headers.get("if-match")
+
     def watch(self, snapshot: LmdbReader) -> LmdbReader:
         """Return *snapshot*, recording its reads if the request started without catching up."""
         read_set = self.actor.read_set
@@ -139,9 +144,7 @@ class Call(msgspec.Struct, Generic[Query_co, Body_co], frozen=True):
     def require(self, need: Need) -> None:
         """Raise ActionError unless the actor has this right."""
         if not self.may(need):
-            what = f"{need.verb} {need.name or need.zone or ''}".strip()
-            what = "do this: it requires the rule `allow all`" if need.verb == "all" else what
-            raise self.forbidden(what, partial(self.actor.may, need))
+            raise self.forbidden(describe_need(need), partial(self.actor.may, need))
 
     def forbidden(self, what: str, is_allowed_at: Callable[[int], object]) -> ActionError:
         """Return the error for an actor who has no right to do *what*; see `explain_expiry`."""
@@ -203,6 +206,7 @@ class Endpoint:
     - *is_versioned*: the endpoint supports `If-Match` with the version of its object.
     - *may_lag*: the request does not wait for the store to catch up, because it only describes this
       node or leaves all decisions that depend on the store to the write path.
+    - *may_be_local*: the change also runs on a node without a majority, which may make it alone.
     - *is_optimistic*: the request first runs without catching up, and again if it has read outdated
       data (`read_set.run_optimistically`). Until its first change is decided, it must read the
       store only through `Call.watch`, and have no side effects.
@@ -223,6 +227,7 @@ class Endpoint:
     may_create: bool = False
     is_versioned: bool = False
     may_lag: bool = False
+    may_be_local: bool = False
     is_optimistic: bool = False
     parts: tuple[str, ...] = field(init=False)
     """The path, split at its slashes."""

@@ -8,6 +8,7 @@ import msgspec
 from twisted.internet.defer import CancelledError
 
 from dns_node.config.setting_changes import describe_path
+from dns_node.diagnostics.decoding_errors import describe_decoding_error, pointer_of
 from dns_node.diagnostics.errors import DnsNodeError, InputError, Problem, StoreError
 from dns_node.diagnostics.messages import Hint, Message, Severity
 from dns_node.diagnostics.refusal_codes import Code
@@ -19,7 +20,6 @@ from dns_node.service.requests.request import FORCE
 from dns_node.system.out_of_memory import is_out_of_memory
 
 _log = logging.getLogger("dns_node.http")
-_JSON_PATH = re.compile(r" - at `(?:key in )?\$(.*?)`$")
 
 
 class ActionError(Exception):
@@ -78,7 +78,7 @@ def items_of(problems: Iterable[Problem | ProblemItem], pointer: str = "") -> li
 def _item_of(problem: Problem, pointer: str) -> ProblemItem:
     pointer = f"/changes/{problem.change - 1}" if problem.change else pointer
     where = f"{problem.where}: " if problem.where else ""
-    item = ProblemItem(f"{where}{problem.what}", pointer, str(problem.hint))
+    item = ProblemItem(f"{where}{problem.statement}", pointer, str(problem.hint))
     advice = problem.hint.hint if isinstance(problem.hint, Message) else problem.hint
     if problem.code or where or isinstance(advice, Hint):
         item.message = MessageItem(
@@ -141,23 +141,19 @@ def from_answer(answer: Refused | Unknown) -> ActionError:
     return ActionError(answer.code, *items, answer=answer)
 
 
-def from_validation(error: Exception, pointer: str = "") -> ActionError:
+def from_validation(error: Exception) -> ActionError:
     """Return the error for JSON that is malformed or has the wrong shape."""
     if isinstance(error, UnicodeDecodeError):
         octet = f"0x{error.object[error.start]:02x}"
         return ActionError.of(
             Code.MALFORMED, f"Octet {error.start + 1} of the body is {octet}: not UTF-8."
         )
-    text = str(error)
+    text = describe_decoding_error(error, "the request")
+    text, pointer, hint = text[:1].upper() + text[1:], pointer_of(error), ""
     if not isinstance(error, msgspec.ValidationError):
-        return ActionError.of(Code.MALFORMED, f"The body is not valid JSON: {text}.")
-    path = _JSON_PATH.search(text)
-    if path:
-        text = text[: path.start()]
-        pointer += re.sub(r"\.|\[", "/", path[1]).replace("]", "")
-    hint = ""
-    if limit := re.fullmatch(r"Expected `array` of length <= (\d+)", text):
-        text, hint = f"The list can have {int(limit[1]):,} items at most", "Send fewer items."
+        return ActionError.of(Code.MALFORMED, f"{text}.")
+    if limit := re.match(r"Expected `array` of length <= (\d+)", str(error)):
+        hint = "Send fewer items."
         if pointer == "/changes":
             text = f"One change can have {int(limit[1]):,} edits at most"
             hint = "Make several changes, or load a zone file."

@@ -1,10 +1,10 @@
-"""The right `exceptions`, which allows a few edits of settings.
+"""The rights `exceptions` and `pause`, which allow a few edits of settings.
 
 The write path authorizes whole settings. So an action checks the request itself, and then submits
 it with the right `settings`. The history marks these changes by their interface.
 """
 
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 from msgspec import structs
 
@@ -18,18 +18,20 @@ from dns_node.store.history import HistoryOutline, HistoryRow
 Query = TypeVar("Query", bound=ChangeOptions)
 Body = TypeVar("Body")
 
+_EXCEPTIONS: Final = Need(EXCEPTIONS)
+
 
 def unless_excepted(call: Call[Any, Any], *verbs: str) -> list[Need]:
     """Require the rights *verbs* from a caller who lacks the right `exceptions`."""
     return [] if call.may(Need(EXCEPTIONS)) else list(map(Need, verbs))
 
 
-def as_exception(call: Call[Query, Body]) -> Call[Query, Body]:
+def as_exception(call: Call[Query, Body], need: Need = _EXCEPTIONS) -> Call[Query, Body]:
     """Return *call* with the right to change settings. Its reply is still filtered for the caller.
-    Raises ActionError if the caller may not make exceptions, or wants to force the change."""
-    call.require(Need("settings" if call.query.force else EXCEPTIONS))
+    Raises ActionError if the caller lacks the right *need*, or wants to force the change."""
+    call.require(Need("settings") if call.query.force else need)
     caller, rules = call.actor, known_rules(("allow settings",))
-    actor = Actor(EXCEPTIONS, caller.name, rules, caller.address, reader=caller)
+    actor = Actor(need.verb, caller.name, rules, caller.address, reader=caller, granted_by=need)
     return structs.replace(call, actor=actor)
 
 

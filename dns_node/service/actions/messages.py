@@ -86,7 +86,8 @@ class SecondaryZoneState(Struct):
     and *tls* are then those of the catalog. *is_transferred* is false until the first transfer.
     *checked_at_ms* is the Unix time at which a primary last confirmed the zone, and *problem* says
     why the last check failed. If *is_expired*, the zone is not served. If *is_in_file*, the
-    node's configuration file has the primaries, so requests can't change them.
+    node's configuration file has the primaries, so requests can't change them. *version* is that of
+    the primaries, key and TLS, for `If-Match`.
     """
 
     primaries: list[str]
@@ -100,6 +101,7 @@ class SecondaryZoneState(Struct):
     problem: str
     is_expired: bool
     is_in_file: bool = False
+    version: str = ""
 
 
 class Zone(Struct):
@@ -140,10 +142,12 @@ class Zone(Struct):
 
 
 class Zones(Struct):
-    """A page of zones; *next* is the `after` of the following page."""
+    """A page of zones; *next* is the `after` of the following page. With `lists=false`,
+    *lists_left_out* counts the block lists that are on none of the pages."""
 
     zones: list[Zone]
     next: str | None = None
+    lists_left_out: int | UnsetType = UNSET
 
 
 class RecordSets(Struct):
@@ -234,6 +238,14 @@ class Comment(Struct, forbid_unknown_fields=True, tag_field="do", tag="comment")
     zone: str | None = None
 
 
+class ReplaceMembers(Struct, forbid_unknown_fields=True, tag_field="do", tag="replace-members"):
+    """Give members of the pool at *name* other *addresses*, as a map from old to new. They keep
+    their other values. A member whose new address is in the pool already is removed."""
+
+    name: str
+    addresses: Annotated[dict[str, str], Meta(min_length=1, max_length=1000)]
+
+
 class Drop(Struct, forbid_unknown_fields=True, tag_field="do", tag="drop"):
     """Delete a whole zone."""
 
@@ -262,7 +274,18 @@ class SetSetting(Struct, forbid_unknown_fields=True, tag_field="do", tag="set-se
     renamed: dict[str, str] | None = None
 
 
-Edit = Add | Remove | Replace | Hide | Comment | Drop | SetKey | DeleteKey | SetSetting
+Edit = (
+    Add
+    | Remove
+    | Replace
+    | Hide
+    | Comment
+    | ReplaceMembers
+    | Drop
+    | SetKey
+    | DeleteKey
+    | SetSetting
+)
 
 
 class SerialIs(Struct, forbid_unknown_fields=True, tag_field="if", tag="serial"):
@@ -405,6 +428,8 @@ class Changed(Struct):
     If the request waited for other members, *visible_on*, *not_visible_on* and *unreachable* list
     them, and *answers_changed* says whether any served records changed. *scheduled*, if present, is
     the id of the pending change that the request has made.
+
+    A temporary change of blocking that holds only on a node without a majority has the revision 0.
     """
 
     revision: int
@@ -455,6 +480,7 @@ class Revision(Struct):
 
     Listings add three fields: *description*, a readable version of *text* in Unicode; *partial*,
     true if a filter omitted part of the change; and *undoable*, false if an undo would be rejected.
+    They also add `lists` to *affects* if an uploaded list changed.
     """
 
     revision: int

@@ -6,7 +6,7 @@ from typing import Self
 
 import msgspec
 
-from dns_node.diagnostics.errors import DnsNodeError
+from dns_node.diagnostics.errors import CUT_SHORT, DnsNodeError
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.printable import counted
 from dns_node.service.reports.answer import Answer, Done, OverrideHint, Refused, Unknown, Visibility
@@ -84,7 +84,8 @@ def refused(subject: str, *reasons: str, more: str = "") -> VerbReply:
     if len(reasons) == 1:
         return VerbReply((f"{head} {_sentence(reasons[0])}{more}",), REFUSED)
     lines = tuple(f"  {_sentence(reason)}" for reason in reasons)
-    return VerbReply((*lines, f"{head} The {len(reasons)} reasons are above.{more}"), REFUSED)
+    count = f"first {len(reasons) - 1}" if str(CUT_SHORT) in reasons else len(reasons)
+    return VerbReply((*lines, f"{head} The {count} reasons are above.{more}"), REFUSED)
 
 
 def _sentence(text: str) -> str:

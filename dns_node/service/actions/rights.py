@@ -4,6 +4,7 @@ from collections.abc import Callable
 from functools import partial
 
 from dns_node.cluster.operations.needs import plain
+from dns_node.service.access.refusals import describe_need
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.endpoint import Call
 
@@ -31,7 +32,7 @@ def in_some_zone(*verbs: str) -> Callable[[Call], list[Need]]:
             return any(call.actor.may_in_some_zone(verb, at_ms) for verb in verbs)
 
         if not is_allowed_at(call.api.store.now_ms()):
-            raise call.forbidden(verbs[0], is_allowed_at)
+            raise call.forbidden(describe_need(Need(verbs[0]), "any zone"), is_allowed_at)
         return []
 
     return needs

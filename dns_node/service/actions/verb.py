@@ -42,6 +42,7 @@ class Invocation(msgspec.Struct, frozen=True):
       or much cheaper to produce than their JSON document.
     - *warnings* are about the line itself, and are shown with the result.
     - *may_ask* lets the action ask for confirmation on a terminal; see `Call.asks_first`.
+    - *until* is a time as people write it, which sets the `duration_s` of *body*.
     """
 
     action: Callable[..., Awaitable[Any]] | None = None
@@ -55,6 +56,7 @@ class Invocation(msgspec.Struct, frozen=True):
     for_json: "Invocation | None" = None
     warnings: tuple[str, ...] = ()
     may_ask: bool = False
+    until: str = ""
 
     if TYPE_CHECKING:
 
@@ -73,6 +75,7 @@ class Invocation(msgspec.Struct, frozen=True):
             for_json: "Invocation | None" = None,
             warnings: tuple[str, ...] = (),
             may_ask: bool = False,
+            until: str = "",
         ): ...
 
 

@@ -21,6 +21,9 @@ from dns_node.wire.rrset import WireName
 
 __all__ = ["Answer", "Done", "JoinToken", "Refused", "Unknown", "Visibility", "answer_to"]
 
+LOCAL_REVISION = 0
+"""The revision in the answer to a change that a node without a majority has made by itself."""
+
 
 @dataclass(frozen=True, slots=True)
 class Visibility:

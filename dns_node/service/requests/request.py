@@ -43,6 +43,7 @@ class Actor:
     it at the time of the change apply. A denial restricts only the rules of its own account.
 
     *reader* is the actor who gets the reply, if a step of its change runs with more rights.
+    *granted_by* is the reader's right that allows this step.
 
     *read_set* holds what the request has read so far, if it started without catching up. The write
     path verifies these reads before it decides a change of this actor.
@@ -60,6 +61,7 @@ class Actor:
     reader: "Actor | None" = None
     read_set: ReadSet | None = field(default=None, compare=False)
     has_console: bool = field(default=False, compare=False)
+    granted_by: Need | None = None
 
     def __str__(self) -> str:
         return f"{self.name} ({self.interface})"
@@ -72,7 +74,9 @@ class Actor:
     def with_reads(self, read_set: ReadSet) -> "Actor":
         """Return this actor with *read_set*. This is much faster than `dataclasses.replace`."""
         identity = self.interface, self.name, self.rules, self.address, self.account, self.proof
-        return Actor(*identity, self.grantors, self.reader, read_set, self.has_console)
+        return Actor(
+            *identity, self.grantors, self.reader, read_set, self.has_console, self.granted_by
+        )
 
     def may(self, need: Need, now_ms: int) -> bool:
         """Return whether the actor has the permission *need* at *now_ms*."""
@@ -103,9 +107,10 @@ class Actor:
         return self._may_in_part(need, now_ms, widen)
 
     def may_in_some_zone(self, verb: str, now_ms: int) -> bool:
-        """Return whether the actor's rules allow *verb* in at least one possible zone."""
+        """Return whether the actor's rules allow *verb* in at least one possible zone, or for at
+        least one device."""
         return self._may_in_part(
-            Need(verb), now_ms, lambda rule: replace(rule, zones=(), names=(), types=())
+            Need(verb), now_ms, lambda rule: replace(rule, zones=(), names=(), types=(), devices=())
         )
 
     def _may_in_part(self, need: Need, now_ms: int, widen: Callable[[Rule], Rule]) -> bool:

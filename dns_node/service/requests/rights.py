@@ -9,24 +9,23 @@ from msgspec.structs import replace
 
 from dns_node.cluster.operations.command import Operation
 from dns_node.cluster.operations.conditions import Precondition
-from dns_node.cluster.operations.needs import CHECKS, AuthorizationContext, Need
+from dns_node.cluster.operations.needs import AuthorizationContext, Need
 from dns_node.cluster.operations.overlays import Hide, InView
 from dns_node.cluster.operations.records import Add, Remove, Replace
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.undo import find_deleted_access_list
 from dns_node.cluster.operations.zones import DropZone, RestoreZone
-from dns_node.diagnostics.errors import Problem
+from dns_node.diagnostics.errors import Problem, first_problems
 from dns_node.dns.zone.differences import hidden_types, merge, own_records
 from dns_node.dns.zone.nsec_chain import without_signing
 from dns_node.dns.zone.snapshot import ZoneHeader, ZoneSnapshot
-from dns_node.service.access.refusals import explain_expiry
+from dns_node.service.access.refusals import describe_need, explain_expiry
 from dns_node.service.requests.request import Actor
 from dns_node.store.lmdb_snapshot import LmdbSnapshot
 from dns_node.store.rows import StoreSnapshot
 from dns_node.store.setting_entries import ACCESS_PREFIX, access_apex
 from dns_node.wire.account_names import display_name
-from dns_node.wire.rdata import type_text
 from dns_node.wire.rrset import Node, RRset, WireName
 from dns_node.wire.rrtypes import ANY
 
@@ -91,7 +90,8 @@ def authorize(
             problems.append(_problem(actor, missing, now_ms, change))
         if len(problems) == PROBLEMS_MAX:
             break
-    return Authorization(tuple(problems), tuple(made), tuple(authorization.conditions.values()))
+    shown = tuple(first_problems(problems, PROBLEMS_MAX))
+    return Authorization(shown, tuple(made), tuple(authorization.conditions.values()))
 
 
 def _goes_with_zone(
@@ -191,11 +191,5 @@ def find_forbidden_import(
 def _problem(actor: Actor, missing: Need, now_ms: int, change: int = 0) -> Problem:
     expiry = explain_expiry(actor.rules, now_ms, partial(actor.may, missing))
     name = display_name(actor.name)
-    return Problem("", f"{name} has no right to {_text(missing)}{expiry}.", change=change)
-
-
-def _text(need: Need) -> str:
-    kind = "" if need.rrtype is None else f" {type_text(need.rrtype)}"
-    where = need.name or need.zone
-    verb = "set up checks" if need.verb == CHECKS else need.verb
-    return verb + (f"{kind} at {where}" if where else kind)
+    what = f"{name} has no right to {describe_need(missing)}{expiry}."
+    return Problem("", what, change=change)

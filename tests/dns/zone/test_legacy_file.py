@@ -96,7 +96,7 @@ def test_every_bad_line_is_named():
     ) == [
         'zf.txt:3: expected "<host> <TYPE> <data>", but a part is missing',
         'zf.txt:4: this format has no column for TTL or class; remove "300"',
-        'zf.txt:5: "AA" is not a record type; did you mean CAA?',
+        'zf.txt:5: "AA" is not a record type (did you mean CAA?)',
         "zf.txt:6: MX needs a preference and a mail server such as 10 mail.example.com.,"
         ' not "5" (expecting an identifier)',
         'zf.txt:9: "a..b" has an empty label (two dots in a row, or a leading dot)',

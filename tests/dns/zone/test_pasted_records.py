@@ -33,6 +33,12 @@ def lines_of(pasted):
 
 
 SINGLE_LINES = [
+    ("www 192.0.2.1", "www - A 192.0.2.1"),
+    ("mx\t192.0.2.1", "mx - A 192.0.2.1"),
+    ('"www","2001:0DB8::1",', "www - AAAA 2001:db8::1"),
+    ("192.0.2.1  www.a.test # the shop", "www - A 192.0.2.1"),
+    ("www;192.0.2.1;300", WWW),
+    ("| www | 5m | 192.0.2.1 |", WWW),
     ("_dmarc\tTXT\tv=DMARC1; p=reject", DMARC),
     ("_dmarc TXT v=DMARC1; p=reject", DMARC),
     ("_dmarc\tIN\tTXT\tv=DMARC1; p=reject", DMARC),
@@ -261,3 +267,25 @@ txt|Text (TXT)|v=spf1 -all|static"""
         "_ldap._tcp - SRV 0 100 389 dc.a.test.",
         'txt - TXT "v=spf1 -all"',
     ]
+
+
+def test_rows_of_a_name_and_an_address_may_have_a_header_and_mix_with_other_lines():
+    pasted = paste(
+        "Host name,IP address\nwww,192.0.2.1\n  A 192.0.2.2\n192.0.2.3 one two\nx 192.0.2"
+    )
+    assert lines_of(pasted) == ["www - A 192.0.2.1", "www - A 192.0.2.2"]
+    assert [line for line, _ in pasted.problems] == [4, 5]
+
+
+@pytest.mark.parametrize(
+    ("text", "rest"),
+    [
+        ("a A 192.0.2.1\n\n$TTL 5", ""),
+        ("$ORIGIN x.a.test.\nw A 192.0.2.1\n\nb A 1", "$ORIGIN x.a.test.\nb A 1"),
+        ("Type,Value,Name\nA,192.0.2.1,w\nA,1,b", "Type,Value,Name\nA,1,b"),
+        ('t TXT ( "a"\n "b" )\nm MX (\n x y )', "m MX (\n x y )"),
+        ("v A 192.0.2.1\nw A 192.0.2.2\n A 192.0.2.3\n A 1", "w A 192.0.2.2\n A 1"),
+    ],
+)
+def test_refused_lines_keep_their_meaning_without_the_valid_ones(text, rest):
+    assert paste(text).unfinished_text() == rest

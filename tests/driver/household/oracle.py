@@ -42,6 +42,7 @@ class Fact(NamedTuple):
     - name: the owner's present name; identifier: an address or id; view: the view that lists it
     - block, allow, aaaa_name: a domain
     - service, exempt: a service; list, disabled: a list
+    - service with an end, and extra: a service that is temporarily blocked, or allowed
     - period: `Period`; pause, more_time: ''
     - safe_search, aaaa: True or False
     - local: (name, type, value)
@@ -161,6 +162,16 @@ class Rules:
         exemptions = self.over(rule, "exempt")
         return any(each.value == rule.value and each.owner != rule.owner for each in exemptions)
 
+    def has_extra_time(self, rule: Fact, service: str) -> bool:
+        """Return whether the *service* that *rule* blocks is temporarily allowed. In each layer,
+        the temporary rule that ends first decides."""
+        blocks = [each for each in self.of("service") if each.value == service]
+        return any(
+            all(one.until_s > each.until_s for one in blocks if one.owner == each.owner)
+            for each in self.over(rule, "extra")
+            if each.value == service
+        )
+
     def is_running(self, rule: Fact) -> bool:
         """Return whether the period of *rule* blocks now, unless it is paused."""
         period = rule.value
@@ -184,6 +195,7 @@ def _matching_rules(rules: Rules, name: str, *, is_question: bool) -> Iterator[F
             kind, value, is_on = rule.value.kind, rule.value.value, rules.is_running(rule)
         else:
             kind, value, is_on = rule.kind, rule.value, not rules.is_exempt(rule)
+        is_on = is_on and not (kind == "service" and rules.has_extra_time(rule, value))
         is_match = matches(kind, value, name) and (is_question or kind != "service")
         if is_match and is_on and not rules.is_paused(rule):
             yield rule

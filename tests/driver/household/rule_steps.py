@@ -194,15 +194,38 @@ def service(home: Household, verb: str, owner: str, title: str) -> None:
     """Block or unblock a service. If it is inherited, that ends or begins an exemption."""
     rule, exemption = Fact(owner, "service", title), Fact(owner, "exempt", title)
     line, lower = f"SERVICE {verb} {title} {_clients(home, owner)}", _lower_rules(home, owner)
-    is_inherited = title in [one.value for one in lower.of("service") if not lower.is_exempt(one)]
-    if verb == "add" and is_inherited and exemption in home.facts:
-        home.change(line, remove=[exemption])
+    below = [one for one in lower.of("service") if one.value == title and not lower.is_exempt(one)]
+    is_lasting = any(each.until_s == inf for each in below)
+    is_in_force = any(not lower.has_extra_time(each, title) for each in below)
+    temporary = _temporary(home, owner, title)
+    if verb == "add" and is_lasting and is_in_force and exemption in home.facts:
+        home.change(line, remove=[exemption, *temporary])
     elif verb == "add":
-        home.change(line, [rule], [exemption])
-    elif is_inherited and rule not in home.facts:
-        home.change(line, [exemption])
+        home.change(line, [rule], [exemption, *temporary])
+    elif rule in home.facts or select(temporary, owner, "service"):
+        home.change(line, remove=[rule, *temporary])
     else:
-        home.change(line, remove=[rule])
+        require((is_lasting or is_in_force) and exemption not in home.facts)
+        home.change(line, [exemption], temporary)
+
+
+def _temporary(home: Household, owner: str, title: str) -> set[Fact]:
+    facts = home.current(owner, "service", "extra")
+    return {each for each in facts if each.value == title and each.until_s < inf}
+
+
+@step(8, ("add", "remove"), OWNERS, tuple(world.SERVICES), MINUTES)
+def timed_service(home: Household, verb: str, owner: str, title: str, minutes: str) -> None:
+    """Block or allow a service temporarily."""
+    kind, rules = "service" if verb == "add" else "extra", home.rules_of(owner)
+    blocked = [each.value for each in rules.of("service")]
+    require(verb == "add" or title in blocked + [each.value.value for each in rules.of("period")])
+    new = Fact(owner, kind, title, ceil(home.site.now_s()) + int(minutes) * 60)
+    present = _temporary(home, owner, title)
+    longer = sorted((each for each in present if each.until_s > new.until_s), key=lambda f: f[3])
+    is_needed = longer[0].kind != kind if longer else new._replace(until_s=inf) not in home.facts
+    line = f"SERVICE {verb} {title} for {minutes}m {_clients(home, owner)}"
+    home.change(line, [new] if is_needed else [], present.difference(longer))
 
 
 # Schedules and pauses

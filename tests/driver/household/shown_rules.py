@@ -20,6 +20,8 @@ def check_report(report: dict, rules: Rules) -> None:
     """Check that *report* has all *rules*, and that its reader would expect the right answers."""
     names = {each.owner: each.value for each in rules.of("name")}
     wanted = {(names.get(each.owner), *each[1:4]) for each in rules.of(*KINDS.values())}
+    services = {each for each in wanted if each[1] == "service"}
+    wanted -= {a for a in services for b in services if a[:3] == b[:3] and a[3] < b[3]}
     found = {_as_fact(row) for row in report["rules"] if row["kind"] in KINDS}
     details = f"{report['device']} lacks {wanted - found}, and has {found - wanted}"
     check(found == wanted, "every rule is shown with its source", details)

@@ -248,7 +248,7 @@ def _entries(facts: Iterable[Fact]) -> set[tuple]:
         elif kind in ("view", "safe_search", "aaaa"):
             found.add((owner, kind))
         else:
-            found.add((owner, kind, value))
+            found.add((owner, "service" if kind == "extra" else kind, value))
     return found
 
 

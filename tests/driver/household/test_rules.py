@@ -15,7 +15,7 @@ TOUR = """
     name block everybody news.example - -; name_again 0 allow 10 -;
     name_for_listed 0 block chat.example; edit_name 2 ads.example 120; remove_name 1 one;
     period tablet 21:00-07:00 sat,sun all; more_time tablet 10; pause kids 10 lift-own-rules;
-    resume 0;
+    resume 0; timed_service add tablet chat 10;
     edit_period 0 09:00-23:00 mon-fri; wait 10; remove_period 0; switch safe-search kids on;
     toggle_aaaa_name tablet video.example; local add kids ads.example A=10.0.0.1;
     local set kids ads.example A=10.0.0.2; edit_local 0 *.video.example NXDOMAIN; remove_local 0;
@@ -25,6 +25,10 @@ TOUR = """
 """
 """A sequence in which every kind of step is accepted."""
 RARE_SEQUENCES = {
+    "extra time for a service lifts periods and longer blocks, and then ends": """
+        period kids 21:00-07:00 mon-sun service=video; timed_service add everybody video 120;
+        timed_service remove tablet video 10; timed_service remove everybody video 10; wait 10;
+        undo 2; wait 180""",
     "a period with several days needs no list": """
         period tablet 21:00-07:00 mon-fri service=video;
         period kids 01:00-14:00 sat,sun name=video.example; wait 60""",
@@ -82,7 +86,8 @@ def test_rules_hold_after_sequences_that_seeds_rarely_draw(name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "seed", [*range(1, 7), *(pytest.param(n, marks=pytest.mark.soak) for n in range(100, 160))]
+    "seed",
+    [1, 2, *(pytest.param(n, marks=pytest.mark.soak) for n in (*range(3, 7), *range(100, 160)))],
 )
 def test_rules_hold_after_random_steps(seed: int) -> None:
     assert len(assert_rules_hold(draw(HOUSEHOLD, seed)).done) > 50

@@ -8,7 +8,7 @@ pytestmark = MARKS
 
 @each_session(
     home.PLANS,
-    ("guides/resolving.md", "guides/shared-cache.md", "guides/devices.md"),
+    ("guides/resolving.md", "guides/shared-cache.md", "guides/devices.md", "guides/dashboards.md"),
     ("guides/blocking.md", "guides/family.md", "reference/block-lists.md"),
 )
 def test_what_the_manual_says_works(session: tuple[str, ...]) -> None:

@@ -68,6 +68,13 @@ def test_a_change_for_a_device_leaves_its_view_as_it_is_and_does_not_ask(home, t
     assert home.stored()["views"] == views
 
 
+def test_a_period_that_ends_at_its_start_asks(home, typed):
+    for line in ("add 21:00-21:00 all", "set 00:00-24:00 to 7:00-07:00"):
+        line = f"BLOCKING schedule {line} view=young"
+        assert ask(typed, line).needs_confirmation
+        assert home.do(line)
+
+
 def test_a_script_runs_the_commands_that_ask_on_a_terminal(home, typed):
     for line in (f"LIST disable {OWN}", "BLOCKING pause lift-own-rules"):
         warning_for(home, typed, line)

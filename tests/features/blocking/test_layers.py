@@ -309,3 +309,19 @@ def test_lists_and_services_that_are_not_loaded_are_not_in_force(home):
     home.do("LIST add file:///lists/a", "LIST add file:///lists/b allow", "SERVICE add video")
     home.do("BLOCKING schedule add 00:00-24:00 service=video device=Tablet")
     assert [state for _, _, state in report(home, "Tablet")] == ["waiting"] * 4
+
+
+def test_the_state_says_for_whom_anything_is_blocked(home):
+    def states():
+        found = home.client.ask("GET", "/v1/blocking")[1]
+        return found["state"], found["everybody"]["state"], home.group("young")["state"]
+
+    home.do("LIST disable guests.rpz view=guests")
+    home.do("LIST add file:///lists/a view=young", "ALLOW add shop.example")
+    assert states() == ("not_loaded", "no_rules", "not_loaded")
+    home.do("LIST disable file:///lists/a view=young")
+    assert states() == ("off", "no_rules", "off")
+    home.do("BLOCKING schedule add 01:00-01:01 all device=Tablet")
+    assert states() == ("on", "no_rules", "off")
+    home.do("BLOCK add games.example", "BLOCKING pause")
+    assert states() == ("on", "on", "on")

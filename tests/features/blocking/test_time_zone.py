@@ -55,6 +55,12 @@ def test_a_schedule_in_a_file_gets_the_time_zone_of_the_machine_too(tmp_path, mo
         assert zone_of(Home(node)) == "Asia/Tokyo"
 
 
+def test_the_end_of_a_temporary_rule_is_in_the_time_zone_of_the_machine(home, move_to):
+    move_to("Asia/Tokyo")
+    home.do("BLOCKING pause until tomorrow 18:00")
+    assert "T09:00:0" in home.stored()["recursion.policy.paused_until"]
+
+
 def test_a_chosen_time_zone_stays(home, move_to):
     move_to("Asia/Tokyo")
     home.do(f"SETTINGS {TIME_ZONE} UTC", BEDTIME)

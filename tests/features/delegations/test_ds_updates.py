@@ -209,6 +209,11 @@ def test_a_child_that_became_private_gets_no_ds_record_in_its_public_parent(earl
     assert not ds(early) and list(early.alarms.by_subject()) == [f"delegation {CHILD}."]
 
 
+def test_a_child_that_became_private_is_deleted_with_its_delegation(secure):
+    secure.do(VIEWS % f'"{CHILD}"' + " force", f"ZONE remove {CHILD} force")
+    assert not ds(secure) and not secure.records(PARENT, CHILD, "NS")
+
+
 @pytest.mark.needs("dnssec-verify", "ldns-verify-zone", "kzonecheck")
 def test_both_zones_pass_the_checks_of_other_programs(secure):
     secure.wait(DAY_S)  # The bootstrapping signal goes, which kzonecheck does not know.

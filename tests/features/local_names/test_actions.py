@@ -75,6 +75,12 @@ def test_a_later_name_follows_its_view_when_the_renaming_is_undone(node):
     assert [each["view"] for each in stored(node)] == ["kids", "kids"]
 
 
+def test_a_renamed_view_does_not_take_over_the_names_of_a_removed_one(node):
+    do(node, KIDS, f"{ADD} view=kids", "VIEW remove kids", "VIEW add guests 10.99.0.0/16")
+    assert ask(session_at(node), "VIEW rename guests kids").exit_status == 1
+    do(node, "LOCAL remove nas.lan view=kids", "VIEW rename guests kids")
+
+
 def test_mistakes_are_refused(node):
     do(node, ADD, "LOCAL add a.lan b.lan")
     for words in (

@@ -58,8 +58,9 @@ def test_a_lost_majority_is_said_with_what_it_means_for_changes_and_answers():
     state = replace(WELL, reachable=1, leader=None, members=members, missing=missing)
     found = find_conditions(state)
     assert found["majority"] == (
-        "NO MAJORITY: 1 of 3 voters is connected. No changes are accepted; DNS is answered from "
-        "this node's store. Start node 1 and node 2, or repair the network. If the majority is "
+        "NO MAJORITY: 1 of 3 voters is connected. No lasting changes are accepted; "
+        "DNS is answered from this node's store. "
+        "Start node 1 and node 2, or repair the network. If the majority is "
         "lost for good, stop this node and run: dns-node recover --force-new-cluster"
     )
     assert found.keys() == {"majority", "member 1", "member 2", "member e"}

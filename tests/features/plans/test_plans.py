@@ -181,6 +181,13 @@ def test_a_zone_signed_here_stays_signed(exported, signing, admin):
         assert (b"RRSIG" in admin.raw("GET", f"/v1/zones/a.test/file{query}").octets) == is_signed
 
 
+def test_the_signatures_of_another_signer_are_left_out_only_on_request(me, admin):
+    Path(A).write_text(SignedZone("a.test.", "www A 192.0.2.1").text())
+    me.do("APPLY zones")
+    for query, is_signed in ("", True), ("?signatures=false", False):
+        assert (b"RRSIG" in admin.raw("GET", f"/v1/zones/a.test/file{query}").octets) == is_signed
+
+
 def test_a_zone_signed_elsewhere_is_replaced_whole_and_never_unsigned(me):
     Path(A).write_text(SignedZone("a.test.", "www A 192.0.2.1").text())
     me.do("APPLY zones", "EXPORT all zones")

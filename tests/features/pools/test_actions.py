@@ -120,3 +120,38 @@ def test_whoever_edits_the_addresses_of_a_pool_is_told(client):
     assert len(client.ask("PUT", PATH, PLAIN)[1]["notes"]) == 1
     assert edit(client, "add", "www.example.com", "A", OLD, dry_run=True, force=True)["notes"]
     assert not edit(client, "add", "www.example.com", "TXT", "other")["notes"]
+
+
+def replace_members(client, addresses, *others, **more):
+    edit = {"do": "replace-members", "name": "www.example.com", "addresses": addresses}
+    return client.ask("POST", "/v1/changes", {"changes": [edit, *others], **more})
+
+
+def test_members_and_records_get_a_new_address_in_one_revision(client):
+    client.ask("PUT", PATH, {"members": [{"address": ONE, "weight": 3}, {"address": TWO}]})
+    mail = {"do": "replace", "name": "m.example.com", "type": "A", "records": [OLD]}
+    status, reply = replace_members(client, {ONE: OLD}, mail | {"disabled": [ONE]})
+    assert status == 200 and answered(client) == [TWO, OLD]
+    (found,) = client.ask("GET", f"/v1/pools?member={OLD}")[1]["pools"]
+    assert found["pool"]["members"][0]["weight"] == 3
+    assert client.ask("GET", f"/v1/pools?member={ONE}")[1]["pools"] == []
+    assert undo(client, reply) == 200 and answered(client) == [ONE, TWO]
+    assert client.ask("GET", "/v1/rrsets/m.example.com/A")[0] == 404
+    assert replace_members(client, {ONE: TWO})[0] == 200 and answered(client) == [TWO]
+
+
+def test_replacing_members_has_the_checks_of_pools_and_of_records(client, node):
+    client.ask("PUT", PATH, CHECKED)
+    client.ask("PUT", "/v1/pools/other.example.com", PLAIN)
+    other = {"do": "add", "name": "other.example.com", "type": "A", "records": [OLD]}
+    owner = Client(node, OWNER, name="owner")
+    refused = [
+        replace_members(client, {OLD: ONE}),
+        replace_members(client, {ONE: "host"}),
+        replace_members(client, {ONE: OLD}, duration_s=60),
+        replace_members(owner, {ONE: OLD}),
+        replace_members(client, {ONE: OLD, TWO: OLD}),
+        replace_members(client, {ONE: OLD}, other),
+    ]
+    assert [status for status, _ in refused] == [409, 422, 422, 403, 409, 409]
+    assert answered(client) == [ONE, TWO]

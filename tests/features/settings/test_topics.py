@@ -6,7 +6,7 @@ from typing import Any
 
 from dns_node.config.launch import Arguments, prepare
 from dns_node.config.setting_topics import SCREENS, TITLES, TOPICS, find_topic, title_of, unit_of
-from dns_node.config.shared_settings import ALL
+from dns_node.config.shared_settings import ALL, node_local_keys
 from tests.interfaces.fake_node import FakeNode
 from tests.interfaces.http.conftest import Client
 
@@ -44,7 +44,8 @@ def test_a_new_key_gets_a_place_and_a_title_without_a_row() -> None:
 
 
 def test_titles_and_screens_are_for_settings_that_exist() -> None:
-    assert {*TITLES, *SCREENS} <= set(ALL)
+    assert set(SCREENS) <= set(ALL)
+    assert set(TITLES) <= {*ALL, *dict(node_local_keys())}
 
 
 def test_a_value_names_its_file_variable_or_option(

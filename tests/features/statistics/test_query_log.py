@@ -1,6 +1,7 @@
 """The queries of clients by HTTP."""
 
 import csv
+from contextlib import closing
 from urllib.parse import quote
 
 import msgspec
@@ -15,6 +16,7 @@ from dns_node.features.statistics.spreadsheet import compose_csv
 from dns_node.features.statistics.summary import summarize
 from dns_node.query_log.query_filter import LoggedQuery
 from dns_node.query_log.query_search import Found
+from tests.interfaces.fake_node import FakeNode
 from tests.interfaces.http.conftest import Client
 
 ROW = {"time": "2027-01-31T18:00:00.000+00:00", "client": "192.0.2.7", "transport": "udp",
@@ -131,3 +133,19 @@ def test_blocked_queries_count_under_no_other_result(counts):
     report = Report(0, {3600: Step(60, base | counts)}, Top(), False)
     results = summarize("1h", 3659, {"0": report}).sum.results
     assert msgspec.structs.astuple(results) == (5, 10, 2, 0, 1, 0)
+
+
+@pytest.mark.parametrize(
+    ("choice", "text"),
+    [
+        ("without_clients", "client=192.0.2.7"),
+        ("without_clients", "view=kids"),
+        ("only_blocked", "result=noerror"),
+    ],
+)
+def test_a_search_for_what_is_not_kept_is_refused(tmp_path, choice, text):
+    with closing(FakeNode(tmp_path, logging={choice: True, "keep_queries": True})) as node:
+        client = Client(node, "allow all")
+        for path in ("queries?", "queries?stored=true&", "queries/csv?"):
+            status, problem = client.ask("GET", f"/v1/{path}{text}")
+            assert status in (400, 422) and f"logging.{choice}" in str(problem)

@@ -203,6 +203,16 @@ def test_an_unpublished_zone_is_private_until_an_undo_is_forced(node):
     assert audience(node, "shop.example") == EVERYBODY
 
 
+def test_an_undo_leaves_a_zone_private_that_a_view_has_listed_since(node):
+    create(node, "shop.example")
+    node.do("ZONE unpublish shop.example")
+    revision = revision_of(node)
+    node.do("VIEW set lab zones add shop.example", f"UNDO {revision} force")
+    assert audience(node, "shop.example") == ["lab"]
+    with node.store.snapshot() as snapshot:
+        assert parse_name("shop.example") in snapshot.privacy().own
+
+
 @pytest.mark.parametrize("has_views", [True, False])
 def test_a_copy_of_the_settings_keeps_the_zones_private(node, tmp_path, monkeypatch, has_views):
     zones = CORP, DEV, HR

@@ -82,6 +82,52 @@ class UndoTest(DialogCase):
 
         return Deferred.fromCoroutine(story())
 
+    def test_a_rollback_does_not_give_the_records_of_the_console_to_the_file(self):
+        async def story() -> None:
+            await self.begin_with(["www A 192.0.2.180"])
+            await self.ask("ADD: www.a.example 60 A 192.0.2.5")
+            revision = (await self.ask("HISTORY a.example 1")).lines[0].split()[1]
+            await self.ask("REMOVE: www.a.example A 192.0.2.5")
+            self.edit("www A 192.0.2.66")
+            await self.reload()
+            assert (await self.ask(f"UNDO a.example {revision}")).exit_status == 0
+            self.edit("www A 192.0.2.67")
+            await self.reload()
+            assert await self.shown() == ["60 192.0.2.5", "60 192.0.2.67"]
+
+        return Deferred.fromCoroutine(story())
+
+    def test_undo_of_a_rollback_does_not_give_the_records_of_the_console_to_the_file(self):
+        async def story() -> None:
+            await self.begin_with(["www A 192.0.2.180"])
+            revision = (await self.ask("HISTORY a.example 1")).lines[0].split()[1]
+            await self.ask("ADD: www.a.example 60 A 192.0.2.5")
+            self.edit("www A 192.0.2.66")
+            await self.reload()
+            assert (await self.ask(f"UNDO a.example {revision}")).exit_status == 0
+            await self.undo()
+            self.edit("www A 192.0.2.67")
+            await self.reload()
+            assert await self.shown() == ["60 192.0.2.5", "60 192.0.2.67"]
+
+        return Deferred.fromCoroutine(story())
+
+    def test_a_rollback_across_another_does_not_give_the_records_of_the_console_to_the_file(self):
+        async def story() -> None:
+            await self.begin_with(["www A 192.0.2.180"])
+            first = (await self.ask("HISTORY a.example 1")).lines[0].split()[1]
+            await self.ask("ADD: www.a.example 60 A 192.0.2.5")
+            self.edit("www A 192.0.2.66")
+            await self.reload()
+            last = (await self.ask("HISTORY a.example 1")).lines[0].split()[1]
+            for revision in first, last:
+                assert (await self.ask(f"UNDO a.example {revision}")).exit_status == 0
+            self.edit("www A 192.0.2.67")
+            await self.reload()
+            assert await self.shown() == ["60 192.0.2.5", "60 192.0.2.67"]
+
+        return Deferred.fromCoroutine(story())
+
     def test_a_deleted_zone_can_be_brought_back_as_it_was_earlier(self):
         async def story() -> None:
             await self.begin_with(["www A 192.0.2.180"])

@@ -50,14 +50,37 @@ def gravity(lists: str = "https://lists.example") -> dict[str, list[dict[str, An
     }
 
 
-def teleporter_6(tables: Mapping[str, list[dict[str, Any]]], port: int = 5335) -> bytes:
-    """Return the archive of a Pi-hole 6 with the gravity *tables*, and an upstream at *port*."""
+def dhcp_teleporter(
+    *hosts: str, clients: Mapping[str, str] | None = None, leases: str = "", **changed: Any
+) -> bytes:
+    """Return the archive of a Pi-hole 6 that serves DHCP with the reservations *hosts*. *clients*
+    are names by address, and *changed* are further keys, such as ``dhcp_active``."""
+    keys = {
+        "dhcp_active": True, "dhcp_start": "192.168.1.100", "dhcp_end": "192.168.1.199",
+        "dhcp_router": "192.168.1.1", "dhcp_netmask": "", "dhcp_leaseTime": "24h",
+        "dhcp_hosts": hosts, "dns_domain_name": "lan", "dns_domain_local": True,
+        "dns_domainNeeded": True, "dns_upstreams": ["127.0.0.1#5399"],
+    } | changed  # fmt: skip
+    dotted = {x.replace("_", ".", 1).replace("domain_", "domain."): keys[x] for x in keys}
+    settings = "".join(f"{key} = {json.dumps(value)}\n" for key, value in dotted.items())
+    rows = [{"id": n, "ip": x[0], "comment": x[1]} for n, x in enumerate((clients or {}).items())]
+    return zipped({
+        "etc/pihole/pihole.toml": settings, "etc/pihole/dhcp.leases": leases,
+        "etc/pihole/gravity.db": _database({"client": rows}),
+    })  # fmt: skip
+
+
+def _database(tables: Mapping[str, list[dict[str, Any]]]) -> bytes:
     with closing(sqlite3.connect(":memory:")) as database:
         for name, rows in tables.items():
             columns = _COLUMNS[name].split()
             database.execute(f'CREATE TABLE "{name}" ({", ".join(columns)})')
             database.executemany(f'INSERT INTO "{name}" VALUES (:{", :".join(columns)})', rows)
-        octets = database.serialize()
+        return database.serialize()
+
+
+def teleporter_6(tables: Mapping[str, list[dict[str, Any]]], port: int = 5335) -> bytes:
+    """Return the archive of a Pi-hole 6 with the gravity *tables*, and an upstream at *port*."""
     settings = f"""# Pi-hole configuration file
 [dns]
   upstreams = [
@@ -77,7 +100,7 @@ def teleporter_6(tables: Mapping[str, list[dict[str, Any]]], port: int = 5335) -
 """
     return zipped({
         "etc/pihole/pihole.toml": settings, "etc/hosts": SYSTEM_HOSTS,
-        "etc/pihole/dhcp.leases": LEASES, "etc/pihole/gravity.db": octets,
+        "etc/pihole/dhcp.leases": LEASES, "etc/pihole/gravity.db": _database(tables),
     })  # fmt: skip
 
 

@@ -89,6 +89,22 @@ class Imported:
         assert "a-secret" not in self.report
 
 
+@pytest.mark.parametrize(("name", "text", "expected"), [
+    ("pihole.toml", "[misc]\nprivacylevel = 0", {"keep_queries": True, "only_blocked": None}),
+    ("pihole.toml", "[misc]\nprivacylevel = 1",
+     {"keep_queries": False, "top_lists": False, "only_blocked": True, "without_clients": None}),
+    ("pihole.toml", "[misc]\nprivacylevel = 2", {"top_lists": False, "without_clients": True}),
+    ("AdGuardHome.yaml",
+     "schema_version: 29\ndns: {anonymize_client_ip: true}\nquerylog: {enabled: true}",
+     {"keep_queries": True, "without_clients": True}),
+])  # fmt: skip
+def test_privacy_choices_are_carried_over(
+    tmp_path: Path, name: str, text: str, expected: dict[str, bool | None]
+) -> None:
+    settings = Imported(tmp_path, name, text).settings
+    assert {key: settings.get(f"logging.{key}") for key in expected} == expected
+
+
 def test_pi_hole_5_and_6_give_the_same_result(tmp_path: Path) -> None:
     old = Imported(tmp_path, "teleporter.tar.gz", teleporter_5(gravity()))
     new = Imported(tmp_path, "teleporter.zip", teleporter_6(gravity()))
@@ -149,7 +165,6 @@ def test_a_rule_that_means_less_here_is_reported(tmp_path: Path, rule: str) -> N
     ("AdGuardHome.yaml", ADGUARD_HOME.replace("2160h", "9999h"), "365"),
     ("pihole.toml", '[dns]\nnewKey = "a-secret"', "dns.newKey"),
     ("pihole.toml", "[misc]\nprivacylevel = 2", "logging.top_lists"),
-    ("AdGuardHome.yaml", "schema_version: 29\ndns: {anonymize_client_ip: true}", "top_lists"),
     ("AdGuardHome.yaml", "schema_version: 29\nstatistics: {enabled: false}", "top_lists"),
     ("AdGuardHome.yaml", "schema_version: 29\nstatistics: {ignored: [a.example]}", "top_lists"),
     ("AdGuardHome.yaml", "schema_version: 29\nclients: {persistent: [{name: TV, ids: [tv], "

@@ -21,7 +21,7 @@ LINES = [
     "KEY-EXPORTED 1", "REMOVE-MEMBER 1", "HISTORY a.example 1", "UNDO 2", "WHY a.example",
     "FLUSH type MX", "CACHE", "NTA", "POLICY", "UPSTREAMS", "KV SET key value", "SETTINGS",
     "ACCOUNT deploy viewer", "DNSSEC a.example",
-    "LOGIN", "HELP", "SEARCH example", "DROP a.example", "ABORT", "COMMIT",
+    "LOGIN", "LOGINS", "HELP", "SEARCH example", "DROP a.example", "ABORT", "COMMIT",
     "SCHEDULE list", "CHECK dangling",
     "MOVE-LEADER 1", "JOIN-TOKEN many edge", "REVOKE-TOKENS",
     "RETRANSFER a.example", "BLOCKING", "BLOCK ads.example", "ALLOW shop.example",

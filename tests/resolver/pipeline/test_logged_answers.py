@@ -101,3 +101,14 @@ def test_blocks_in_other_modes_differ_from_local_names(start, tmp_path, mode, rc
         count, lines = worker.count(), final_lines(worker, tmp_path)
     assert [line["source"] for line in lines] == ["local", "blocked"] * 2
     assert count["recursion_blocked"] == count[f"blocked_{rcode}"] == 2
+
+
+def test_safe_search_does_not_count_as_blocked(start, tmp_path):
+    policy = {"blocked_names": ["www.bing.com"], "safe_search": True}
+    with Upstream() as server, start(**forward(server, policy=policy)) as worker:
+        for name in ("www.google.com.", "www.bing.com.") * 2:
+            ask(worker, name)
+        count, lines = worker.count(), final_lines(worker, tmp_path)
+    assert [line["source"] for line in lines] == ["upstream", "blocked", "cache", "blocked"]
+    assert lines[0]["answer"][0] == "CNAME forcesafesearch.google.com."
+    assert (count["recursion_blocked"], count["blocked_noerror"]) == (2, 0)

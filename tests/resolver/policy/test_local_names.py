@@ -123,6 +123,15 @@ def test_public_answers_neither_deny_nor_redirect_a_local_name(public, records):
     assert shown(decision) == (0, records)
 
 
+def test_the_aaaa_filter_spares_local_addresses_but_no_public_one_at_the_same_name():
+    policy, alias = policy_with(without_aaaa=frozenset({b"\0"})), "www.apps.com. 60 CNAME tv.com."
+    entries = [*ENTRIES, {"name": "tv.com", "type": "AAAA", "value": "fd00::2"}]
+    policy.local_names = LocalNames(read_shared("local_names", json.dumps(entries)))
+    assert shown(play(policy, "tv.com. AAAA")[0]) == (0, ["tv.com. 60 AAAA fd00::2"])
+    public = {"www.apps.com. AAAA": positive(alias, "tv.com. 60 AAAA 2001:db8::1")}
+    assert shown(play(policy, "www.apps.com. AAAA", public)[0]) == (0, [alias])
+
+
 def test_dns64_uses_the_local_address():
     decision, _ = play(policy_with(dns64_prefixes=("2001:db8::/96",)), "printer. AAAA")
     assert shown(decision) == (0, ["printer. 60 AAAA 2001:db8::a00:1"])

@@ -80,6 +80,14 @@ def test_a_name_that_is_bogus_everywhere_counts_against_no_server():
     assert network.begin(1)[0].cost.seconds < 0.1
 
 
+def test_names_that_the_servers_ignore_do_not_fail_the_clients_other_names():
+    network = recursive(addresses(2))
+    network.stream(2)
+    spoil(network, ["192.0.2.* for *.a.example."], "silent")
+    assert network.stream(2, "host{}.a.example.", every_s=0.25) == "--"
+    assert network.stream(3, every_s=0.25) == "+++"
+
+
 def test_the_ds_is_found_when_the_nearer_servers_of_the_parent_are_bogus():
     roots = addresses(6, "198.41.0")
     network = recursive(addresses(2), roots)

@@ -27,6 +27,9 @@ export const EMPTY: Content = { ttl: null, records: [], disabled: [], comment: "
 /** The type with which a view hides a whole name. */
 export const WHOLE_NAME = "ANY";
 
+/** The type of a draft whose `records` are the members of a pool. A replaced one keeps its index. */
+export const POOL = "pool";
+
 export function keyOf({ zone = "", view = "", name, type }: Place): string {
   return `${name.toLowerCase()} ${type} ${zone} ${view}`;
 }

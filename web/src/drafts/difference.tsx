@@ -3,7 +3,7 @@ import { shownName, shownValue } from "../reading";
 import { texts } from "../texts/drafts";
 import { fieldsOf } from "../texts/fields";
 import { soaFieldsOf } from "./conflicts";
-import { type Content, isEmpty, type Place, served, WHOLE_NAME } from "./content";
+import { type Content, isEmpty, type Place, POOL, served, WHOLE_NAME } from "./content";
 import { type Choice, type Draft, keepingBoth, partnersOf } from "./machine";
 import { discard, dispatch, state } from "./store";
 
@@ -20,7 +20,7 @@ type Line = { key: string; text: string };
 function linesOf(type: string, content: Content): Line[] {
   const line = (data: string, suffix = "") => ({
     key: data + suffix,
-    text: shownValue(type, data).display + suffix,
+    text: (type === POOL ? data : shownValue(type, data).display) + suffix,
   });
   return [
     ...served(content).map((data) => line(data)),

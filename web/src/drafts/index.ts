@@ -9,6 +9,7 @@ export {
   keyOf,
   merge,
   type Place,
+  POOL,
   removeRecords,
   served,
   setDisabled,

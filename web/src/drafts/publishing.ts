@@ -13,7 +13,7 @@ import {
 import { isConfirmed } from "../parts/question";
 import { describe, preview, removesMuch } from "../preview";
 import { texts } from "../texts/drafts";
-import { type Content, contentOf, EMPTY, type Place, served, WHOLE_NAME } from "./content";
+import { type Content, contentOf, EMPTY, type Place, POOL, served, WHOLE_NAME } from "./content";
 import { titleOf } from "./difference";
 import {
   type Attempt,
@@ -254,7 +254,7 @@ async function compareWithNode(sent: Draft[], problems: Problem[]): Promise<bool
   const named = problems.flatMap(({ pointer }) => draftAtPointer(sent, pointer) ?? []);
   const places = [...new Set(named.length ? named : sent)]
     .map(({ place }) => place)
-    .filter(({ type }) => type !== WHOLE_NAME);
+    .filter(({ type }) => type !== WHOLE_NAME && type !== POOL);
   const found = await readContents(places).catch(() => undefined);
   if (!found) return false;
   batch(() => {

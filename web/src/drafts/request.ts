@@ -1,6 +1,14 @@
 // Turns drafts into a request for POST /v1/changes, and its reply into a result. Pure.
 import { serialOf } from "./conflicts";
-import { type Content, commentOf, hasSameRecords, isEmpty, WHOLE_NAME, without } from "./content";
+import {
+  type Content,
+  commentOf,
+  hasSameRecords,
+  isEmpty,
+  POOL,
+  WHOLE_NAME,
+  without,
+} from "./content";
 import type { Draft } from "./machine";
 
 type Target = Draft["place"];
@@ -8,7 +16,8 @@ type Values = { ttl?: number; records?: string[]; disabled?: string[] };
 export type Change = Target &
   Values & { do: "replace" | "remove" | "hide" | "comment"; text?: string };
 export type Precondition = Target & Values & { if: "records"; comment?: string; hidden?: boolean };
-export type Request = { changes: Change[]; preconditions: Precondition[] };
+type PoolChange = { do: "replace-members"; name: string; addresses: Record<string, string> };
+export type Request = { changes: (Change | PoolChange)[]; preconditions: Precondition[] };
 
 /** Return the request that publishes `drafts`, unless somebody has changed the same records. */
 export function composeRequest(drafts: Draft[]): Request {
@@ -26,8 +35,15 @@ export function draftAtPointer(drafts: Draft[], pointer = ""): Draft | undefined
 const ttlOf = (content: Content) =>
   content.ttl === null || isEmpty(content) ? {} : { ttl: content.ttl };
 
-function changesOf(draft: Draft): Change[] {
+function poolChangeOf({ place, before, after }: Draft): PoolChange {
+  const pairs = before.records.map((old, n) => [old, after.records[n] ?? old]);
+  const addresses = Object.fromEntries(pairs.filter(([old, now]) => old !== now));
+  return { do: "replace-members", name: place.name, addresses };
+}
+
+function changesOf(draft: Draft): Request["changes"] {
   const { place, before, after } = draft;
+  if (place.type === POOL) return [poolChangeOf(draft)];
   const changes = hasSameRecords(before, after) ? [] : recordChangesOf(draft);
   if (!place.view && !isEmpty(after) && commentOf(after) !== commentOf(before)) {
     changes.push({ do: "comment", ...place, text: after.comment });
@@ -51,7 +67,8 @@ function recordChangesOf({ place, before, after }: Draft): Change[] {
 }
 
 function preconditionsOf({ place, before }: Draft): Precondition[] {
-  if (place.type === WHOLE_NAME) return [];
+  // The node refuses to replace a member that has left its pool.
+  if (place.type === WHOLE_NAME || place.type === POOL) return [];
   const { view, ...inBase } = place;
   const { records, disabled, state } = before;
   if (!state) {

@@ -1,6 +1,7 @@
 // The result of the last change, as shown at the foot of the page.
 import { signal } from "@preact/signals";
 import { type Changed, get, type Reach, warned } from "../api";
+import { counts } from "../gestures";
 import { isBadNews, type Result, resultOf, type TimedResult, withReach } from "./request";
 
 const FOLLOW_UP_MS = 2000;
@@ -40,8 +41,13 @@ export async function tell(make: () => Promise<Changed>): Promise<void> {
   showResult(resultOf(await make()), beganMs);
 }
 
-// One click can make several changes, so warnings add up until the user closes them.
+/** The action of the user that has led to the latest change. */
+let gesture = 0;
+
+// One click can make several changes, whose warnings add up. Those of an earlier click go.
 warned.subscribe(({ warnings, notes = [], revision = 0, changed = true }) => {
+  if (gesture !== counts.gestures) result.value = null;
+  gesture = counts.gestures;
   if (!warnings.length && !notes.length) return;
   const all = new Set([...(result.peek()?.warnings ?? []), ...warnings]);
   const found = resultOf({ revision, changed });

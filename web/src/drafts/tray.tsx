@@ -179,7 +179,8 @@ function ResultBar() {
   let summary = revision ? texts.published(revision) : "";
   if (!done.hasChanged) summary = texts.unchanged;
   else if (done.isLive) summary = texts.live(on.length, total, done.elapsedMs);
-  else if (on.length && !warnings.length) summary = texts.saved(on.length, total, revision);
+  else if (revision && on.length && !warnings.length)
+    summary = texts.saved(on.length, total, revision);
   const leftOver = texts.title(drafts.value.length, inputs.value.length);
   const sentences = [
     summary,

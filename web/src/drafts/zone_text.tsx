@@ -24,7 +24,7 @@ type Added = { text: string; drafts: Draft[] };
 
 /** `version` changes whenever the zone does. */
 export function ZoneText({ zone, version }: { zone: string; version: string }) {
-  const path = `/v1/zones/${encodeURIComponent(zone)}/file`;
+  const path = `/v1/zones/${encodeURIComponent(zone)}/file?signatures=false`;
   const file = useLoad(() => get<string>(path), [zone, version]);
   return <Contents of={file}>{(text) => <Editor zone={zone} file={text} />}</Contents>;
 }

@@ -1,7 +1,7 @@
 // The switch against AAAA answers, for a group of clients or for some domains.
 import { useState } from "preact/hooks";
 import { may } from "../api";
-import { changeBlocking, inheritedLabel } from "../blocking";
+import { changeBlocking, inheritedLabel, withHosts } from "../blocking";
 import { type Group, isForAll, isOwnRule, layerAt, type Rule, rulesOf } from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
@@ -23,7 +23,7 @@ export function AaaaFilter({ of: group, onChanged }: { of: Group; onChanged: () 
     return run(() => changeBlocking("filter-aaaa", { enabled }, group).then(onChanged));
   };
   const add = (fields: FormData) => {
-    const text = textOf(fields, "domains");
+    const text = withHosts(textOf(fields, "domains"));
     // Without names, the request would switch the filter on for all domains.
     const names = wordsOf(text).length ? wordsOf(text) : [text];
     return changeBlocking("filter-aaaa", { enabled: true, names }, group).then(onChanged);

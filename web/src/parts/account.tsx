@@ -1,10 +1,14 @@
 // Makes an account or changes one; its token or login link is shown once.
-import { useState } from "preact/hooks";
-import { ApiError, ask, get, ifUnchanged, me, ONLY_NEW, readsAll, type Account, type Status } from "../api";
+import { useRef, useState } from "preact/hooks";
+import { ApiError, ask, get, ifUnchanged, me, ONLY_NEW, readsAll, type Account, type Device, type Status } from "../api";
+import { copyText } from "../clipboard";
 import { certbotCredentials } from "../dns_address";
+import { confirmOverwriting } from "../edits";
+import { changedKeys } from "../merging";
 import { t } from "../texts";
+import { texts as editTexts } from "../texts/edits";
 import { Dialog } from "./dialog";
-import { Problems, useAction } from "./loading";
+import { Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { Warnings } from "./warnings";
 
@@ -15,16 +19,41 @@ const RULES: Record<string, string> = {
   [roles.zoneViewer]: "allow read on ZONE",
   [roles.server]: "allow transfer on ZONE",
   [roles.parent]: "allow exceptions",
+  [roles.pauser]: "allow pause",
+  [roles.devicePauser]: "allow pause devices DEVICE",
   [roles.viewer]: "allow read",
   [roles.operator]: "allow read, update, apex, create, drop, keys, resolver",
   [roles.administrator]: "allow all",
   [roles.custom]: "",
 };
 
-/** Return the role that has exactly these *rules*, and its zone. */
+const PARAMETER = /ZONE|DEVICE/;
+const OF_FAMILY = [roles.parent, roles.pauser, roles.devicePauser];
+
+/** Return the *name* of a device as one word of a rule. */
+const deviceWord = (name: string): string =>
+  name.replace(/[\s,;%"]/g, encodeURIComponent).replace(/^(?=(on|names|types|from|until|through|devices|principals)$)./i, (first) => `%${first.charCodeAt(0).toString(16).toUpperCase()}`);
+
+/** Chooses a device. The *word* and the values are written as in a rule. */
+function DeviceChoice({ word, onChange }: { word: string; onChange: (word: string) => void }) {
+  const found = useLoad(() => get<{ devices: Device[] }>("/v1/devices"), []);
+  const names = new Map(found.value?.devices.map(({ name }) => [deviceWord(name), name]));
+  if (!names.has(word)) names.set(word, word);
+  return (
+    <label>
+      {t.access.device}
+      <select required value={word} onChange={(event) => onChange(event.currentTarget.value)}>
+        {[...names].map(([value, name]) => <option key={value} value={value}>{name}</option>)}
+      </select>
+      <Problems of={found.problems} />
+    </label>
+  );
+}
+
+/** Return the role that has exactly these *rules*, and its zone or device. */
 function roleOf(rules: string[]): [role: string, zone: string] {
-  const zone = / on ([^\s,]+)/.exec(rules[0] ?? "")?.[1] ?? "";
-  const role = Object.keys(RULES).find((each) => RULES[each]?.replace("ZONE", () => zone) === rules.join("\n"));
+  const zone = / (?:on|devices) ([^\s,]+)/.exec(rules[0] ?? "")?.[1] ?? "";
+  const role = Object.keys(RULES).find((each) => RULES[each]?.replace(PARAMETER, () => zone) === rules.join("\n"));
   return [role ?? roles.custom, zone];
 }
 
@@ -48,7 +77,8 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
   // Somebody else's account of this name must not be replaced; the one that was loaded or saved here may be.
   const [own, setOwn] = useState(account && { name, version: account.version });
   const [existing, setExisting] = useState<Account>();
-  const [zone, setZone] = useState(firstZone);
+  const [zone, setZone] = useState(firstRole === roles.devicePauser ? "" : firstZone);
+  const [device, setDevice] = useState(firstRole === roles.devicePauser ? firstZone : "");
   const [secret, setSecret] = useState<Secret>();
   const [warnings, setWarnings] = useState<string[]>([]);
   const [lifetime, setLifetime] = useState(SHORTEST_S);
@@ -57,13 +87,22 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
   const { problems, isBusy, run } = useAction();
   const wanted = RULES[role] || rules;
   const hasZone = role !== roles.custom && wanted.includes("ZONE");
-  const shownRules = (hasZone ? wanted.replace("ZONE", () => zone.trim()) : wanted).split("\n").filter(Boolean);
+  const shownRules = (role === roles.custom ? wanted : wanted.replace(PARAMETER, () => (hasZone ? zone.trim() : device))).split("\n").filter(Boolean);
   const isEdited = shownRules.join("\n") !== account?.rules.join("\n");
   const path = `/v1/accounts/${encodeURIComponent(name)}`;
 
+  const findAccount = async () => (await get<{ accounts: Account[] }>("/v1/accounts")).accounts.find((each) => [each.name, each.display_name].includes(name.normalize()));
   /** Save the rules that the dialog shows. */
   const put = async <T,>(more: object): Promise<T & Saved> => {
-    const made = await ask<T & Saved>("PUT", path, { rules: shownRules, ...more }, own?.name === name ? ifUnchanged(own) : ONLY_NEW);
+    const send = (headers: Record<string, string>) => ask<T & Saved>("PUT", path, { rules: shownRules, ...more }, headers);
+    const made = await send(own?.name === name ? ifUnchanged(own) : ONLY_NEW).catch(async (error) => {
+      // Without new rules, there is no input to keep. Any change of an account matters, also one of its secrets.
+      const now = account && isEdited && error instanceof ApiError && error.status === 412 && (await findAccount());
+      if (!now) throw error;
+      const [seen, stored] = [{ rules: account.rules }, { rules: now.rules }];
+      await confirmOverwriting({ what: editTexts.what.account(name), seen }, stored, changedKeys(seen, stored));
+      return send(ifUnchanged(now));
+    });
     setOwn({ name, version: made.version });
     setWarnings(made.warnings);
     return made;
@@ -75,8 +114,7 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
       await action();
     } catch (error) {
       if (error instanceof ApiError && error.status === 412) {
-        const { accounts } = await get<{ accounts: Account[] }>("/v1/accounts");
-        setExisting(accounts.find((each) => [each.name, each.display_name].includes(name.normalize())));
+        setExisting(await findAccount());
       }
       throw error;
     }
@@ -151,6 +189,7 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
             <input value={zone} placeholder="example.com" required onInput={(event) => setZone(event.currentTarget.value)} />
           </label>
         )}
+        {role === roles.devicePauser && <DeviceChoice word={device} onChange={setDevice} />}
         {role === roles.custom && (
           <label>
             {t.access.rules} <small>{t.access.rulesHint}</small>
@@ -199,10 +238,10 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
           </div>
         ) : (
           <div class="tools">
-            {role !== roles.parent && role !== roles.server && <button class="main" disabled={isBusy}>{t.access.forProgram}</button>}
+            {role !== roles.parent && role !== roles.server && <button class={OF_FAMILY.includes(role) ? "" : "main"} disabled={isBusy}>{t.access.forProgram}</button>}
             {WITH_KEYS.includes(role) && <button id="with-key" class={role === roles.server ? "main" : ""} disabled={isBusy}>{t.access.forServer}</button>}
             {role !== roles.server && (
-              <button id="person" class={role === roles.parent ? "main" : ""} disabled={isBusy}>
+              <button id="person" class={OF_FAMILY.includes(role) ? "main" : ""} disabled={isBusy}>
                 {t.access.forPerson}
               </button>
             )}
@@ -215,12 +254,13 @@ export function AccountDialog({ of: account, onClose, onEdit }: Props) {
 
 export function SecretDialog({ title, help, text, warnings, onClose }: Secret & { warnings: string[]; onClose: () => void }) {
   const [isCopied, setCopied] = useState(false);
-  const copy = () => navigator.clipboard?.writeText(text).then(() => setCopied(true));
+  const shown = useRef<HTMLPreElement>(null);
+  const copy = async () => setCopied(await copyText(text, shown.current!));
   return (
     <Dialog title={title} onClose={onClose}>
       <Warnings of={warnings.map((detail) => ({ detail }))} />
       <p>{help}</p>
-      <pre>{text}</pre>
+      <pre ref={shown}>{text}</pre>
       <button class="main" onClick={copy}>
         {isCopied ? t.copied : t.copy}
       </button>

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { ApiError, askLong, type Changed, type Job, ONLY_NEW } from "../api";
 import { changeBlocking, type KnownList } from "../blocking";
 import { describe, preview } from "../preview";
+import { readZone } from "../reading";
 import { type Group, isForAll } from "../rules";
 import { texts } from "../texts/blocking";
 import { Progress } from "./backups";
@@ -11,14 +12,22 @@ import { isConfirmed } from "./question";
 
 const words = texts.lists;
 
+/** Return the name under which the list that the user calls *title* is stored. */
+async function readName(title: string) {
+  const label = title
+    .replace(/\.rpz$/i, "")
+    .match(/[\p{L}\p{M}\p{N}]+/gu)
+    ?.join("-");
+  if (!label) throw new ApiError(422, [{ detail: words.needsName, pointer: "/name" }]);
+  const { name, display_name, problems } = await readZone({ name: `${label.toLowerCase()}.rpz` });
+  const located = problems.map(({ detail }) => ({ detail, pointer: "/name" }));
+  if (!name) throw new ApiError(422, located);
+  return { name, shown: (display_name ?? name).replace(/\.$/, "") };
+}
+
 /** Store a file as a list; if there is one of its name, the user is asked before it is replaced. */
-async function store(file: File, isWide: boolean, note: (job: Job) => void): Promise<void> {
-  const label = file.name
-    .toLowerCase()
-    .replace(/\.[a-z]+$/, "")
-    .replace(/[^a-z0-9-]+/g, "-")
-    .replace(/^-+|-+$/g, "");
-  const name = `${label || "uploaded"}.rpz`;
+async function store(file: File, title: string, isWide: boolean, note: (job: Job) => void) {
+  const { name, shown } = await readName(title);
   const path = `/v1/block-lists/${name}?wide_rules=${isWide}`;
   try {
     await askLong("PUT", path, file, note, ONLY_NEW);
@@ -28,7 +37,7 @@ async function store(file: File, isWide: boolean, note: (job: Job) => void): Pro
       askLong<Changed>("PUT", `${path}&dry_run=true&force=${force}`, file, note),
     );
     const lines = describe(found.change);
-    if (await isConfirmed({ title: words.replaceSure(name), lines, yes: words.replace }))
+    if (await isConfirmed({ title: words.replaceSure(shown), lines, yes: words.replace }))
       await askLong("PUT", `${path}&force=${found.isGuarded}`, file, note);
   }
 }
@@ -45,6 +54,7 @@ type Props = {
 export function AddList({ of: group, catalog, used, onChanged, onClose }: Props) {
   const [source, setSource] = useState("known");
   const [fileName, setFileName] = useState<string>();
+  const [title, setTitle] = useState("");
   const [job, setJob] = useState<Job>();
   const sources = Object.entries(words.sources).filter(
     ([key]) => key !== "file" || isForAll(group),
@@ -52,7 +62,8 @@ export function AddList({ of: group, catalog, used, onChanged, onClose }: Props)
   const submit = async (fields: FormData) => {
     const file = fields.get("file");
     if (file instanceof File) {
-      await store(file, fields.has("wide"), setJob).finally(() => setJob(undefined));
+      const name = textOf(fields, "name");
+      await store(file, name, fields.has("wide"), setJob).finally(() => setJob(undefined));
     } else {
       const add = source === "known" ? fields.getAll("known").map(String) : [textOf(fields, "url")];
       if (!add.length) throw new ApiError(0, [{ detail: words.chooseOne }]);
@@ -75,7 +86,13 @@ export function AddList({ of: group, catalog, used, onChanged, onClose }: Props)
     </label>
   );
   return (
-    <FormDialog title={words.add} onSubmit={submit} fieldOf={() => "url"} onClose={onClose} isWide>
+    <FormDialog
+      title={words.add}
+      onSubmit={submit}
+      fieldOf={({ pointer }) => (pointer === "/name" ? "name" : "url")}
+      onClose={onClose}
+      isWide
+    >
       <fieldset class="list-sources" aria-label={words.source}>
         {sources.map(([key, label]) => (
           <label key={key}>
@@ -124,6 +141,14 @@ export function AddList({ of: group, catalog, used, onChanged, onClose }: Props)
               onChange={(event) => setFileName(event.currentTarget.files?.[0]?.name)}
             />
           </label>
+          <Field
+            key={fileName}
+            name="name"
+            label={words.name}
+            value={title || fileName?.replace(/(\.[a-z]+)?(\.gz)?$/i, "")}
+            onChange={setTitle}
+            required
+          />
           <Checkbox name="wide" label={words.wideRules} />
           {job && <Progress of={job} />}
         </>

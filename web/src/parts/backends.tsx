@@ -1,11 +1,12 @@
 // The nameservers and databases that get the zones of the cluster.
 import { get, type Backend } from "../api";
 import { t } from "../texts";
+import { states } from "../texts/server_states";
 import { Contents, useLoad } from "./loading";
 import { time } from "./revision";
 
 export function Backends() {
-  const found = useLoad(() => get<{ backends: Backend[] }>("/v1/backends"), []);
+  const found = useLoad(() => get<{ backends: Backend[] }>("/v1/backends"), [], "state");
   return (
     <Contents of={found}>
       {({ backends }) =>
@@ -34,7 +35,7 @@ export function Backends() {
                     </td>
                     <td data-label={t.backends.node}>{each.node}</td>
                     <td class="number" data-label={t.zones.title}>{each.zones?.toLocaleString("en")}</td>
-                    <td class={each.last_error ? "across warning" : "across"}>{stateOf(each)}</td>
+                    <td class={each.last_error ? "across warning" : "across"}>{found.problems.length ? states.unknown : stateOf(each)}</td>
                   </tr>
                 ))}
               </tbody>
@@ -47,6 +48,6 @@ export function Backends() {
 }
 
 function stateOf({ pending, behind_since_ms, last_error }: Backend): string {
-  const behind = pending ? t.backends.behind(pending, behind_since_ms ? time(behind_since_ms) : "") : t.cluster.current;
+  const behind = pending ? t.backends.behind(pending, behind_since_ms ? time(behind_since_ms) : "") : pending === 0 ? states.wasCurrent : states.notAnswered;
   return last_error ? `${pending ? `${behind}: ` : ""}${last_error}` : behind;
 }

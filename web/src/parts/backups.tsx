@@ -1,5 +1,5 @@
 // The backups that this node keeps.
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { ask, askLong, download, get, may, type Backup, type BackupList, type Job } from "../api";
 import { link } from "../route";
 import { t } from "../texts";
@@ -12,13 +12,8 @@ import { isConfirmed } from "./question";
 import { time } from "./revision";
 
 export function Backups() {
-  const found = useLoad(() => get<BackupList>("/v1/backups"), []);
+  const found = useLoad(() => get<BackupList>("/v1/backups"), [], "state");
   const [restored, setRestored] = useState<Backup>();
-  // The key is exported in another window.
-  useEffect(() => {
-    addEventListener("focus", found.reload);
-    return () => removeEventListener("focus", found.reload);
-  }, []);
   const { problems, isBusy, run } = useAction();
   const [job, setJob] = useState<Job>();
   const make = () =>

@@ -2,6 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { get, may, type PolicyZone } from "../api";
 import { changeBlocking, type KnownList, titleOf } from "../blocking";
+import { shownName } from "../reading";
 import {
   type Group,
   isForAll,
@@ -21,6 +22,7 @@ import { EntryList } from "./entries";
 import { useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
 import { nameOfSource, RuleSource, RuleState } from "./rule";
+import { useTimed } from "./temporary";
 
 const LOADING_MS = 2000;
 /** How long the states are watched after an update was requested. */
@@ -54,10 +56,18 @@ const loadZones = async (): Promise<PolicyZone[]> =>
 
 const keyOf = (list: string) =>
   list.includes("://") ? list : list.toLowerCase().replace(/\.$/, "");
+const isUnicodeName = (list: string) => !list.includes("://") && list.includes("xn--");
 const hasList = (lists: string[], list: string) => lists.map(keyOf).includes(keyOf(list));
 const scheduledLists = ({ schedule }: Layer) =>
   schedule.flatMap(({ period }) => period.block_lists ?? []);
+const temporaryLists = ({ temporary_rules }: Layer, kind: string) =>
+  temporary_rules.filter((each) => each.kind === kind).map(({ value }) => value);
+const isSwitchedOn = ({ temporary_rules, disabled_lists }: Layer, list: string) =>
+  temporary_rules.findLast(({ kind, value }) => kind === "list" && hasList([value], list))
+    ?.enabled ?? !hasList(disabled_lists, list);
 const listsOf = (group: Layer) => [
+  ...temporaryLists(group, "block_list"),
+  ...temporaryLists(group, "allow_list"),
   ...group.block_lists,
   ...group.allow_lists,
   ...scheduledLists(group),
@@ -66,7 +76,7 @@ const followsLists = (group: Group) =>
   layersOf(group).every((each) => !each.view || each.follows_lists);
 /** Return the lowest layer that switches off *list*, if any. */
 const disablingLayer = (group: Group, list: string) =>
-  layersOf(group).findLast((each) => hasList(each.disabled_lists, list));
+  layersOf(group).findLast((each) => !isSwitchedOn(each, list));
 
 function rowsOf(
   { of: group, all: { views, devices }, servicesUrl }: Props,
@@ -90,6 +100,8 @@ function rowsOf(
     if (!isForAll(each) || followsLists(group)) add(each.block_lists, owner, false);
     add(each.allow_lists, owner, true);
     add(scheduledLists(each), undefined, false);
+    add(temporaryLists(each, "block_list"), owner, false);
+    add(temporaryLists(each, "allow_list"), owner, true);
   }
   add(
     rulesOf(group, "policy_zone").map(({ value }) => value),
@@ -120,17 +132,28 @@ export function BlockLists(props: Props) {
     return () => clearInterval(timer);
   }, [isLoading, all]);
   const { problems, run } = useAction();
-  const nameOf = ({ list }: Row) => titleOf(list, catalog);
+  const nameOf = ({ list }: Row) =>
+    isUnicodeName(list) ? shownName(list).replace(/\.$/, "") : titleOf(list, catalog);
   const remove = async (row: Row) => {
     const title = words.removeSure(nameOf(row));
     const lines = [words.removeMeans(row.zone?.entries ?? 0)];
+    if (!row.list.includes("://")) lines.push(words.removeDeletes);
     if (!(await isConfirmed({ title, lines, yes: t.remove }))) return;
-    const body = { remove: [row.list], is_allow_list: row.isAllowList };
+    const body = { remove: [row.list], is_allow_list: row.isAllowList, delete_uploads: true };
     await changeBlocking("lists", body, row.owner).then(onChanged);
   };
   const turn = ({ list, isOn }: Row) => {
     const body = { [isOn ? "disable" : "enable"]: [list] };
     return changeBlocking("lists", body, disablingLayer(group, list) ?? group).then(onChanged);
+  };
+  const { dialog, open } = useTimed(onChanged);
+  const forAWhile = (row: Row) => {
+    const label = row.isOn ? texts.temporary.switchOff : texts.temporary.switchOn;
+    const body = { [row.isOn ? "disable" : "enable"]: [row.list] };
+    const layer = disablingLayer(group, row.list) ?? group;
+    const run = (duration_s: number | null) =>
+      changeBlocking("lists", { ...body, duration_s }, layer);
+    return { label, run: () => open({ title: `${label}: ${nameOf(row)}`, run }) };
   };
   const update = async ({ list }: Row) => {
     await changeBlocking("lists/update", { lists: [list] });
@@ -149,38 +172,45 @@ export function BlockLists(props: Props) {
     rows.length > 0 && may("resolver") && words.ofNode,
   ];
   return (
-    <EntryList
-      class="block-lists"
-      title={words.title}
-      help={help.filter(Boolean).join(" ")}
-      of={rows}
-      problems={[...zones.problems, ...problems]}
-      empty={words.none}
-      columns={[
-        { head: words.list, cell: (row) => <Title row={row} title={nameOf(row)} group={group} /> },
-        { head: words.state, cell: state },
-        isForAll(group) &&
-          all.views.length + all.devices.length > 0 && {
-            head: words.clients,
-            cell: ({ list }) => usersOf(list, all),
-            kind: "labelled",
+    <>
+      <EntryList
+        class="block-lists"
+        title={words.title}
+        help={help.filter(Boolean).join(" ")}
+        of={rows}
+        problems={[...zones.problems, ...problems]}
+        empty={words.none}
+        columns={[
+          {
+            head: words.list,
+            cell: (row) => <Title row={row} title={nameOf(row)} group={group} />,
           },
-        { head: words.rules, cell: ({ zone }) => countRules(zone), kind: "number" },
-        { head: words.hits, cell: ({ zone }) => countHits(zone), kind: "number" },
-      ]}
-      labelOf={nameOf}
-      keyOf={({ list, isAllowList }) => `${isAllowList} ${list}`}
-      actionsOf={(row) => [
-        row.isOn &&
-          row.zone?.url?.includes("://") && { label: words.update, run: () => update(row) },
-        row.owner &&
-          may("settings") && { label: t.remove, isDangerous: true, run: () => remove(row) },
-      ]}
-      add={words.add}
-      dialog={(_, onClose) => (
-        <AddList {...props} used={used.map(({ list }) => list)} onClose={onClose} />
-      )}
-    />
+          { head: words.state, cell: state },
+          isForAll(group) &&
+            all.views.length + all.devices.length > 0 && {
+              head: words.clients,
+              cell: ({ list }) => usersOf(list, all),
+              kind: "labelled",
+            },
+          { head: words.rules, cell: ({ zone }) => countRules(zone), kind: "number" },
+          { head: words.hits, cell: ({ zone }) => countHits(zone), kind: "number" },
+        ]}
+        labelOf={nameOf}
+        keyOf={({ list, isAllowList }) => `${isAllowList} ${list}`}
+        actionsOf={(row) => [
+          row.isOn &&
+            row.zone?.url?.includes("://") && { label: words.update, run: () => update(row) },
+          may("settings") && hasSwitch(row, all) && !foreignDisabler(row, group) && forAWhile(row),
+          row.owner &&
+            may("settings") && { label: t.remove, isDangerous: true, run: () => remove(row) },
+        ]}
+        add={words.add}
+        dialog={(_, onClose) => (
+          <AddList {...props} used={used.map(({ list }) => list)} onClose={onClose} />
+        )}
+      />
+      {dialog}
+    </>
   );
 }
 
@@ -206,7 +236,7 @@ function Title({ row, title, group }: { row: Row; title: string; group: Group })
   return (
     <>
       <b>{title}</b> {row.isAllowList && <span class="badge">{words.allowList}</span>}
-      {title !== list && <small>{list}</small>}
+      {title !== list && !isUnicodeName(list) && <small>{list}</small>}
       {rule && <RuleSource of={rule} group={group} />}
       {zone?.left_out ? <small>{words.leftOut(zone.left_out, zone.example ?? "")}</small> : null}
     </>
@@ -219,10 +249,12 @@ function foreignDisabler({ list }: Row, group: Group): Layer | undefined {
   return layer && !isOwnLayer(group, layer) ? layer : undefined;
 }
 
+const hasSwitch = ({ list }: Row, { everybody, views, devices }: Overview) =>
+  hasList([everybody, ...views, ...devices].flatMap(listsOf), list);
+
 function Switch(props: Props & { row: Row; title: string; onTurn: () => void }) {
   const { row, all } = props;
-  if (!hasList([all.everybody, ...all.views, ...all.devices].flatMap(listsOf), row.list))
-    return null;
+  if (!hasSwitch(row, all)) return null;
   return (
     <input
       type="checkbox"
@@ -259,7 +291,7 @@ function usersOf(list: string, { everybody, views, devices }: Overview): string 
     !each.follows_lists &&
     hasList(everybody.block_lists, list) &&
     !users.includes(each);
-  const exempt = layers.filter((each) => hasList(each.disabled_lists, list) || isReplaced(each));
+  const exempt = layers.filter((each) => !isSwitchedOn(each, list) || isReplaced(each));
   return exempt.length ? words.allExcept(words.users(exempt.map(labelOf))) : words.allUsers;
 }
 

@@ -1,6 +1,8 @@
 // The names that are blocked or allowed one by one for a group of clients.
 import { useState } from "preact/hooks";
-import { changeBlocking, loadOverview, ownRules } from "../blocking";
+import { ApiError } from "../api";
+import { changeBlocking, isEverything, ownRules, withHosts } from "../blocking";
+import { shownName } from "../reading";
 import {
   type Group,
   isForAll,
@@ -14,9 +16,9 @@ import { t } from "../texts";
 import { texts } from "../texts/blocking";
 import { EntryList, usualActions } from "./entries";
 import { Field, FormDialog, textOf } from "./form_dialog";
-import { time } from "./revision";
 import { wordsOf } from "./routes";
 import { keyOfRule, LiftOwnRules, RuleTitle } from "./rule";
+import { durationOf, HowLong } from "./temporary";
 
 const words = texts.names;
 
@@ -51,7 +53,12 @@ export function BlockedNames(props: Props) {
     return changeBlocking("remove", body, layerAt(group, rule.source)).then(onChanged);
   };
   const site = (rule: Rule) => (
-    <RuleTitle of={rule} group={group} title={rule.value} remark={reachOf(rule, props)} />
+    <RuleTitle
+      of={rule}
+      group={group}
+      title={isEverything(rule.value) ? words.everything : shownName(rule.value)}
+      remark={reachOf(rule, props)}
+    />
   );
   const badge = (rule: Rule) => (
     <span class={`badge ${kindOf(rule) === "allowed" ? "come" : "gone"}`}>
@@ -81,26 +88,18 @@ export function BlockedNames(props: Props) {
   );
 }
 
-async function secondsUntil(end: string): Promise<number> {
-  // The node's clock decides, which may differ from that of this computer.
-  const { now } = await loadOverview();
-  return Math.max(Math.floor((Date.parse(end) - Date.parse(now)) / 1000) - 1, 1);
-}
-
 /** Allows or blocks names, or replaces the *rule* in one change. */
 function Editor(props: Props & { rule: Rule | undefined; onClose: () => void }) {
   const { of: group, rule } = props;
   const layer = rule ? layerAt(group, rule.source) : group;
   const isAllowed = rule?.kind === "allowed_name";
   const [liftsOwnRules, setLifting] = useState(isAllowed && !keepsOwnRules(group, rule));
-  const durations = Object.entries(words.durations);
-  if (rule?.until) durations.unshift(["", t.until(time(Date.parse(rule.until)))]);
   const save = async (fields: FormData) => {
-    const [name, chosen] = [textOf(fields, "name"), textOf(fields, "seconds")];
-    const seconds = rule?.until && !chosen ? await secondsUntil(rule.until) : Number(chosen);
+    if (fields.has("undecided")) throw new ApiError(400, [{ detail: words.choose }]);
+    const name = withHosts(textOf(fields, "name"));
     const body = {
       names: rule ? [name] : wordsOf(name),
-      duration_s: seconds || null,
+      duration_s: await durationOf(fields),
       ...(rule && { replaces: rule.value, replaces_until: rule.until ?? "never" }),
       ...ownRules(layer, liftsOwnRules),
     };
@@ -128,7 +127,11 @@ function Editor(props: Props & { rule: Rule | undefined; onClose: () => void }) 
         placeholder="shop.example"
         required
       />
-      <Field name="seconds" label={words.howLong} options={durations} />
+      {/* Enter presses the first button of a form, and must not choose for the user. */}
+      {!rule && (
+        <button type="submit" name="undecided" class="only-read" tabIndex={-1} aria-hidden />
+      )}
+      <HowLong end={rule?.until} mayLast />
       <LiftOwnRules of={layer} all={props.all} isChecked={liftsOwnRules} onChange={setLifting} />
     </FormDialog>
   );

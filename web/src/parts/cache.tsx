@@ -18,13 +18,14 @@ export async function flushCaches(what: object): Promise<string> {
 }
 
 export function Cache() {
-  const sizes = useLoad(async () => (await get<{ values: Sizes }>("/v1/resolver/cache")).values, []);
-  const [asked, setAsked] = useState<{ name: string; type: string; client: string }>();
+  const sizes = useLoad(async () => (await get<{ values: Sizes }>("/v1/resolver/cache")).values, [], "state");
+  const [asked, setAsked] = useState<{ name: string; type: string; client: string; askedAt: number }>();
   const [told, setTold] = useState("");
   const { problems, isBusy, run } = useAction();
   const flush = (body: object) =>
     run(async () => {
       setTold(await flushCaches(body));
+      setAsked(undefined);
       sizes.reload();
     });
   const flushAll = async () => {
@@ -37,7 +38,7 @@ export function Cache() {
     const [name, type] = [String(given.get("name")), String(given.get("type"))];
     const what = event.submitter?.id;
     if (what) void flush({ what, name });
-    else setAsked({ name, type, client: clientIn(event) });
+    else setAsked({ name, type, client: clientIn(event), askedAt: event.timeStamp });
   };
   return (
     <section>

@@ -1,9 +1,11 @@
 // The certificate that the cluster gets and renews by itself.
 import { useEffect, useState } from "preact/hooks";
-import { ask, get, may } from "../api";
+import { ask, get, ifUnchanged, may } from "../api";
+import { saveEdit } from "../edits";
 import type { components } from "../openapi";
 import { t } from "../texts";
 import { texts } from "../texts/certificate";
+import { texts as editTexts } from "../texts/edits";
 import { readable } from "../wording";
 import { Dialog } from "./dialog";
 import { Contents, Problems, useAction, useLoad } from "./loading";
@@ -24,7 +26,7 @@ const AUTHORITIES = new Map<string, string>([
 ]);
 
 export function Certificate() {
-  const found = useLoad(() => get<Status>(PATH), []);
+  const found = useLoad(() => get<Status>(PATH), [], "changes");
   const [isOpen, setOpen] = useState(false);
   const { problems, isBusy, run } = useAction();
   const state = found.value?.state;
@@ -145,7 +147,26 @@ function Authority({ initial }: { initial: string }) {
   );
 }
 
-function Editor({ of: settings, onClose }: { of: Settings | undefined; onClose: () => void }) {
+const LABELS = Object.fromEntries(
+  Object.entries(texts.fields).map(([key, [label]]) => [key, label]),
+);
+
+const saveChanges = (seen: Settings | undefined, typed: object): Promise<void> =>
+  saveEdit({
+    what: editTexts.what.certificate,
+    labels: LABELS,
+    seen: seen ?? {},
+    typed,
+    load: async () => {
+      const { settings, version } = await get<Status>(PATH);
+      return seen && !settings ? undefined : { settings, version };
+    },
+    fieldsOf: ({ settings }) => settings ?? {},
+    save: (fields, stored) => ask("PUT", PATH, fields, ifUnchanged(stored)),
+  });
+
+function Editor({ of: current, onClose }: { of: Settings | undefined; onClose: () => void }) {
+  const [settings] = useState(current);
   const { problems, isBusy, run } = useAction();
   const account = settings?.external_account;
   const save = (event: SubmitEvent) => {
@@ -162,9 +183,10 @@ function Editor({ of: settings, onClose }: { of: Settings | undefined; onClose: 
       email: value("email"),
       profile: value("profile"),
       alias: value("alias"),
-      external_account: key_id || password ? { key_id: key_id ?? "", password } : null,
+      external_account:
+        key_id || password ? { key_id: key_id ?? "", password: password ?? undefined } : null,
     };
-    void run(() => ask("PUT", PATH, body).then(onClose));
+    void run(() => saveChanges(settings, body).then(onClose));
   };
   const field = (name: keyof typeof texts.fields, value?: string | null, more: object = {}) => (
     <label>

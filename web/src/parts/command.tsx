@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from "preact/hooks";
+import { copyText } from "../clipboard";
 import { t } from "../texts";
 
 /** A command for a shell, with a button that copies it; that takes the focus if it *isNext*. */
@@ -8,10 +9,7 @@ export function Command({ text, isNext }: { text: string; isNext?: boolean }) {
   const [copied, setCopied] = useState("");
   useEffect(() => void (isNext && button.current?.focus()), []);
   const copy = async () => {
-    getSelection()?.selectAllChildren(shown.current!);
-    // Pages that come over plain HTTP have no navigator.clipboard.
-    const isDone = await navigator.clipboard?.writeText(text).then(() => true, () => false);
-    if (isDone || document.execCommand("copy")) setCopied(text);
+    if (await copyText(text, shown.current!)) setCopied(text);
   };
   return (
     <div class="command">

@@ -1,7 +1,7 @@
 // The first card of Home: pause blocking, or allow a site that was just blocked.
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { may } from "../api";
-import { changeBlocking, ownRules, PAUSE_S } from "../blocking";
+import { changeBlocking, ownRules, PAUSE_S, stateSentence } from "../blocking";
 import { result } from "../drafts/results";
 import type { Overview } from "../rules";
 import { texts as blocking } from "../texts/blocking";
@@ -17,7 +17,8 @@ export function DailyJobs({ all, onChanged, onAllow }: Props) {
   const { problems, isBusy, run } = useAction();
   const { paused_until: until, pause_keeps_own_rules: keepsOwnRules } = all.everybody;
   const groups = [...all.views, ...all.devices];
-  const state = groups.some((each) => each.paused_until) ? words.partly : words.on();
+  const isPartly = all.everybody.state === "on" && groups.some((each) => each.paused_until);
+  const state = isPartly ? words.partly : stateSentence(all.everybody, all);
   const toggle = async () => {
     if (until) await changeBlocking("resume", undefined);
     else await changeBlocking("pause", { duration_s: PAUSE_S, ...ownRules({}, false) });
@@ -26,7 +27,10 @@ export function DailyJobs({ all, onChanged, onAllow }: Props) {
     onChanged();
   };
   return (
-    <section class={`card blocking-state daily-jobs ${until ? "paused" : ""}`}>
+    <section
+      class={`card blocking-state daily-jobs ${until ? "paused" : ""}`}
+      data-blocking={all.everybody.state}
+    >
       <div>
         <p>
           <strong aria-live="polite">

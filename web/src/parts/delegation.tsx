@@ -1,7 +1,6 @@
 // The delegation of a zone from another zone of the cluster: the offer for a new zone, and its state.
 import { useState } from "preact/hooks";
 import { ask, type Changed, type Delegation, get, may } from "../api";
-import { changes } from "../live";
 import { describe, preview } from "../preview";
 import { texts } from "../texts/delegations";
 import { Problems, useAction, useLoad } from "./loading";
@@ -49,7 +48,7 @@ export function useDelegationOffer(typed: string) {
 /** Shows how the zone above delegates *zone*, if that zone is here too. */
 export function ZoneDelegation({ zone }: { zone: string }) {
   const path = pathOf(zone);
-  const loaded = useLoad(() => get<Delegation>(path), [zone, changes.value[0]?.revision]);
+  const loaded = useLoad(() => get<Delegation>(path), [zone], "changes");
   const { problems, isBusy, run } = useAction();
   const { parent, name_servers = [], managed, hidden, obstacle, fault } = loaded.value ?? {};
   if (!parent) return <Problems of={loaded.problems} />;

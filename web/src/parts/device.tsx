@@ -1,6 +1,6 @@
 // Devices: their list, and the dialog that names one and chooses its view.
 import { useState } from "preact/hooks";
-import { ApiError, ask, type Device, may, ONLY_NEW, type Query, seesQueries } from "../api";
+import { ask, type Device, get, ifUnchanged, may, ONLY_NEW, type Query, seesQueries } from "../api";
 import {
   type Candidate,
   IDENTIFIERS,
@@ -12,10 +12,14 @@ import {
   seenAt,
   senderOf,
 } from "../devices";
+import { saveEdit } from "../edits";
+import { changedKeys } from "../merging";
+import type { components } from "../openapi";
 import { link, queriesLink } from "../route";
 import { confirmingForce } from "../settings";
 import { t } from "../texts";
 import { texts } from "../texts/devices";
+import { texts as editTexts } from "../texts/edits";
 import { knownViews } from "../views";
 import { NameDevice } from "./device_picker";
 import { EntryList, usualActions } from "./entries";
@@ -25,6 +29,8 @@ import { isConfirmed } from "./question";
 import { wordsOf } from "./routes";
 import { ShareRules } from "./shared_rules";
 
+type DeviceList = components["schemas"]["DeviceList"];
+
 /** Remove a device, if the user confirms it. */
 async function removeDevice(name: string, onRemoved: () => void): Promise<void> {
   const question = { title: texts.removeSure(name), lines: [texts.removeMeans], yes: t.remove };
@@ -33,7 +39,7 @@ async function removeDevice(name: string, onRemoved: () => void): Promise<void> 
 
 /** All devices that have a name. They are loaded again when *views* changes. */
 export function Devices({ views, onChanged }: { views: unknown; onChanged: () => void }) {
-  const found = useLoad(listDevices, [views]);
+  const found = useLoad(listDevices, [views], "changes");
   return (
     <EntryList
       title={texts.title}
@@ -59,7 +65,7 @@ export function Devices({ views, onChanged }: { views: unknown; onChanged: () =>
 
 /** The names of all devices, as suggestions for a field whose `list` is *id*. */
 export function DeviceChoices({ id }: { id: string }) {
-  const found = useLoad(listDevices, []);
+  const found = useLoad(listDevices, [], "changes");
   return (
     <datalist id={id}>
       {found.value?.map(({ name }) => (
@@ -107,7 +113,7 @@ export function DeviceButton({
 
 /** The addresses of the device *name*, and a button to edit it, for the screen of its rules. */
 export function DeviceDetails({ name }: { name: string }) {
-  const found = useLoad(listDevices, [name]);
+  const found = useLoad(listDevices, [name], "changes");
   const [isEditing, setEditing] = useState(false);
   const [isSharing, setSharing] = useState(false);
   const { problems, run } = useAction();
@@ -140,7 +146,9 @@ export function DeviceDetails({ name }: { name: string }) {
         {seesQueries() && <a href={queriesLink({ client: device.name })}>{t.queries.ofClient}</a>}
       </div>
       <Problems of={problems} />
-      {isSharing && <ShareRules of={device} onClose={() => setSharing(false)} />}
+      {isSharing && (
+        <ShareRules of={device} devices={found.value ?? []} onClose={() => setSharing(false)} />
+      )}
       {isEditing && (
         <DeviceEditor
           device={device}
@@ -153,32 +161,39 @@ export function DeviceDetails({ name }: { name: string }) {
   );
 }
 
-const FIELDS = ["name", "view", "roaming", ...IDENTIFIERS] as const;
+const LABELS = Object.fromEntries(
+  Object.entries(texts.fields).map(([key, [label]]) => [key, label]),
+);
 
-/** Save the fields in which `typed` differs from `seen`. Ask before replacing a colleague's value. */
-async function saveChanges(seen: Device, typed: Device): Promise<void> {
-  const stored = (await listDevices()).find(({ name }) => name === seen.name);
-  if (!stored) throw new ApiError(409, [{ detail: texts.gone(seen.name) }]);
-  const textOf = (device: Device, key: keyof Device) => [device[key]].flat().join(" ");
-  const changed = FIELDS.filter((key) => textOf(typed, key) !== textOf(seen, key));
-  const lines = changed
-    .filter((key) => ![textOf(seen, key), textOf(typed, key)].includes(textOf(stored, key)))
-    .map((key) => texts.conflict(textOf(seen, key), textOf(stored, key), textOf(typed, key)));
-  const question = { title: texts.overwriteSure, lines, yes: texts.overwrite };
-  if (lines.length && !(await isConfirmed(question))) throw new ApiError(409, []);
-  // The node ignores null, and takes the device out of its view for an empty text.
-  const body = Object.fromEntries(changed.map((key) => [key, typed[key] ?? ""]));
-  await confirmingForce((force) =>
-    ask("PUT", pathOf(seen.name) + (force ? "?force=true" : ""), body),
-  );
-}
+const saveChanges = (seen: Device, typed: Device): Promise<void> =>
+  saveEdit({
+    what: editTexts.what.device(seen.name),
+    labels: LABELS,
+    seen,
+    typed,
+    load: async () => {
+      const { devices, versions } = await get<DeviceList>("/v1/devices");
+      const device = devices.find(({ name }) => name === seen.name);
+      return device && { device, version: versions[device.name] ?? "" };
+    },
+    fieldsOf: ({ device }) => device,
+    save: (fields, stored) => {
+      // The node ignores null, and takes the device out of its view for an empty text.
+      const changed = changedKeys(stored.device, fields).map((key) => [key, fields[key] ?? ""]);
+      const path = pathOf(seen.name);
+      return confirmingForce((force) =>
+        ask("PUT", `${path}?force=${force}`, Object.fromEntries(changed), ifUnchanged(stored)),
+      );
+    },
+  });
 
 type EditorProps = Candidate & {
   onChanged: (name: string) => void;
   onClose: () => void;
 };
 
-function DeviceEditor({ device, isNew, address, onChanged, onClose }: EditorProps) {
+function DeviceEditor({ device: current, isNew, address, onChanged, onClose }: EditorProps) {
+  const [device] = useState(current);
   const views = knownViews.value.filter(({ configured }) => configured).map(({ name }) => name);
   const save = async (form: FormData) => {
     const name = String(form.get("name")).trim();
@@ -194,10 +209,10 @@ function DeviceEditor({ device, isNew, address, onChanged, onClose }: EditorProp
       ...identifiers,
       roaming: form.has("roaming"),
       view: String(form.get("view") ?? device.view ?? "") || null,
-      // With other identifiers, this is no longer the client that was seen.
-      ...seenAt(isSameClient ? address : undefined),
     };
-    await (isNew ? ask("PUT", pathOf(name), typed, ONLY_NEW) : saveChanges(device, typed));
+    // With other identifiers, this is no longer the client that was seen.
+    const added = { ...typed, ...seenAt(isSameClient ? address : undefined) };
+    await (isNew ? ask("PUT", pathOf(name), added, ONLY_NEW) : saveChanges(device, typed));
     onChanged(name);
   };
   const field = (name: keyof typeof texts.fields, value: string) => {

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
+import { withShownNames } from "../reading";
 import { t } from "../texts";
 
 /** A modal dialog, which Escape closes. */
@@ -11,10 +12,11 @@ export function Dialog(props: { title: string; onClose: () => void; children: Co
     // Browsers give the focus back only if a dialog is closed, not if it is removed.
     return () => void setTimeout(() => document.activeElement === document.body && opener?.focus({ preventScroll: true }));
   }, []);
+  const title = withShownNames(props.title);
   return (
-    <dialog ref={dialog} class={props.isWide ? "wide" : ""} aria-label={props.title} onClose={props.onClose}>
+    <dialog ref={dialog} class={props.isWide ? "wide" : ""} aria-label={title} onClose={props.onClose}>
       <header>
-        <h2>{props.title}</h2>
+        <h2>{title}</h2>
         <button class="quiet" aria-label={t.close} onClick={() => dialog.current?.close()}>
           ✕
         </button>

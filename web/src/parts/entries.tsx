@@ -3,6 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { may, type Problem } from "../api";
+import { withShownNames } from "../reading";
 import { parameters } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/entries";
@@ -59,7 +60,9 @@ export function EntryList<T>(props: Props<T>) {
     if (linked) section.current?.scrollIntoView({ block: "center" });
   }, [linked, !entries]);
   const wanted = filter?.trim().toLowerCase() ?? "";
-  const matching = entries?.filter((entry) => textOf(entry).toLowerCase().includes(wanted)) ?? [];
+  const isIn = (text: string) =>
+    (/[^ -~]/.test(wanted) ? withShownNames(text) : text).toLowerCase().includes(wanted);
+  const matching = entries?.filter((entry) => isIn(textOf(entry))) ?? [];
   const lastPage = Math.max(Math.ceil(matching.length / PAGE_SIZE) - 1, 0);
   const page = Math.min(wantedPage, lastPage);
   const start = page * PAGE_SIZE;

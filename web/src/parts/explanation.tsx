@@ -16,8 +16,9 @@ const EFFECT_MS = 10_000;
 const CHECK_AGAIN_MS = 400;
 
 /** *client* is an address, or the name of a view or a device.  *device* goes before it.  *view* is the one that its query had,
- * and *sender* the named device that sent it.  With *isBrief*, the steps are folded and the buttons are scrolled into view. */
-type Asked = { name: string; type?: string; client?: string; device?: string | null | undefined; view?: string | null | undefined; sender?: string | null | undefined; isBrief?: boolean };
+ * and *sender* the named device that sent it.  With *isBrief*, the steps are folded and the buttons are scrolled into view.
+ * A new *askedAt* asks the same question again. */
+type Asked = { name: string; type?: string; client?: string; device?: string | null | undefined; view?: string | null | undefined; sender?: string | null | undefined; isBrief?: boolean; askedAt?: number };
 
 const reveal = (element: HTMLElement | null) => void element?.scrollIntoView({ block: "nearest" });
 
@@ -37,7 +38,7 @@ async function explain({ name, type, client = "", device, view }: Asked): Promis
   return view && view !== found.view && !found.blocked_by ? explain({ name, type, client: view }) : found;
 }
 
-export const Explanation = (asked: Asked) => <Steps key={`${asked.name} ${asked.type} ${asked.client}`} {...asked} />;
+export const Explanation = (asked: Asked) => <Steps key={`${asked.name} ${asked.type} ${asked.client} ${asked.askedAt}`} {...asked} />;
 
 /** Return the explanation once the name is blocked or not, as *isBlocked* says, or when that has taken too long. */
 async function explainEffect(asked: Asked, isBlocked: boolean): Promise<Explained> {
@@ -82,8 +83,9 @@ function Steps(asked: Asked) {
   const button = (label: string, action: () => Promise<Changed>, blocks: boolean, success: string, failure: string) => {
     const act = async () => {
       const { changed, revision } = await action();
-      // If nothing has changed, the revision is that of somebody else's change.
-      setUndoable(changed ? { revision, wasBlocked: !blocks } : undefined);
+      // If nothing has changed, the revision is that of somebody else's change. A change
+      // that holds only on this node has none.
+      setUndoable(changed && revision ? { revision, wasBlocked: !blocks } : undefined);
       setLifting(false);
       await report(blocks, success, failure);
     };

@@ -1,7 +1,8 @@
 // The devices that have rules of their own, and the button that puts off a bedtime.
 import { may } from "../api";
 import { changeBlocking, hasBedtime, ownTimer, resumeBlocking, timedStateOf } from "../blocking";
-import { deviceOf, familyOf, type Group, labelOf, linkOf, type Overview } from "../rules";
+import { deviceOf, familyOf, type Group, labelOf, layersOf, linkOf, type Overview } from "../rules";
+import { t } from "../texts";
 import { texts } from "../texts/blocking";
 import { PickDeviceButton } from "./device_picker";
 import { EntryList } from "./entries";
@@ -13,8 +14,23 @@ const MORE_TIME_S = 1800;
 const words = texts.family;
 
 function summaryOf(group: Group): string {
-  const bedtimes = group.rules.flatMap(({ period }) => (period?.block_all ? [period] : []));
-  return bedtimes.length ? words.bedtimes(bedtimes.map(whenOf)) : texts.schedule.none;
+  const periods = group.rules.flatMap(({ period }) => period ?? []);
+  const bedtimes = periods.filter((each) => each.block_all).map(whenOf);
+  const hours = periods.filter((each) => !each.block_all).map(whenOf);
+  const layers = layersOf(group).filter((each) => each.view || each.device);
+  const blocked = Object.entries({
+    service: layers.flatMap((each) => each.blocked_services),
+    site: layers.flatMap((each) => each.blocked_names.map(({ name }) => name)),
+    list: layers.flatMap((each) => each.block_lists),
+  })
+    .filter(([, values]) => values.length)
+    .map(([noun, values]) => t.count(new Set(values).size, noun));
+  const parts = [
+    bedtimes.length && words.bedtimes(bedtimes),
+    blocked.length && words.blocked(blocked),
+    hours.length && words.periods(hours),
+  ];
+  return parts.filter(Boolean).join(" · ") || texts.schedule.none;
 }
 
 export function Family({ all, onChanged }: { all: Overview; onChanged: () => void }) {

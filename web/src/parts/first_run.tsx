@@ -107,6 +107,7 @@ function AdsForm({ setup }: { setup: Setup }) {
   const lists = useLoad(() => get<{ lists: KnownList[] }>("/v1/blocking/catalog"), []).value?.lists;
   const purpose = lists?.find(({ id }) => id === FIRST_LIST)?.purpose;
   const [upstream, setUpstream] = useState(setup.is_first_run ? "quad9" : "");
+  const [isOwnList, setOwnList] = useState(false);
   const { problems, isBusy, run } = useAction();
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
@@ -116,7 +117,7 @@ function AdsForm({ setup }: { setup: Setup }) {
       const choices = {
         networks: items("networks"),
         upstreams: items(upstream === "other" ? "servers" : "upstream"),
-        lists: items("list"),
+        lists: isOwnList ? [String(data.get("address")).trim()] : items("list"),
         query_log: data.has("log") || null,
       };
       await changeSetup("ads", choices, event.submitter?.getAttribute("name") === "force");
@@ -164,7 +165,7 @@ function AdsForm({ setup }: { setup: Setup }) {
       )}
       <label>
         {texts.list}
-        <select name="list">
+        <select name="list" onChange={(event) => setOwnList(event.currentTarget.value === "other")}>
           {lists
             ?.filter((each) => each.purpose === purpose)
             .map(({ id, title }) => (
@@ -172,8 +173,15 @@ function AdsForm({ setup }: { setup: Setup }) {
                 {title}
               </option>
             ))}
+          {lists && <option value="other">{texts.otherList}</option>}
         </select>
       </label>
+      {isOwnList && (
+        <label>
+          {texts.listAddress}
+          <input name="address" type="url" required placeholder="https://lists.example/ads.txt" />
+        </label>
+      )}
       <label>
         <input type="checkbox" name="log" />
         {texts.log}

@@ -1,6 +1,7 @@
 // The devices, blocking rules and local names among the results of the search.
 import { get, readsAll } from "../api";
 import type { paths } from "../openapi";
+import { withShownNames } from "../reading";
 import { link } from "../route";
 import { linkOf } from "../rules";
 import { texts } from "../texts/entries";
@@ -30,7 +31,9 @@ export function FoundEntries({ of: found, onOpen }: { of: Entries; onOpen: () =>
         return (
           <a class="result" key={JSON.stringify(entry)} href={addressOf(entry)} onClick={onOpen}>
             <span>
-              {entry.kind === "schedule" ? withScheduleZone(entry.name) : entry.name}{" "}
+              {entry.kind === "schedule"
+                ? withScheduleZone(entry.name)
+                : withShownNames(entry.name)}{" "}
               <span class="badge">{texts.kinds[entry.kind]}</span>{" "}
               {clients && <span class="badge own">{clients}</span>}{" "}
               <span class="dim">{readable(entry.detail)}</span>

@@ -1,6 +1,6 @@
 // Imports another nameserver: choose the source, read the report of a dry run, then import.
 import { useState } from "preact/hooks";
-import { ApiError, askLong } from "../api";
+import { ApiError, askLong, saveFile } from "../api";
 import type { components } from "../openapi";
 import { t } from "../texts";
 import { texts } from "../texts/import_server";
@@ -15,6 +15,7 @@ type Form = {
   files: Map<string, File>;
   configuration: string;
   server: string;
+  dhcpHost: string;
   url: string;
   key: string;
   replace: boolean;
@@ -32,6 +33,7 @@ const EMPTY: Form = {
   files: new Map(),
   configuration: "",
   server: "",
+  dhcpHost: "",
   url: "",
   key: "",
   replace: false,
@@ -47,7 +49,8 @@ function encode([path, file]: [string, File]): Promise<Schemas["UploadedFile"]> 
   });
 }
 
-async function sourceOf({ kind, files, configuration, server, url, key }: Form): Promise<Source> {
+async function sourceOf(form: Form): Promise<Source> {
+  const { kind, files, configuration, server, dhcpHost, url, key } = form;
   if (kind === "powerdns") return { kind, url: url.trim(), key };
   const octets = [...files.values()].reduce((sum, file) => sum + file.size, 0);
   if (files.size > FILES_MAX || octets > UPLOAD_MIB_MAX * 2 ** 20) {
@@ -57,6 +60,7 @@ async function sourceOf({ kind, files, configuration, server, url, key }: Form):
     kind,
     configuration,
     server: server.trim(),
+    dhcp_host: dhcpHost,
     files: await Promise.all([...files].map(encode)),
   };
 }
@@ -119,6 +123,7 @@ export function ImportServer({ onClose }: { onClose: () => void }) {
               {texts.topics[topic]}
             </h3>
             <pre>{lines.join("\n")}</pre>
+            {topic === "dhcp" && outcome.report.files?.map(ComposedFile)}
           </section>
         ))}
         <div class="tools">
@@ -133,6 +138,22 @@ export function ImportServer({ onClose }: { onClose: () => void }) {
         </div>
       </form>
     </Dialog>
+  );
+}
+
+function ComposedFile({ name, text }: Schemas["ImportFile"]) {
+  // With a text type, browsers would add .txt to the name.
+  const save = () => saveFile(new Blob([text], { type: "application/octet-stream" }), name);
+  return (
+    <div key={name}>
+      <details>
+        <summary>{name}</summary>
+        <pre>{text}</pre>
+      </details>
+      <button type="button" onClick={save}>
+        {texts.download(name)}
+      </button>
+    </div>
   );
 }
 
@@ -196,6 +217,13 @@ function UploadFields({ form, change }: FieldsProps) {
           <input
             value={form.server}
             onInput={(event) => change({ server: event.currentTarget.value })}
+          />
+        </label>
+        <label>
+          {texts.dhcpHost}
+          <input
+            value={form.dhcpHost}
+            onInput={(event) => change({ dhcpHost: event.currentTarget.value })}
           />
         </label>
       </div>

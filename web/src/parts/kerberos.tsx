@@ -11,7 +11,7 @@ type Found = components["schemas"]["Kerberos"];
 
 /** *onAccount* is called when an account has been created. */
 export function Kerberos({ onAccount }: { onAccount: () => void }) {
-  const found = useLoad(() => get<Found>("/v1/kerberos"), []);
+  const found = useLoad(() => get<Found>("/v1/kerberos"), [], "changes");
   const [isOpen, setOpen] = useState(false);
   const finish = () => {
     setOpen(false);

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useCallback, useEffect, useState } from "preact/hooks";
 import { ApiError, sentence, type Problem } from "../api";
+import { beginVisit, isDue, isHeld, REFRESH_MS, type Following } from "../following";
 import { isConnected } from "../live";
 import { t } from "../texts";
 import { readable } from "../wording";
@@ -14,26 +15,36 @@ export function problemsOf(error: unknown): Problem[] {
   return [{ detail: String(error) }];
 }
 
-/** Load once, and again when one of *inputs* changes or `reload` is called. */
-export function useLoad<T>(load: () => Promise<T>, inputs: unknown[]): Loaded<T> {
+const LOOK_MS = 250;
+
+/** Load once, and again when one of *inputs* changes, `reload` is called, or what it is *following* may have changed. */
+export function useLoad<T>(load: () => Promise<T>, inputs: unknown[], following?: Following): Loaded<T> {
   const [found, setFound] = useState<{ value?: T; problems: Problem[] }>({ problems: [] });
   const [turn, setTurn] = useState(0);
   useEffect(() => {
     let isCurrent = true;
-    load().then(
-      (value) => isCurrent && setFound({ value, problems: [] }),
-      (error) => isCurrent && setFound((before) => ({ ...before, problems: problemsOf(error) })),
-    );
+    let last = beginVisit();
+    const visit = async (isUnasked: boolean) => {
+      const own = (last = beginVisit());
+      const news = await load().then(
+        (value) => ({ value, problems: [] }),
+        (error) => ({ problems: problemsOf(error) }),
+      );
+      own.endMs = performance.now();
+      if (isUnasked && isHeld(following)) own.newsCount = -1;
+      else if (isCurrent) setFound((before) => ({ ...before, ...news }));
+    };
+    void visit(false);
+    const timer = following && setInterval(() => isDue(following, last) && visit(true), LOOK_MS);
     return () => {
       isCurrent = false;
+      clearInterval(timer);
     };
   }, [...inputs, turn]);
   const reload = useCallback(() => setTurn((number) => number + 1), []);
   useReturn(reload, found.problems.length > 0);
   return { ...found, reload };
 }
-
-const REFRESH_MS = 3000;
 
 /** If *isWanted*, call *reload* a few seconds after each load, while the tab is in sight. Each load
  * ends with a new list of *problems*, so a slow one is never cut short. */

@@ -1,6 +1,6 @@
 import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
-import { begin, endSession, get, linkProblems, tabAccount, type Problem } from "../api";
+import { begin, endSession, get, linkProblems, me, tabAccount, type Problem } from "../api";
 import { hasUnpublished } from "../drafts";
 import { follow } from "../live";
 import { PROVIDER, visitProvider } from "../provider";
@@ -23,6 +23,34 @@ export async function logOut(): Promise<void> {
   isLoggingOut.value = false;
 }
 
+const stays = signal(false);
+const SHORT_S = 12 * 3600;
+const SHORTENED_KEY = "dns-node-login-shortened";
+
+/** Say that the login is shorter than wanted. This waits for the reload that follows a change of accounts. */
+export function tellIfShortened(): void {
+  if (!me.value || sessionStorage.getItem(SHORTENED_KEY) === null) return;
+  sessionStorage.removeItem(SHORTENED_KEY);
+  linkProblems.value = [{ detail: t.login.shortened }];
+}
+
+/** Log in at *path*, for as long as the user has chosen. */
+export async function logIn(path: string, body: object): Promise<void> {
+  const { lifetime_s } = await begin("POST", path, stays.value ? { ...body, stay: true } : body);
+  if (stays.value && (lifetime_s ?? 0) <= SHORT_S) sessionStorage.setItem(SHORTENED_KEY, "");
+  stays.value = false;
+  tellIfShortened();
+}
+
+export function StayChoice() {
+  return (
+    <label>
+      <input type="checkbox" checked={stays.value} onChange={(event) => (stays.value = event.currentTarget.checked)} />
+      {t.login.stay}
+    </label>
+  );
+}
+
 /** Asks who is there. Pending changes stay where they are. */
 export function Login() {
   const [problems, setProblems] = useState<Problem[]>([]);
@@ -33,7 +61,7 @@ export function Login() {
     setBusy(true);
     linkProblems.value = [];
     try {
-      await begin("POST", "/v1/session", Object.fromEntries(new FormData(event.target as HTMLFormElement)));
+      await logIn("/v1/session", Object.fromEntries(new FormData(event.target as HTMLFormElement)));
       void follow();
     } catch (error) {
       setProblems(problemsOf(error));
@@ -66,6 +94,7 @@ export function Login() {
           {t.login.code} <small>{t.login.codeHint}</small>
           <input name="code" inputMode="numeric" autocomplete="one-time-code" />
         </label>
+        <StayChoice />
         <button class={label ? "" : "main"} disabled={isBusy}>
           {t.login.submit}
         </button>

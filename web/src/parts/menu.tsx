@@ -1,6 +1,7 @@
 // The menu of a row (the "menu button" pattern of the ARIA Authoring Practices). It is a popover, so
 // the browser closes it at Escape or a click elsewhere, and no table or dialog cuts it off.
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { withShownNames } from "../reading";
 import { texts } from "../texts/entries";
 
 export type Action = { label: string; isDangerous?: boolean } & (
@@ -71,7 +72,7 @@ export function RowMenu(props: Props) {
         ref={button}
         popovertarget={id}
         tabIndex={props.tabIndex}
-        aria-label={texts.menuOf(props.label)}
+        aria-label={texts.menuOf(withShownNames(props.label))}
         aria-haspopup="menu"
         aria-expanded={isOpen}
       />

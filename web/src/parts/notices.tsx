@@ -8,6 +8,7 @@ import { t } from "../texts";
 import { texts } from "../texts/home";
 import { Dialog } from "./dialog";
 import { Problems, useAction } from "./loading";
+import { LocalChangesNotice } from "./local_changes";
 
 const CHECK_AGAIN_MS = 3000;
 const PASSWORD_LENGTH_MIN = 10;
@@ -29,6 +30,7 @@ export function Notices() {
   return (
     <div class="notices" role="status">
       {isOffline.value ? <p class="offline">{t.offline}</p> : <StaleNotice />}
+      <LocalChangesNotice />
       {isOfferingPassword.value && !me.value?.has_password && !me.value?.has_provider && (
         <PasswordOffer />
       )}

@@ -33,7 +33,7 @@ export function PastForm({ zone }: { zone: string }) {
 
 export function PastZone({ zone, at, isSecondary }: { zone: string; at: string; isSecondary: boolean }) {
   const path = `/v1/zones/${encodeURIComponent(zone)}`;
-  const found = useLoad(() => get<Differences>(`${path}/differences`, { from: at, limit: SHOWN_MAX }), [zone, at]);
+  const found = useLoad(() => get<Differences>(`${path}/differences`, { from: at, limit: SHOWN_MAX }), [zone, at], "changes");
   const { problems, isBusy, run } = useAction();
   const moment = /^\d+$/.test(at) ? t.past.revision(at) : time(Date.parse(at));
   const bringBack = () =>

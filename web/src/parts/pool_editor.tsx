@@ -1,9 +1,12 @@
 // Makes or edits the pool at a name.
 import { useState } from "preact/hooks";
-import { ApiError, ask, get, ONLY_NEW, type Changed, type Pool, type PoolMember, type PoolState } from "../api";
+import { ask, get, ifUnchanged, ONLY_NEW, type Changed, type Pool, type PoolMember, type PoolState } from "../api";
 import { readContent, served, tell } from "../drafts";
+import { saveEdit } from "../edits";
 import { pathOf } from "../pools";
+import { confirmingForce } from "../settings";
 import { t } from "../texts";
+import { texts as editTexts } from "../texts/edits";
 import { readSeconds } from "../typed";
 import { knownViews } from "../views";
 import { Dialog } from "./dialog";
@@ -23,19 +26,55 @@ const rowOf = (was: PoolMember): Row => ({ was, texts: { address: was.address, w
 const numberIn = (text = "") => (text.trim() ? (Number.isFinite(Number(text)) ? Number(text) : text) : undefined);
 const secondsIn = (text = "") => readSeconds(text) ?? numberIn(text);
 
-function readMember({ texts: { address = "", weight, priority, place: typed = "" }, was }: Row): object {
+function readMember({ texts: { address = "", weight, priority, place: typed = "" }, was }: Row) {
   const place = typed.trim();
   const isSame = was?.address === address && placeOf(was) === place;
   const where = isSame
     ? { view: was.view, location: was.location, locate: was.locate }
     : place === t.pools.byAddress ? { locate: true } : place.includes(",") ? { location: place.split(",").map(numberIn) } : { view: place };
-  return { address: address.trim(), weight: numberIn(weight), priority: numberIn(priority), paused: was?.paused, ...where };
+  return { address: address.trim(), weight: numberIn(weight), priority: numberIn(priority), ...where };
 }
 
 function readCheck({ kind, port, url = "", status = "", text, interval_s, timeout_s }: Texts): object | null {
   const times = { interval_s: secondsIn(interval_s), timeout_s: secondsIn(timeout_s) };
   if (kind === "url") return { url: url.trim(), status: status.split(/[\s,]+/).filter(Boolean).map(numberIn), text, ...times };
   return kind === "port" ? { port: numberIn(port), ...times } : null;
+}
+
+function textsOf(name: string, pool?: Pool): Texts {
+  const check = pool?.check;
+  return {
+    kind: check?.url ? "url" : pool && !check ? "none" : "port",
+    port: String(check?.port || 443),
+    url: check?.url || `https://${name.replace(/\.$/, "")}/`,
+    status: check?.status.join(" ") ?? "",
+    text: check?.text ?? "",
+    interval_s: String(check?.interval_s ?? ""),
+    timeout_s: String(check?.timeout_s ?? ""),
+    ttl: String(pool?.ttl ?? ""),
+  };
+}
+
+const readPool = (rows: Row[], texts: Texts) => ({ members: rows.map(readMember), check: readCheck(texts), ttl: secondsIn(texts["ttl"]) });
+
+/** Save the pool at *name*, which was *seen* so. The form has no pauses, so they stay as they are now. */
+function savePool(name: string, seen: Pool | undefined, rows: Row[], texts: Texts): Promise<void> {
+  const put = (body: object, headers: Record<string, string>) => confirmingForce((force) => tell(() => ask<Changed>("PUT", `${pathOf(name)}?wait=all&force=${force}`, body, headers)));
+  if (!seen) return put(readPool(rows, texts), ONLY_NEW);
+  const asInForm = (pool: Pool) => readPool(pool.members.map(rowOf), textsOf(name, pool));
+  return saveEdit({
+    what: editTexts.what.pool(name),
+    labels: { ttl: t.pools.fields.ttl[0] },
+    seen: asInForm(seen),
+    typed: readPool(rows, texts),
+    load: () => get<PoolState>(pathOf(name)).then(({ pool, version }) => ({ pool, version })),
+    fieldsOf: ({ pool }) => asInForm(pool),
+    save: (fields, stored) => {
+      const formerAddress = (address: string) => rows.find((row) => readMember(row).address === address)?.was?.address ?? address;
+      const members = fields.members.map((each) => ({ ...each, paused: stored.pool.members.find(({ address }) => address === formerAddress(each.address))?.paused }));
+      return put({ ...fields, members, paused: stored.pool.paused }, ifUnchanged(stored));
+    },
+  });
 }
 
 /** Makes a pool of the addresses that *name* has. */
@@ -46,25 +85,12 @@ export function NewPool({ name, onClose }: { name: string; onClose: () => void }
 
 export function PoolEditor({ name, pool, addresses = [], onClose }: { name: string; pool?: Pool; addresses?: string[]; onClose: () => void }) {
   const [rows, setRows] = useState<Row[]>(pool?.members.map(rowOf) ?? addresses.map((address) => ({ texts: { address } })));
-  const check = pool?.check;
-  const [texts, setTexts] = useState<Texts>({
-    kind: check?.url ? "url" : pool && !check ? "none" : "port",
-    port: String(check?.port || 443),
-    url: check?.url || `https://${name.replace(/\.$/, "")}/`,
-    status: check?.status.join(" ") ?? "",
-    text: check?.text ?? "",
-    interval_s: String(check?.interval_s ?? ""),
-    timeout_s: String(check?.timeout_s ?? ""),
-    ttl: String(pool?.ttl ?? ""),
-  });
+  const [texts, setTexts] = useState(textsOf(name, pool));
   const { problems, isBusy, run } = useAction();
   const save = (event: SubmitEvent) => {
     event.preventDefault();
-    const body = { members: rows.map(readMember), check: readCheck(texts), ttl: secondsIn(texts["ttl"]), paused: pool?.paused };
     void run(async () => {
-      const now = pool && (await get<PoolState>(pathOf(name))).pool;
-      if (JSON.stringify(now) !== JSON.stringify(pool)) throw new ApiError(409, [{ detail: t.pools.overtaken }]);
-      await tell(() => ask<Changed>("PUT", `${pathOf(name)}?wait=all`, body, pool ? {} : ONLY_NEW));
+      await savePool(name, pool, rows, texts);
       onClose();
     });
   };

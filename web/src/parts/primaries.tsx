@@ -14,10 +14,12 @@ import {
   type Zone,
 } from "../api";
 import { tell } from "../drafts";
+import { saveEdit } from "../edits";
 import { nameOf } from "../reading";
 import { open } from "../route";
 import { confirmingForce } from "../settings";
 import { t } from "../texts";
+import { texts as editTexts } from "../texts/edits";
 import { texts } from "../texts/secondary_zone";
 import { Dialog } from "./dialog";
 import { DialogForm, Field, textOf } from "./form_dialog";
@@ -66,12 +68,39 @@ async function storeKey(fields: FormData, zone: string): Promise<string | undefi
   return name;
 }
 
-function changePrimaries(method: "PUT" | "DELETE", zone: string, body?: object): Promise<void> {
+function changePrimaries(
+  method: "PUT" | "DELETE",
+  zone: string,
+  body?: object,
+  headers?: Record<string, string>,
+): Promise<void> {
   const path = `/v1/zones/${encodeURIComponent(zone)}/primaries?wait=all`;
   return confirmingForce((force) =>
-    tell(() => ask<Changed>(method, `${path}&force=${force}`, body)),
+    tell(() => ask<Changed>(method, `${path}&force=${force}`, body, headers)),
   );
 }
+
+const sourceOf = ({ secondary }: Pick<Zone, "secondary">) => ({
+  primaries: secondary?.primaries ?? [],
+  key: secondary?.key ?? null,
+  tls: secondary?.tls ?? null,
+});
+
+const savePrimaries = (seen: Zone, typed: ReturnType<typeof sourceOf>): Promise<void> =>
+  saveEdit({
+    what: editTexts.what.primaries(nameOf(seen)),
+    labels: { primaries: texts.primaries, key: texts.key, tls: texts.tls },
+    seen: sourceOf(seen),
+    typed,
+    load: async () => {
+      const now = await get<Zone>(`/v1/zones/${encodeURIComponent(seen.name)}`);
+      if (seen.secondary && !now.secondary) return undefined;
+      return { fields: sourceOf(now), version: now.secondary?.version ?? "" };
+    },
+    fieldsOf: ({ fields }) => fields,
+    save: (fields, stored) =>
+      changePrimaries("PUT", seen.name, fields, stored.version ? ifUnchanged(stored) : ONLY_NEW),
+  });
 
 async function promote(zone: Zone): Promise<boolean> {
   const lines = [zone.secondary?.is_catalog ? texts.promoteMembers : texts.promoteMeans];
@@ -92,7 +121,8 @@ type Props = {
 
 export function PrimariesForm({ zone, onClose, children }: Props) {
   const isNew = typeof zone === "function";
-  const before = isNew ? undefined : zone.secondary;
+  const [seen] = useState(isNew ? undefined : zone);
+  const before = seen?.secondary;
   const mayPromote = !isNew && before && zone.records > 0 && mayTakeOver(zone);
   // A key that this form has stored stays chosen if the node then refuses another field.
   const [storedKey, setStoredKey] = useState<Pick<Account, "name">>();
@@ -102,13 +132,14 @@ export function PrimariesForm({ zone, onClose, children }: Props) {
     const key = fields.has("secret") ? await storeKey(fields, name) : textOf(fields, "key");
     if (key === undefined) return false;
     if (fields.has("secret")) setStoredKey({ name: key });
-    await changePrimaries("PUT", name, {
+    const typed = {
       primaries: textOf(fields, "primaries")
         .split(/[\s,;]+/)
         .filter(Boolean),
       key: key || null,
       tls: textOf(fields, "tls") || null,
-    });
+    };
+    await (seen ? savePrimaries(seen, typed) : changePrimaries("PUT", name, typed, ONLY_NEW));
     if (isNew) open("zones", name);
     return true;
   };

@@ -2,7 +2,9 @@
 import { useState } from "preact/hooks";
 import { ask, get, may, type Setting } from "../api";
 import { PROVIDER } from "../provider";
+import { saveSettings } from "../settings";
 import { t } from "../texts";
+import { texts as editTexts } from "../texts/edits";
 import { Dialog } from "./dialog";
 import { Contents, Problems, useAction, useLoad } from "./loading";
 import { isConfirmed } from "./question";
@@ -33,7 +35,7 @@ function rowsOf(groups: Groups): Row[] {
 }
 
 export function IdentityProvider() {
-  const found = useLoad(load, []);
+  const found = useLoad(load, [], "changes");
   const [isOpen, setOpen] = useState(false);
   const [isTried, setTried] = useState(false);
   const { problems, isBusy, run } = useAction();
@@ -82,13 +84,13 @@ export function IdentityProvider() {
   );
 }
 
-function Editor({ provider, groups, onClose }: Found & { onClose: () => void }) {
+function Editor({ onClose, ...current }: Found & { onClose: () => void }) {
+  const [{ provider, groups }] = useState(current);
   const [rows, setRows] = useState(provider || rowsOf(groups).length ? rowsOf(groups) : [{ ...NEW_ROW, role: "administrator" }]);
   const { problems, isBusy, run } = useAction();
-  const put = async (...values: unknown[]) => {
-    const changes = values.map((value, at) => ({ do: "set-setting", name: NAMES[at], value }));
-    const preconditions = [provider, groups].map((value, at) => ({ if: "setting", name: NAMES[at], value }));
-    await ask("POST", "/v1/changes", { changes, preconditions });
+  const put = async (typed: object) => {
+    const seen = { provider, groups };
+    await saveSettings({ what: editTexts.what.provider, seen, typed: { ...seen, ...typed } }, "openid.");
     onClose();
   };
   const save = (event: SubmitEvent) => {
@@ -97,9 +99,9 @@ function Editor({ provider, groups, onClose }: Found & { onClose: () => void }) 
     const filled = given.filter(([, value]) => value).map(([key, value]) => [key, key === "scopes" ? value.split(/[\s,]+/) : value]);
     const wanted: Record<string, string[]> = Object.create(null);
     for (const { group, role, more } of rows) (wanted[group.trim()] ??= []).push(`${role} ${more}`.trim());
-    void run(() => put(Object.fromEntries(filled), wanted));
+    void run(() => put({ provider: Object.fromEntries(filled), groups: wanted }));
   };
-  const remove = () => run(async () => (await isConfirmed({ title: texts.removeSure, lines: [texts.removeMeans], yes: t.remove })) && put(null));
+  const remove = () => run(async () => (await isConfirmed({ title: texts.removeSure, lines: [texts.removeMeans], yes: t.remove })) && put({ provider: null }));
   const edit = (at: number, part: Partial<Row>) => setRows((now) => now.map((row, each) => (each === at ? { ...row, ...part } : row)));
   const field = (name: keyof typeof texts.fields, placeholder: string, more: object = {}) => (
     <label>

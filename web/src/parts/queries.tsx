@@ -1,6 +1,7 @@
 // The queries of clients: those of the moment, and earlier ones from the query log.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError, download, get, may, type Problem, type Query } from "../api";
+import { shownName, withShownNames } from "../reading";
 import { parameters, queriesLink } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/home";
@@ -11,10 +12,10 @@ import { flushCaches } from "./cache";
 import { DeviceButton, DeviceChoices } from "./device";
 import { Explanation } from "./explanation";
 import { Problems, problemsOf, useAction } from "./loading";
-import { LogSwitch } from "./log_switch";
+import { LogSwitch, type Privacy, PrivacyNote } from "./log_switch";
 
 type Filters = Record<string, string | undefined>;
-type Found = { queries: Query[]; node?: string; oldest?: string | null; reached?: string | null; next?: string | null; nodes?: { id: string; problem?: string }[]; is_kept?: boolean };
+type Found = { queries: Query[]; node?: string; oldest?: string | null; reached?: string | null; next?: string | null; nodes?: { id: string; problem?: string }[]; is_kept?: boolean; privacy?: Privacy };
 
 const KEPT = 200;
 /** Rows stay in their place for so long after the pointer has moved over them. */
@@ -221,6 +222,7 @@ function Log({ filters }: { filters: Filters }) {
   return (
     <>
       <Problems of={shownProblems} />
+      <PrivacyNote of={(isSampled ? live : stored)?.privacy} />
       {isSampled && (
         <>
           <header>
@@ -271,7 +273,7 @@ const durationOf = (query: Query) => (hasWaited(query) ? t.duration(query.durati
 /** The records that the client got, their source and the time taken. Older releases logged none of them. */
 function Answer({ query }: { query: Query }) {
   const facts = [
-    [log.answer, query.answer?.join("\n")],
+    [log.answer, query.answer?.map((line) => (line.includes('"') ? line : withShownNames(line))).join("\n")],
     [log.source, [sourceOf(query), query.upstream].filter(Boolean).join(", ")],
     [log.duration, typeof query.duration_us === "number" ? durationOf(query) : ""],
   ];
@@ -294,10 +296,10 @@ function Row({ query, isOpen, onClick, onNamed }: RowProps & { isOpen: boolean; 
           {time.toDateString() !== new Date().toDateString() && <small>{time.toLocaleDateString("en-GB", { day: "numeric", month: "short" })} </small>}
           {time.toLocaleTimeString("en-GB")}
         </time>
-        <span class="client" title={query.client}>{query.device ?? query.client}</span>
+        <span class="client" title={query.client}>{query.device ?? (query.client || "–")}</span>
         <span class="data">
           <span>
-            {query.name} <span class="type">{query.type}</span>
+            {shownName(query.name ?? "")} <span class="type">{query.type}</span>
           </span>
           {query.view && <span class="badge">{query.view}</span>}
         </span>
@@ -337,11 +339,11 @@ function Opened({ query, onNamed }: RowProps) {
       <p><b>{readable(reason)}</b></p>
       {isBlocked && explanation}
       <Answer query={query} />
-      <p class="dim">{t.queries.asked(log.client(client, device, mac), name ?? "", transport.toUpperCase(), moment(time))} {node && log.answeredBy(node)}</p>
+      <p class="dim">{t.queries.asked(log.client(client || log.noClient, device, mac), shownName(name ?? ""), transport.toUpperCase(), moment(time))} {node && log.answeredBy(node)}</p>
       <div class="tools">
-        <a href={queriesLink({ client: device ?? mac ?? client })}>{t.queries.ofClient}</a>
+        {client && <a href={queriesLink({ client: device ?? mac ?? client })}>{t.queries.ofClient}</a>}
         {name && <a href={queriesLink({ name })}>{t.queries.ofName}</a>}
-        <DeviceButton query={query} onSaved={onSaved} />
+        {client && <DeviceButton query={query} onSaved={onSaved} />}
         {name && may("resolver") && <button disabled={isBusy} onClick={flush}>{t.activity.flush}</button>}
         {told && <span role="status">{told}</span>}
       </div>

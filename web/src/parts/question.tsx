@@ -1,12 +1,13 @@
 // Asks before something with a large effect is done, and says what goes.
 import { signal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
 import { me } from "../api";
 import { t } from "../texts";
 import { readable } from "../wording";
 import { Dialog } from "./dialog";
 import { RecordLines } from "./record_lines";
 
-export type Question = { title: string; lines: string[]; yes: string; isHarmless?: boolean };
+export type Question = { title: string; lines: string[]; yes: string; isHarmless?: boolean; choice?: ComponentChildren };
 
 const asked = signal<(Question & { answer: (isMeant: boolean) => void }) | null>(null);
 
@@ -42,6 +43,7 @@ export function OpenQuestion() {
           <RecordLines lines={question.lines.filter(isRecord)} />
         </div>
       )}
+      {question.choice}
       <div class="tools answers">
         <button class={question.isHarmless ? "main" : "danger"} onClick={() => question.answer(true)}>
           {question.yes}

@@ -28,7 +28,7 @@ export function RecentBlocks({ onClose }: { onClose: () => void }) {
     <button type="button" key={JSON.stringify(block)} onClick={() => setChosen(block)}>
       <span>{siteOf(block)}</span>
       <small>
-        {block.device ?? block.address}, {time(block.at_s * 1000)}
+        {[block.device ?? block.address, time(block.at_s * 1000)].filter(Boolean).join(", ")}
       </small>
     </button>
   );

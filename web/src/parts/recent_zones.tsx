@@ -1,10 +1,11 @@
 // The zones on Home: those that were changed last, each with its last change.
-import { get, type Revision, type Zone, type Zones } from "../api";
+import { get, type Revision, type Zone } from "../api";
 import { nameOf } from "../reading";
 import { link } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { time } from "../times";
+import { listZones, withoutLists } from "../zone_listing";
 import { StateBadges } from "./zone_states";
 
 const SHOWN = 5;
@@ -12,7 +13,7 @@ const SHOWN = 5;
 /** Return a few zones, newest change first. The *history* names them: to sort all zones by time,
  * the node would have to read every one. */
 export async function loadRecentZones(history: Revision[]): Promise<Zone[]> {
-  const { zones, next } = await get<Zones>("/v1/zones", { limit: SHOWN });
+  const { zones, next } = await listZones({ limit: SHOWN });
   const changed = next ? [...new Set(history.flatMap((revision) => revision.zones))] : [];
   const others = changed
     .slice(0, SHOWN)
@@ -20,7 +21,7 @@ export async function loadRecentZones(history: Revision[]): Promise<Zone[]> {
     .map((name) => get<Zone>(`/v1/zones/${encodeURIComponent(name)}`));
   // The history also names zones that have been deleted.
   const found = (await Promise.allSettled(others)).flatMap((each) =>
-    each.status === "fulfilled" ? [each.value] : [],
+    each.status === "fulfilled" && each.value.source !== "block-list" ? [each.value] : [],
   );
   return [...found, ...zones]
     .sort((one, other) => (other.changed_at_ms ?? 0) - (one.changed_at_ms ?? 0))
@@ -34,7 +35,7 @@ export function RecentZones({ zones, total, history }: Props) {
     <section class="card recent-zones">
       <header>
         <h2>{t.zones.title}</h2>
-        <a href={link("zones")}>{texts.zones.all(total)}</a>
+        <a href={link("zones")}>{texts.zones.all(withoutLists(total))}</a>
       </header>
       {zones.map((zone) => (
         <Row key={zone.name} zone={zone} history={history} />

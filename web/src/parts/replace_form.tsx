@@ -1,13 +1,13 @@
 // Replaces one value in many record sets that the search has found. The node reads the data.
 import { useEffect, useState } from "preact/hooks";
-import type { Problem, RecordSet } from "../api";
+import type { Problem } from "../api";
 import { asPublished, contentOf, type Edit, edit, isSame, keyOf, merge, shown } from "../drafts";
 import { replaceValues } from "../reading";
 import { t } from "../texts";
+import { planPools } from "./found_pools";
+import type { Hit } from "./hit";
 import { Problems, problemsOf, useAction } from "./loading";
 
-/** A record set that was found. With a `view`, the records are that view's own. */
-export type Hit = RecordSet & { view: string | undefined };
 type Plan = { edits: Edit[]; problems: Problem[]; warnings: Problem[] };
 
 const TYPING_MS = 150;
@@ -18,8 +18,7 @@ async function planReplacement(hits: Hit[], from: string, to: string): Promise<P
     const { zone, view, name, type } = hit;
     const place = { zone, view, name, type };
     const before = shown(place, contentOf(hit));
-    // A pool decides on its own addresses.
-    if (hit.pool || before.state) return [];
+    if (hit.members || before.state) return [];
     return [{ place, before, seen: asPublished(place, contentOf(hit)) }];
   });
   const sets = targets.flatMap(({ place: { zone, type }, before }) =>
@@ -33,7 +32,12 @@ async function planReplacement(hits: Hit[], from: string, to: string): Promise<P
     if (isSame(before, after)) return [];
     return [{ place, seen, update: (now) => merge(before, now, after) }];
   });
-  return { edits, problems: distinct(problems), warnings: distinct(warnings) };
+  const pools = await planPools(hits, from, to);
+  return {
+    edits: [...edits, ...pools.edits],
+    problems: distinct([...problems, ...pools.problems]),
+    warnings: distinct([...warnings, ...pools.warnings]),
+  };
 }
 
 /** The same fault of the new value is reported for each record set. */

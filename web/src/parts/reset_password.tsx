@@ -1,9 +1,9 @@
 // The form to which a reset link leads. The link is used up only when the password is saved.
-import { begin } from "../api";
 import { follow } from "../live";
 import { goToStart } from "../route";
 import { t } from "../texts";
 import { Problems, useAction } from "./loading";
+import { logIn, StayChoice } from "./login";
 
 /** Return the name of the account in the *code* of a link. */
 export const accountOf = (code: string): string => code.slice(0, code.lastIndexOf("_"));
@@ -14,7 +14,7 @@ export function ResetPassword({ code }: { code: string }) {
     event.preventDefault();
     const given = Object.fromEntries(new FormData(event.target as HTMLFormElement));
     void run(async () => {
-      await begin("POST", "/v1/session/link", { ...given, link: encodeURIComponent(code) });
+      await logIn("/v1/session/link", { ...given, link: encodeURIComponent(code) });
       goToStart();
       void follow();
     });
@@ -42,6 +42,7 @@ export function ResetPassword({ code }: { code: string }) {
           {t.login.code} <small>{t.login.codeHint}</small>
           <input name="code" inputMode="numeric" autocomplete="one-time-code" />
         </label>
+        <StayChoice />
         <button type="submit" class="main" disabled={isBusy}>
           {t.login.saveAndLogIn}
         </button>

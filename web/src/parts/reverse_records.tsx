@@ -1,9 +1,10 @@
 // Whether the addresses of a zone get PTR records, and which of them have none.
 import { useState } from "preact/hooks";
-import { ask, type Changed, get, may } from "../api";
-import { changes } from "../live";
+import { ask, type Changed, get, ifUnchanged, may } from "../api";
+import { saveEdit } from "../edits";
 import type { components } from "../openapi";
-import { readZone } from "../reading";
+import { readZone, shownName } from "../reading";
+import { texts as editTexts } from "../texts/edits";
 import { texts } from "../texts/reverse";
 import { Problems, useAction, useLoad } from "./loading";
 import { NewZone } from "./new_zone";
@@ -41,7 +42,7 @@ function Missing({ state }: { state: State }) {
           <div key={`${name} ${address}`}>
             <dt>{address}</dt>
             <dd>
-              {name} <span class="dim">{reason}</span>
+              {shownName(name)} <span class="dim">{reason}</span>
               {code === "no_reverse_zone" && may("create") && <CreateZone address={address} />}
             </dd>
           </div>
@@ -54,17 +55,35 @@ function Missing({ state }: { state: State }) {
 
 export function ReverseRecords({ zone }: { zone: string }) {
   const path = `/v1/zones/${encodeURIComponent(zone)}/reverse-records`;
-  const loaded = useLoad(() => get<State>(path), [zone, changes.value[0]?.revision]);
+  const loaded = useLoad(() => get<State>(path), [zone], "changes");
   const { problems, isBusy, run } = useAction();
-  const [typed, setTyped] = useState<string>();
+  const [typed, setTyped] = useState<{ text: string; seen: State }>();
   const state = loaded.value;
   if (/(^|\.)(in-addr|ip6)\.arpa\.$/i.test(zone)) return null;
   if (!state) return <Problems of={loaded.problems} />;
 
-  const text = typed ?? state.networks.join(", ");
+  const text = typed?.text ?? state.networks.join(", ");
   const networks = text.split(/[\s,]+/).filter(Boolean);
   const put = async (change: Change) => {
-    await ask<Changed>("PUT", `${path}?wait=all`, change).finally(loaded.reload);
+    const fieldsOf = ({ enabled, networks }: Change): Change => ({
+      enabled,
+      networks: networks ?? [],
+    });
+    await saveEdit({
+      what: editTexts.what.reverse(zone),
+      labels: { enabled: texts.keep, networks: texts.networks },
+      seen: fieldsOf(typed?.seen ?? state),
+      typed: fieldsOf(change),
+      load: async () => {
+        const now = await get<State>(path);
+        return state.enabled && change.enabled && !now.enabled ? undefined : now;
+      },
+      fieldsOf,
+      save: ({ networks }, stored) => {
+        const body = { ...change, networks: change.enabled ? networks : [] };
+        return ask<Changed>("PUT", `${path}?wait=all`, body, ifUnchanged(stored));
+      },
+    }).finally(loaded.reload);
     setTyped(undefined);
   };
   const turn = async () => {
@@ -95,7 +114,9 @@ export function ReverseRecords({ zone }: { zone: string }) {
             value={text}
             placeholder={texts.allNetworks}
             disabled={isLocked}
-            onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+            onInput={({ currentTarget }) =>
+              setTyped({ text: currentTarget.value, seen: typed?.seen ?? state })
+            }
           />
         </label>
         {state.enabled && typed !== undefined && (

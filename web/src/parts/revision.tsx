@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { ask, get, may, type Changed, type Problem, type Revision, type Revisions } from "../api";
 import { tell } from "../drafts";
-import { changes } from "../live";
+import { changes, isConnected } from "../live";
 import { describe, preview, type Preview } from "../preview";
 import { shownName } from "../reading";
 import { link, parameters } from "../route";
@@ -42,7 +42,7 @@ function ChangeList({ zone, name }: { zone: string | undefined; name: string | u
   const pages = usePages<Revision>(async (after) => {
     const { revisions, next } = await get<Revisions>("/v1/history", { ...wanted, before: after, limit: 50, lines: LINES });
     return { rows: revisions, next: next === null || next === undefined ? null : String(next) };
-  }, [latest]);
+  }, [], `${latest} ${isConnected.value}`);
   const none = pages.hasMore ? texts.noneYet : Object.values(chosenOrigin()).some(Boolean) ? texts.noneMatch : name ? texts.noneOf(shownName(name)) : t.activity.none;
   return (
     <>
@@ -78,12 +78,17 @@ export function RevisionRow({ of: revision, zone }: { of: Revision; zone?: strin
   const [problems, setProblems] = useState<Problem[]>([]);
   const [whole, setWhole] = useState<string[]>();
   const [isUndone, setUndone] = useState(false);
+  const [isBusy, setBusy] = useState(false);
   const isPartial = Boolean(revision.partial) && !whole;
   const undo = async () => {
+    if (isBusy) return;
+    setBusy(true);
     try {
       const path = `/v1/history/${revision.revision}/undo`;
       const found = await preview((force) => ask("POST", `${path}?dry_run=true&force=${force}`));
-      const effects = isPartial && !revision.zones.length && isSmall(found) ? await summarize(revision) : describe(found.change);
+      const isOneList = revision.zones.length === 1 && revision.affects?.includes("lists");
+      const isInWords = isOneList || (isPartial && !revision.zones.length && isSmall(found));
+      const effects = isInWords ? await summarize(revision) : describe(found.change);
       const lines = [...(isPartial ? [texts.undoesWhole] : []), ...effects];
       const question = { title: t.activity.undoSure(revision.revision), lines, yes: t.undo };
       if ((isPartial || !isSmall(found)) && !(await isConfirmed(question))) return;
@@ -92,6 +97,8 @@ export function RevisionRow({ of: revision, zone }: { of: Revision; zone?: strin
       setProblems([]);
     } catch (error) {
       setProblems(problemsOf(error));
+    } finally {
+      setBusy(false);
     }
   };
   const showAll = async () => {

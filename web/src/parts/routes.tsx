@@ -2,6 +2,7 @@
 import { createPortal } from "preact";
 import { useState } from "preact/hooks";
 import { ask, type Problem, type TriedServers } from "../api";
+import { shownName } from "../reading";
 import { t } from "../texts";
 import { texts } from "../texts/routes";
 import type { Route } from "../views";
@@ -29,7 +30,7 @@ export function Routes({ of: routes, onChange, isGeneral = false }: { of: Route[
       of={routes}
       empty={texts.empty}
       columns={[
-        { head: texts.suffix, cell: ({ suffix }) => <b>{suffix}</b> },
+        { head: texts.suffix, cell: ({ suffix }) => <b>{shownName(suffix)}</b> },
         { head: texts.servers, cell: ({ servers }) => servers?.map((server) => <div key={server}>{server}</div>) },
         { head: texts.way, cell: (route) => texts.ways[wayOf(route)] },
         { head: texts.validation, cell: ({ validation }) => (validation === false ? texts.unvalidated : texts.validated), kind: "labelled" },

@@ -51,7 +51,9 @@ export function RuleSource({ of: rule, group }: Props) {
 }
 
 /** The pause, switch or exceptions that lift a rule, if any. */
-export function RuleState({ of: { state, source, cause, exceptions, obstacle } }: { of: Rule }) {
+export function RuleState({ of: rule }: { of: Rule }) {
+  const { state, source, cause, exceptions, obstacle, off_until } = rule;
+  const end = off_until && time(Date.parse(off_until));
   const sentences = exceptions
     .slice(0, EXCEPTIONS_SHOWN)
     .map(({ name, source }) => words.exception(name, nameOfSource(source)));
@@ -62,7 +64,7 @@ export function RuleState({ of: { state, source, cause, exceptions, obstacle } }
   if (obstacle) sentences.unshift(words.obstacles[obstacle]);
   else if (isHidden) sentences.unshift(words.lifted(words.states.overridden, cause.name));
   else if (state !== "active" && state !== "waiting")
-    sentences.unshift(words.lifted(words.states[state], cause && nameOfSource(cause)));
+    sentences.unshift(words.lifted(words.states[state], cause && nameOfSource(cause), end));
   return sentences.length ? <p class="rule-state">{sentences.join(" ")}</p> : null;
 }
 

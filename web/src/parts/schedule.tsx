@@ -5,17 +5,32 @@ import {
   changeBlocking,
   type KnownList,
   type KnownServices,
+  loadOverview,
   type Period,
   serviceName,
   titleOf,
+  withHosts,
 } from "../blocking";
-import { type Group, isOwnRule, layerAt, type Overview, type Rule, rulesOf } from "../rules";
+import { saveEdit } from "../edits";
+import { isSame } from "../merging";
+import {
+  type Clients,
+  type Group,
+  isOwnRule,
+  layerAt,
+  type Overview,
+  type Rule,
+  rulesOf,
+  sourceOf,
+} from "../rules";
 import { t } from "../texts";
 import { texts } from "../texts/blocking";
+import { texts as editTexts } from "../texts/edits";
 import { withScheduleZone } from "../wording";
 import { EntryList, usualActions } from "./entries";
 import { Field, FormDialog } from "./form_dialog";
 import type { Loaded } from "./loading";
+import { isConfirmed } from "./question";
 import { wordsOf } from "./routes";
 import { keyOfRule, RuleTitle } from "./rule";
 import { ServiceChoices } from "./services";
@@ -40,7 +55,7 @@ type Props = {
 
 export function whenOf({ from, to, days = [] }: Period): string {
   const named = DAYS.filter(([day]) => days.includes(day)).map(([, label]) => label);
-  const hours = withScheduleZone(`${from}–${to}`);
+  const hours = withScheduleZone(`${from}–${to}`) + (from === to ? ` (${words.wholeDay})` : "");
   return `${hours}, ${named.length === DAYS.length ? words.everyDay : named.join(" ")}`;
 }
 
@@ -111,11 +126,49 @@ export function Schedule(props: Props) {
   );
 }
 
+type Fields = Partial<Period> & { time_zone: string | null };
+
+/** Add a period to *layer*, or replace the one that was *seen*. *opened* is the state when the form
+ * was opened. The request names the old period by its values, so it fails if they have changed again. */
+function savePeriod(layer: Clients, opened: Overview, seen: Period | undefined, typed: Fields) {
+  const periodsIn = ({ views, devices }: Overview) =>
+    [...views, ...devices]
+      .find((each) => isSame(sourceOf(each), sourceOf(layer)))
+      ?.schedule.map(({ period }) => period) ?? [];
+  const isOld = (period: Period) => periodsIn(opened).some((each) => isSame(each, period));
+  return saveEdit({
+    what: editTexts.what.period,
+    labels: { from: words.from, to: words.to, blocked_names: words.sites },
+    seen: { ...seen, time_zone: opened.time_zone },
+    typed,
+    load: async () => {
+      const now = await loadOverview();
+      // A changed period can only be told from the others if it is the only new one of its kind.
+      const added = periodsIn(now).filter(
+        (each) => each.block_all === seen?.block_all && !isOld(each),
+      );
+      const same = periodsIn(now).find((each) => isSame(each, seen));
+      const period = same ?? (added.length === 1 ? added[0] : undefined);
+      return seen && !period ? undefined : { period, time_zone: now.time_zone };
+    },
+    fieldsOf: ({ period, time_zone }): Fields => ({ ...period, time_zone }),
+    save: ({ time_zone, ...period }, stored) => {
+      const body = {
+        remove: stored.period ? [stored.period] : [],
+        add: [period as Period],
+        time_zone: time_zone === stored.time_zone ? null : time_zone,
+      };
+      return changeBlocking("schedule", body, layer);
+    },
+  });
+}
+
 /** Adds a period, or replaces the *edited* one in one change. */
 function PeriodEditor(
   props: Props & { kind: Kind; edited?: Scheduled | undefined; onClose: () => void },
 ) {
-  const { of: group, all, kind, edited } = props;
+  const { of: group, kind, edited } = props;
+  const [all] = useState(props.all);
   const before = edited?.period ?? NEW_PERIODS[kind];
   // A time field cannot show 24:00. As an end, 00:00 means the same.
   const end = before.to === "24:00" ? "00:00" : before.to;
@@ -123,7 +176,7 @@ function PeriodEditor(
   // Another time zone would move the periods that exist, which are in UTC.
   const hasPeriods = [...all.views, ...all.devices].some(({ schedule }) => schedule.length > 0);
   const local = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const submit = (given: FormData) => {
+  const submit = async (given: FormData) => {
     const text = (name: string) => String(given.get(name) ?? "").trim();
     const period = {
       from: text("from"),
@@ -133,14 +186,18 @@ function PeriodEditor(
       block_lists: [...given.getAll("kept").map(String), text("url") || text("list")].filter(
         Boolean,
       ),
-      blocked_names: wordsOf(text("names")),
+      blocked_names: wordsOf(withHosts(text("names"))),
       blocked_services: wordsOf(text("services")),
     };
-    const time_zone = text("zone") === all.time_zone ? null : text("zone");
-    const remove = edited ? [edited.period] : [];
+    const isNewTime = period.from !== before.from || period.to !== end;
+    if (isNewTime && period.from === period.to) {
+      const lines = [words.wholeDayMeans(period.from)];
+      const question = { title: words.wholeDaySure, lines, yes: words.wholeDayYes };
+      if (!(await isConfirmed(question))) return false;
+    }
     const layer = edited ? layerAt(group, edited.source) : group;
-    const body = { remove, add: [period], time_zone };
-    return changeBlocking("schedule", body, layer).then(props.onChanged);
+    const typed = { ...period, time_zone: text("zone") };
+    return savePeriod(layer, all, edited?.period, typed).then(props.onChanged);
   };
   return (
     <FormDialog

@@ -1,7 +1,6 @@
 // The changes that are made later or for a while, and those that have failed.
 import { useState } from "preact/hooks";
 import { ask, get } from "../api";
-import { changes } from "../live";
 import type { components } from "../openapi";
 import { texts } from "../texts/scheduled";
 import { time } from "../times";
@@ -17,7 +16,7 @@ const PATH = "/v1/scheduled-changes";
 
 /** Lists the scheduled changes, or those of one *zone*. Shows nothing if there are none. */
 export function ScheduledChanges({ zone }: { zone?: string | undefined }) {
-  const found = useLoad(() => get<{ changes: Scheduled[] }>(PATH), [changes.value[0]?.revision]);
+  const found = useLoad(() => get<{ changes: Scheduled[] }>(PATH), [], "changes");
   const [whole, setWhole] = useState<Scheduled>();
   const isInZone = ({ zones }: Scheduled) =>
     !zone || zones.some((each) => each === zone || each === `${zone}.`);

@@ -10,11 +10,15 @@ import { t } from "../texts";
 import { texts as places } from "../texts/drafts";
 import { texts } from "../texts/history";
 import { knownViews } from "../views";
+import { listZones } from "../zone_listing";
 import { Dialog } from "./dialog";
 import { ClientField, clientIn, Explanation } from "./explanation";
 import { FoundEntries, NO_ENTRIES, searchEntries, type Entries } from "./found_entries";
+import { FoundPlaces, searchPlaces, type MayOpen, type Place } from "./found_places";
+import { hitOf, isPublishedBy, searchPools } from "./found_pools";
 import { Problems, problemsOf, useLoad } from "./loading";
-import { ReplaceForm, type Hit } from "./replace_form";
+import type { Hit } from "./hit";
+import { ReplaceForm } from "./replace_form";
 import { SecondaryBadge, SecondaryFailure } from "./secondary_zone";
 
 export const isSearching = signal(false);
@@ -26,8 +30,8 @@ const SHOWN_MAX = 200;
 const FOUND_MAX = 2000;
 const TYPING_MS = 120;
 
-type Found = { zones: Zones["zones"]; entries: Entries; records: Hit[]; isDone: boolean; problems: Problem[] };
-const NOTHING: Found = { zones: [], entries: NO_ENTRIES, records: [], isDone: false, problems: [] };
+type Found = { places: Place[]; zones: Zones["zones"]; entries: Entries; records: Hit[]; isDone: boolean; problems: Problem[] };
+const NOTHING: Found = { places: [], zones: [], entries: NO_ENTRIES, records: [], isDone: false, problems: [] };
 
 /** Return whether `rrset` is an SOA record that was found only because `text` is in its zone's name. */
 function isIncidentalSoa(rrset: RecordSets["rrsets"][number], text: string): boolean {
@@ -40,10 +44,10 @@ function isIncidentalSoa(rrset: RecordSets["rrsets"][number], text: string): boo
 }
 
 /** Yield what there is for *text*, more each time: the node looks at so many records per request. */
-async function* search(text: string): AsyncGenerator<Found> {
+async function* search(text: string, mayOpen: MayOpen): AsyncGenerator<Found> {
   if (text.length < 2) return yield { ...NOTHING, isDone: true };
-  const [{ zones }, entries] = await Promise.all([get<Zones>("/v1/zones", { search: text, limit: 8 }), searchEntries(text)]);
-  const records = new Map<string, Hit>();
+  const [{ zones }, entries, places, pools] = await Promise.all([listZones({ search: text, limit: 8 }), searchEntries(text), searchPlaces(text, mayOpen), searchPools(text)]);
+  const records = new Map<string, Hit>(pools.map((pool) => hitOf(pool, text)).map((hit) => [keyOf(hit), hit]));
   const views = [undefined, ...knownViews.value.filter((each) => each.zones.length).map(({ name }) => name)];
   // Enter opens the first one: that with this name, if there is one.
   const rank = (hit: Hit) => ([hit.name, nameOf(hit)].some((name) => `${name}.`.toLowerCase().startsWith(`${text.toLowerCase()}.`)) ? 0 : 1);
@@ -51,19 +55,20 @@ async function* search(text: string): AsyncGenerator<Found> {
   for (const view of views) {
     let after: string | undefined;
     do {
-      const page: RecordSets = await get("/v1/records", { view, search: text, differences: view && "true", disabled: "true", after, limit: 500 });
+      const page: RecordSets = await get("/v1/records", { view, search: text, differences: view && "true", disabled: "true", lists: "false", after, limit: 500 });
       for (const rrset of page.rrsets) {
+        if (pools.some((pool) => isPublishedBy(pool, { ...rrset, view }))) continue;
         if (!isIncidentalSoa(rrset, text) && !isClutter(rrset.type, text) && rrset.state !== "hidden") records.set(keyOf({ ...rrset, view }), { ...rrset, view });
       }
       after = page.next ?? undefined;
-      yield { ...NOTHING, zones, entries, records: sorted() };
+      yield { ...NOTHING, places, zones, entries, records: sorted() };
     } while (after && records.size <= FOUND_MAX);
   }
-  yield { ...NOTHING, zones, entries, records: sorted(), isDone: true };
+  yield { ...NOTHING, places, zones, entries, records: sorted(), isDone: true };
 }
 
 /** Return what was found so far, and for which *text*: for a moment, that is the one before. */
-function useSearch(text: string): Found & { text?: string } {
+function useSearch(text: string, mayOpen: MayOpen): Found & { text?: string } {
   const [found, setFound] = useState<Found & { text?: string }>(NOTHING);
   useEffect(() => {
     let isCurrent = true;
@@ -71,7 +76,7 @@ function useSearch(text: string): Found & { text?: string } {
     const run = async () => {
       await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
       if (!isCurrent) return;
-      for await (const each of search(text)) {
+      for await (const each of search(text, mayOpen)) {
         if (!isCurrent) return;
         setFound({ ...each, text });
       }
@@ -108,11 +113,11 @@ function move(event: KeyboardEvent): void {
   stops.at((at + step) % stops.length)?.focus();
 }
 
-export function Search() {
+export function Search({ mayOpen }: { mayOpen: MayOpen }) {
   const [text, setText] = useState("");
-  const [explained, setExplained] = useState<{ name: string; client: string }>();
+  const [explained, setExplained] = useState<{ name: string; client: string; askedAt: number }>();
   const wanted = text.trim();
-  const found = useSearch(wanted);
+  const found = useSearch(wanted, mayOpen);
   // Enter may come before the results do.
   const [isEntered, setEntered] = useState(false);
   const explaining = useRef<HTMLFormElement>(null);
@@ -153,7 +158,7 @@ export function Search() {
           class="row-form"
           onSubmit={(event) => {
             event.preventDefault();
-            setExplained({ name: wanted, client: clientIn(event) });
+            setExplained({ name: wanted, client: clientIn(event), askedAt: event.timeStamp });
           }}
         >
           <ClientField />
@@ -166,14 +171,15 @@ export function Search() {
   );
 }
 
-function Results({ of: { zones, entries, records, isDone, problems }, text, isAlone }: { of: Found; text: string; isAlone: boolean }) {
+function Results({ of: { places, zones, entries, records, isDone, problems }, text, isAlone }: { of: Found; text: string; isAlone: boolean }) {
   const secondaries = useLoad(async () => (may("read") ? loadSecondaries() : new Set<string>()), []);
   const isEditable = ({ zone }: Hit) => secondaries.value?.has(zone) === false && may("update", zone);
   const told = text.length < 2 ? t.search.elsewhere : isDone ? t.nothingFound : t.loading;
   return (
     <>
       <Problems of={problems.length ? problems : secondaries.problems} />
-      {!zones.length && !records.length && !entries.entries.length && isAlone && !problems.length && <p class="dim">{told}</p>}
+      {!places.length && !zones.length && !records.length && !entries.entries.length && isAlone && !problems.length && <p class="dim">{told}</p>}
+      <FoundPlaces of={places} onOpen={close} />
       {zones.length > 0 && <h3>{t.search.zones}</h3>}
       {zones.map((zone) => (
         <a class="result" key={zone.name} href={link("zones", zone.name)} onClick={close}>

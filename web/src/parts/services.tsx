@@ -1,5 +1,5 @@
 // The services, such as YouTube, that are blocked for a group of clients.
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { may } from "../api";
 import { changeBlocking, type KnownServices, serviceName } from "../blocking";
 import {
@@ -17,6 +17,7 @@ import { Dialog } from "./dialog";
 import { EntryList } from "./entries";
 import { Contents, type Loaded, Problems, useAction } from "./loading";
 import { keyOfRule, RuleTitle } from "./rule";
+import { durationOf, HowLong, useTimed } from "./temporary";
 
 const LOADING_MS = 1500;
 
@@ -29,6 +30,7 @@ export function Services(props: Props) {
   const nameOf = ({ value }: Rule) => serviceName(value, services.value);
   const turning = (rule: Rule) => {
     const isOff = rule.state === "off";
+    if (rule.off_until) return undefined; // It ends among the temporary rules.
     // Removing an inherited service exempts the group from it, and adding it ends the exemption.
     const isRemovable = isOwnRule(group, rule) && !isOff;
     const layer = isRemovable ? layerAt(group, rule.source) : group;
@@ -36,38 +38,56 @@ export function Services(props: Props) {
     const label = isOff ? words.endExemption : isRemovable ? words.unblock : words.exempt;
     return { label, run: () => changeBlocking("services", body, layer).then(onChanged) };
   };
+  const { dialog, open } = useTimed(onChanged);
+  const forAWhile = (rule: Rule) => {
+    const isOff = rule.state === "off" && !rule.off_until;
+    const label = isOff ? texts.temporary.block : texts.temporary.allow;
+    const run = (duration_s: number | null) =>
+      changeBlocking("services", { [isOff ? "add" : "remove"]: [rule.value], duration_s }, group);
+    return { label, run: () => open({ title: `${label}: ${nameOf(rule)}`, run }) };
+  };
   const title = (rule: Rule) => <RuleTitle of={rule} group={group} title={nameOf(rule)} />;
   return (
-    <EntryList
-      title={words.title}
-      help={isForAll(group) ? words.means : words.meansInView}
-      of={rulesOf(group, "service")}
-      empty={words.none}
-      columns={[{ head: words.service, cell: title }]}
-      labelOf={nameOf}
-      keyOf={keyOfRule}
-      textOf={(rule) => `${rule.value} ${nameOf(rule)}`}
-      linkedBy={["blocked_service"]}
-      actionsOf={(rule) => [may("settings") && turning(rule)]}
-      add={words.open}
-      dialog={(_, onClose) => <Picker {...props} onClose={onClose} />}
-    />
+    <>
+      <EntryList
+        title={words.title}
+        help={isForAll(group) ? words.means : words.meansInView}
+        of={rulesOf(group, "service")}
+        empty={words.none}
+        columns={[{ head: words.service, cell: title }]}
+        labelOf={nameOf}
+        keyOf={keyOfRule}
+        textOf={(rule) => `${rule.value} ${nameOf(rule)}`}
+        linkedBy={["blocked_service"]}
+        actionsOf={(rule) => (may("settings") ? [turning(rule), forAWhile(rule)] : [])}
+        add={words.open}
+        dialog={(_, onClose) => <Picker {...props} onClose={onClose} />}
+      />
+      {dialog}
+    </>
   );
 }
 
-/** Each tick blocks or unblocks a service at once. */
+/** Each tick blocks or unblocks a service at once, for the chosen time. */
 function Picker(props: Props & { onClose: () => void }) {
   const { of: group, onChanged, onClose } = props;
   const blocked = rulesOf(group, "service").filter(({ state }) => state !== "off");
   const { problems, run } = useAction();
+  const form = useRef<HTMLFormElement>(null);
   // A tick shows before it is saved.
   const [ticks, setTicks] = useState<Record<string, boolean>>({});
   const isTicked = (id: string) => ticks[id] ?? blocked.some(({ value }) => value === id);
   const toggle = (id: string, isWanted: boolean) =>
+    form.current?.reportValidity() &&
     run(async () => {
       setTicks((before) => ({ ...before, [id]: isWanted }));
       try {
-        await changeBlocking("services", { [isWanted ? "add" : "remove"]: [id] }, group);
+        const duration_s = await durationOf(new FormData(form.current ?? undefined));
+        await changeBlocking(
+          "services",
+          { [isWanted ? "add" : "remove"]: [id], duration_s },
+          group,
+        );
         onChanged();
       } catch (error) {
         setTicks((before) => ({ ...before, [id]: !isWanted }));
@@ -76,6 +96,9 @@ function Picker(props: Props & { onClose: () => void }) {
     });
   return (
     <Dialog title={words.open} onClose={onClose} isWide>
+      <form ref={form} onSubmit={(event) => event.preventDefault()}>
+        <HowLong mayLast />
+      </form>
       <ServiceChoices of={props.services} isTicked={isTicked} onToggle={toggle} />
       <Problems of={problems} />
       <button type="button" class="main" onClick={onClose}>

@@ -1,7 +1,7 @@
 // Whether a zone is signed (DNSSEC), the record for its parent, and what can be done.
 import { useState } from "preact/hooks";
 import { ask, get, may, type Changed, type Signing } from "../api";
-import { alarms, changes } from "../live";
+import { copyText } from "../clipboard";
 import { open } from "../route";
 import { confirmingForce } from "../settings";
 import { t } from "../texts";
@@ -30,10 +30,7 @@ const pathOf = (zone: string) => `/v1/zones/${encodeURIComponent(zone)}/dnssec`;
 function Copy({ text, what }: { text: string; what?: string }) {
   const [copied, setCopied] = useState("");
   const copy = async ({ currentTarget }: { currentTarget: HTMLElement }) => {
-    // Without HTTPS there is no clipboard, but what is selected can be copied.
-    getSelection()?.selectAllChildren(currentTarget.parentElement?.querySelector("pre, code") ?? currentTarget);
-    const isDone = await navigator.clipboard?.writeText(text).then(() => true, () => false);
-    if (isDone || document.execCommand("copy")) setCopied(text);
+    if (await copyText(text, currentTarget.parentElement?.querySelector("pre, code") ?? currentTarget)) setCopied(text);
   };
   return (
     <button class={what ? "quiet" : "main"} aria-label={what && `${t.copy}: ${what}`} onClick={copy} onBlur={() => setCopied("")}>
@@ -94,13 +91,14 @@ export function SignButton({ zone }: { zone: string }) {
 
 export function ZoneSigning({ zone }: { zone: string }) {
   const path = pathOf(zone);
-  const loaded = useLoad(() => get<Signing>(path), [zone, changes.value[0]?.revision, alarms.value?.length]);
+  const loaded = useLoad(() => get<Signing>(path), [zone], "changes");
   const { problems, isBusy, run } = useAction();
   const [resigned, setResigned] = useState("");
   const order = (word: "on" | "resign" | "roll" | "step" | "zonemd" | "no-zonemd" | "off") => {
     void run(async () => {
       const question = { title: t.signing.offSure(zone), lines: [t.signing.offMeans], yes: t.signing.off };
       if (word === "off" && !(await isConfirmed(question))) return;
+      if (word === "roll" && !(await isConfirmed({ title: t.signing.rollSure(zone), lines: [t.signing.rollMeans], yes: t.signing.roll }))) return;
       setResigned("");
       await confirmingForce((force) => ask<Changed>("POST", `${path}?wait=all${force ? "&force=true" : ""}`, { order: word }));
       if (word === "resign") setResigned(zone);

@@ -3,12 +3,14 @@ import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { get, may, type Counts, type Point, type Traffic as Found } from "../api";
 import { changes } from "../live";
+import { shownName } from "../reading";
 import { link, open, queriesLink, route } from "../route";
 import { change } from "../settings";
 import { t } from "../texts";
 import { texts } from "../texts/home";
 import { Chart, Sparkline, type Series } from "./chart";
 import { Contents, Problems, useAction, useLoad } from "./loading";
+import { PrivacyNote } from "./log_switch";
 import { isConfirmed } from "./question";
 
 type History = Found["history"];
@@ -154,14 +156,14 @@ function Charts({ of: { points, nodes, step_s, sum }, isBlocking }: { of: Histor
 
 type Entry = { text: string; href: string; value: number; shown: string };
 
-function TopLists({ of: { top, nodes, sum }, reload }: { of: History; reload: () => void }) {
+function TopLists({ of: { top, nodes, sum, privacy }, reload }: { of: History; reload: () => void }) {
   const { problems, isBusy, run } = useAction();
   if (!top) return null;
   const keeps = nodes.some(({ has_names }) => has_names);
   const queries = (entries: typeof top.names, filter: string, more = {}): Entry[] =>
     entries.map(({ key, queries, device }) => {
       const text = device ?? key.replace(/(?<=.)\.$/, "");
-      return { text, href: queriesLink({ [filter]: text, ...more }), value: queries, shown: short(queries) };
+      return { text: device ?? shownName(text), href: queriesLink({ [filter]: text, ...more }), value: queries, shown: short(queries) };
     });
   const servers = top.upstreams.map(({ server, rtt_ms, queries, unanswered }): Entry => ({
     text: server.replace(/^\[?(.*?)]?:53$/, "$1"), href: link("resolver"), value: rtt_ms ?? 0,
@@ -182,8 +184,9 @@ function TopLists({ of: { top, nodes, sum }, reload }: { of: History; reload: ()
           <Top title={t.home.upstreams} entries={servers} />
         </div>
       )}
+      {keeps && <PrivacyNote of={privacy} />}
       <p class="dim">
-        {keeps ? (top.names.length ? t.home.sampled : t.home.willList) : t.home.noNames}{" "}
+        {keeps ? (top.names.length || privacy?.only_blocked || privacy?.without_clients ? t.home.sampled : t.home.willList) : t.home.noNames}{" "}
         {may("settings") && <button class="quiet" disabled={isBusy} onClick={() => run(turn)}>{keeps ? t.home.stopKeeping : t.home.keep}</button>}
       </p>
       <Problems of={problems} />

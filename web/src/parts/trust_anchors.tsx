@@ -1,5 +1,6 @@
 // Names below which nothing is validated: for domains whose signatures are broken.
 import { ask, get, type Anchor } from "../api";
+import { shownName } from "../reading";
 import { t } from "../texts";
 import { EntryList } from "./entries";
 import { Field, FormDialog, textOf } from "./form_dialog";
@@ -9,7 +10,7 @@ import { time } from "./revision";
 const PATH = "/v1/resolver/negative-trust-anchors";
 
 export function TrustAnchors() {
-  const found = useLoad(() => get<{ anchors: Anchor[] }>(PATH), []);
+  const found = useLoad(() => get<{ anchors: Anchor[] }>(PATH), [], "state");
   const change = (method: string, name: string, body?: object) => ask(method, `${PATH}/${encodeURIComponent(name)}`, body).then(found.reload);
   return (
     <EntryList
@@ -19,7 +20,7 @@ export function TrustAnchors() {
       problems={found.problems}
       empty={t.anchors.empty}
       columns={[
-        { head: t.anchors.domain, cell: ({ name }) => <b>{name}</b> },
+        { head: t.anchors.domain, cell: ({ name }) => <b>{shownName(name)}</b> },
         { head: t.anchors.exempt, cell: ({ until }) => (until === null ? t.anchors.configured : t.until(time(until * 1000))) },
       ]}
       labelOf={({ name }) => name}

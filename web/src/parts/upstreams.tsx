@@ -1,9 +1,10 @@
 // Where the resolver asks: the mode, upstreams and routes, which can be tried before they are saved.
-import { useState } from "preact/hooks";
-import { ApiError, ask, get, may, type Setting, type TriedServers } from "../api";
-import { changeAll, changeList } from "../settings";
+import { useEffect, useState } from "preact/hooks";
+import { ask, get, may, type Setting, type TriedServers } from "../api";
+import { saveEdit } from "../edits";
+import { changeList, readLists, requireEntry, saveSettings } from "../settings";
 import { t } from "../texts";
-import { texts as routeTexts } from "../texts/routes";
+import { texts as editTexts } from "../texts/edits";
 import type { Route } from "../views";
 import { Checkbox, Field } from "./form_dialog";
 import { Contents, Problems, useAction, useLoad } from "./loading";
@@ -20,31 +21,52 @@ async function load() {
   return { values, routes: (find("routes")?.value ?? []) as Route[], fixed: [...KEYS, "routes"].filter((key) => find(key)?.overridden) };
 }
 
+const ROUTES = "recursion.routes";
+const LABELS = { mode: t.upstreams.mode, upstreams: t.upstreams.title, upstream_tls: t.upstreams.tls, fallback: t.upstreams.fallback };
+
+const withDefaults = (route: Route): Route => ({ kind: "forward", tls: false, servers: [], ...route });
+
+function saveRoute(before: Route | undefined, after?: Route): Promise<void> {
+  if (!before || !after) return changeList<Route>(ROUTES, (now) => replaced(now, before, after));
+  return saveEdit({
+    what: editTexts.what.route(before.suffix),
+    seen: withDefaults(before),
+    typed: after,
+    load: async () => (await readLists<Route>(ROUTES))[0]?.find(({ suffix }) => suffix === before.suffix),
+    fieldsOf: withDefaults,
+    save: (route, stored) =>
+      changeList<Route>(ROUTES, (now) => {
+        requireEntry(now, stored);
+        return replaced(now, stored, route);
+      }),
+  });
+}
+
 export function Upstreams() {
-  const found = useLoad(load, []);
+  const found = useLoad(load, [], "changes");
   const [isSaved, setSaved] = useState(false);
-  const note = (isNow: boolean) => {
+  // The form follows the node only until the user types.
+  const [values, setValues] = useState<Values>();
+  const [isEdited, setEdited] = useState(false);
+  useEffect(() => void (isEdited || setValues(found.value?.values)), [found.value]);
+  const note = async (isNow: boolean) => {
+    if (isNow) setValues((await load()).values);
+    setEdited(!isNow);
     setSaved(isNow);
-    if (isNow) found.reload();
   };
-  const changeRoute = (before: Route | undefined, after?: Route) =>
-    changeList<Route>("recursion.routes", (now) => {
-      const isAsSeen = !before || !after || now.some((route) => JSON.stringify(route) === JSON.stringify(before));
-      if (!isAsSeen) throw new ApiError(0, [{ detail: routeTexts.overtaken }]);
-      return replaced(now, before, after);
-    }).finally(found.reload);
+  const changeRoute = (before: Route | undefined, after?: Route) => saveRoute(before, after).finally(found.reload);
   return (
     <>
       <section>
         <h2>{t.upstreams.title}</h2>
-        <Contents of={found}>{(value) => <Fields key={JSON.stringify(value.values)} {...value} isSaved={isSaved} note={note} />}</Contents>
+        <Contents of={found}>{(value) => <Fields key={JSON.stringify(values ?? value.values)} {...value} values={values ?? value.values} isSaved={isSaved} note={note} />}</Contents>
       </section>
       {found.value && <Routes of={found.value.routes} onChange={changeRoute} isGeneral />}
     </>
   );
 }
 
-function Fields({ values, routes, fixed, isSaved, note }: { values: Values; routes: Route[]; fixed: string[]; isSaved: boolean; note: (isSaved: boolean) => void }) {
+function Fields({ values, routes, fixed, isSaved, note }: { values: Values; routes: Route[]; fixed: string[]; isSaved: boolean; note: (isSaved: boolean) => Promise<void> }) {
   const [mode, setMode] = useState(values.mode);
   const [tried, setTried] = useState<TriedServers>();
   const { problems, isBusy, run } = useAction();
@@ -61,20 +83,14 @@ function Fields({ values, routes, fixed, isSaved, note }: { values: Values; rout
       setTried(await ask<TriedServers>("POST", "/v1/resolver/trials", { upstreams: hasUpstreams ? [...upstreams, ...reserve_upstreams] : [], upstream_tls, routes }));
     };
     const save = async () => {
-      const changed = KEYS.filter((key) => JSON.stringify(edited[key]) !== JSON.stringify(values[key]));
-      try {
-        if (changed.length) await changeAll(changed.map((key) => [`recursion.${key}`, values[key], edited[key]]));
-      } catch (error) {
-        if (JSON.stringify((await load()).values) === JSON.stringify(values)) throw error;
-        throw new ApiError(409, [{ detail: t.upstreams.overtaken }]);
-      }
-      note(true);
+      await saveSettings({ what: editTexts.what.upstreams, labels: LABELS, seen: values, typed: edited }, "recursion.");
+      await note(true);
     };
     void run(event.submitter?.id === "try" ? tryThem : save);
   };
   const forget = () => {
     setTried(undefined);
-    note(false);
+    void note(false);
   };
   return (
     <form class="card upstreams" onSubmit={submit} onInput={forget}>

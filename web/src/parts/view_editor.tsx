@@ -1,9 +1,11 @@
 // Makes or edits one view, in fields.
 import type { ComponentChildren } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { ApiError } from "../api";
+import { saveEdit } from "../edits";
+import { readLists, requireEntry } from "../settings";
 import { t } from "../texts";
-import { changeViews, locate, placed, viewNameFor, type View } from "../views";
+import { texts as editTexts } from "../texts/edits";
+import { changeViews, locate, placed, viewNameFor, VIEWS, type View } from "../views";
 import { Field, FormDialog } from "./form_dialog";
 import { replaced, Routes, wordsOf } from "./routes";
 
@@ -30,6 +32,11 @@ function readView(form: FormData, before: View | undefined): View {
   return view;
 }
 
+const LABELS = Object.fromEntries(Object.entries(t.views.fields).map(([key, [label]]) => [key, label]));
+
+/** Return the name of the view after *view*, or "" at the end. */
+const nextOf = (views: View[], view?: View): string => (view && views[views.findIndex(({ name }) => name === view.name) + 1]?.name) ?? "";
+
 /** Without *view*, it makes one.  *lists* are the block lists of the cluster. */
 export function ViewEditor({ view, views, lists, onClose }: { view: View | undefined; views: View[]; lists: string[]; onClose: () => void }) {
   const sentAt = useRef(-1);
@@ -38,23 +45,35 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
   const [own, setOwn] = useState<string[]>(OPTIONAL.filter((key) => view?.[key]));
   const others = views.filter(({ name }) => name !== view?.name);
   const isUnplaced = !LISTS.slice(0, LISTS.indexOf("zones")).some((key) => view?.[key]?.length);
-  const next = view && views[views.findIndex(({ name }) => name === view.name) + 1]?.name;
+  const [next] = useState(nextOf(views, view));
 
   const save = (form: FormData) => {
-    const edited = { ...readView(form, stored), ...(form.has("own routes") && { routes }) };
-    const findStored = (now: View[]) => {
-      const there = now.find(({ name }) => name === stored?.name);
-      if (JSON.stringify(there) !== JSON.stringify(stored)) throw new ApiError(409, [{ detail: t.views.overtaken }]);
-      return there;
+    const typed = { ...readView(form, stored), ...(form.has("own routes") && { routes }), next: String(form.get("next")) };
+    const put = ({ next: successor, ...edited }: View & { next: string }, there?: View) => {
+      const edit = (now: View[]) => {
+        if (there) requireEntry(now, there);
+        const after = placed(now.filter(({ name }) => name !== there?.name), edited, successor);
+        sentAt.current = after.indexOf(edited);
+        return after;
+      };
+      return changeViews(edit, there && there.name !== edited.name ? { [there.name]: edited.name } : {});
     };
-    const edit = (now: View[]) => {
-      const there = findStored(now);
-      const after = placed(now.filter((each) => each !== there), edited, String(form.get("next")));
-      sentAt.current = after.indexOf(edited);
-      return after;
-    };
-    const name = stored?.name ?? edited.name;
-    return changeViews(edit, name === edited.name ? {} : { [name]: edited.name });
+    if (!stored) return put(typed);
+    // The form says with false that a view inherits nothing, and the setting leaves the key out.
+    const asInForm = (each: View): View => (typed.within === false ? { within: false, ...each } : each);
+    return saveEdit({
+      what: editTexts.what.view(stored.name),
+      labels: LABELS,
+      seen: { ...asInForm(stored), next },
+      typed,
+      load: async () => {
+        const [now = []] = await readLists<View>(VIEWS);
+        const there = now.find(({ name }) => name === stored.name);
+        return there && { there, next: nextOf(now, there) };
+      },
+      fieldsOf: (now) => ({ ...asInForm(now.there), next: now.next }),
+      save: (fields, { there }) => put(fields, there),
+    });
   };
 
   const field = (name: keyof typeof t.views.fields) => {
@@ -76,7 +95,7 @@ export function ViewEditor({ view, views, lists, onClose }: { view: View | undef
     <FormDialog title={view ? t.views.edit(view.name) : t.views.new} onSubmit={save} fieldOf={(problem) => locate(problem, sentAt.current).pointer} onClose={onClose} isWide>
       <div class="pairs">
         <Field {...field("name")} value={view?.name} required />
-        <Field {...field("next")} value={next ?? ""} options={[...others.map(({ name }): [string, string] => [name, t.views.before(name)]), ["", t.views.last]]} />
+        <Field {...field("next")} value={next} options={[...others.map(({ name }): [string, string] => [name, t.views.before(name)]), ["", t.views.last]]} />
         <Field
           {...field("within")}
           value={view?.within || (isUnplaced && view?.within !== false ? BY_CLIENTS : "")}

@@ -1,13 +1,14 @@
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { ask, begin, findMe, get, ifUnchanged, may, me, readsAll, type Account, type Problem } from "../api";
-import { changes } from "../live";
 import { AccountDialog, SecretDialog } from "../parts/account";
 import { Kerberos } from "../parts/kerberos";
 import { Contents, Problems, problemsOf, useAction, useLoad } from "../parts/loading";
+import { AllLogins, Logins } from "../parts/logins";
 import { RowMenu } from "../parts/menu";
 import { IdentityProvider } from "../parts/provider";
 import { QrCode } from "../parts/qr_code";
 import { isConfirmed } from "../parts/question";
+import { Warnings } from "../parts/warnings";
 import { route } from "../route";
 import { t } from "../texts";
 
@@ -16,16 +17,18 @@ export function Access() {
   return (
     <section class="screen scroll">
       {isForAll ? <Accounts /> : <header><h1>{t.access.mine}</h1></header>}
+      {isForAll && <AllLogins />}
       {isForAll && readsAll() && <IdentityProvider />}
       {isForAll && <h2>{t.access.mine}</h2>}
       {me.value?.has_provider ? <MyRights /> : <MyAccount />}
+      {!isForAll && <Logins account={me.value?.name} />}
     </section>
   );
 }
 
 function Accounts() {
-  const lastChange = changes.value.find(({ text }) => text.some((line) => line.startsWith("account ")));
-  const found = useLoad(() => get<{ accounts: Account[] }>("/v1/accounts"), [lastChange, me.value]);
+  const found = useLoad(() => get<{ accounts: Account[] }>("/v1/accounts"), [me.value], "changes");
+  const warnings = useLoad(() => get<{ warnings: Record<string, string[]> }>("/v1/account-warnings"), [found.value]).value?.warnings;
   const [opened, setOpened] = useState<Account | "new">();
   const { problems, run } = useAction();
   const remove = ({ name, display_name, has_provider, version }: Account) =>
@@ -67,6 +70,7 @@ function Accounts() {
                       <code key={rule}>{rule}</code>
                     ))}
                     {!account.rules.length && <span class="dim">{t.access.noGroup}</span>}
+                    {warnings && Object.hasOwn(warnings, account.name) && <Warnings of={warnings[account.name]!.map((detail) => ({ detail }))} />}
                   </td>
                   <td>
                     {account.has_provider && <span class="badge">{t.access.hasProvider}</span>}
@@ -105,7 +109,10 @@ function MyAccount() {
   const [problems, setProblems] = useState<Problem[]>([]);
   const [told, setTold] = useState("");
   const [offer, setOffer] = useState<{ secret: string; uri: string }>();
+  const isBusy = useRef(false);
   const attempt = async (action: () => Promise<unknown>) => {
+    if (isBusy.current) return;
+    isBusy.current = true;
     setTold("");
     try {
       await action();
@@ -114,14 +121,17 @@ function MyAccount() {
       setTold(t.access.changed);
     } catch (error) {
       setProblems(problemsOf(error));
+    } finally {
+      isBusy.current = false;
     }
   };
   const change = (event: SubmitEvent, path: string, more: object = {}) => {
     event.preventDefault();
-    const given = Object.fromEntries(new FormData(event.target as HTMLFormElement));
+    const form = event.target as HTMLFormElement;
+    const given = Object.fromEntries(new FormData(form));
     // A new password comes with a new session.
     const action = path.endsWith("password") ? begin : ask;
-    void attempt(() => action("PUT", path, { ...more, ...given }));
+    void attempt(() => action("PUT", path, { ...more, ...given }).then(() => form.reset()));
   };
   return (
     <>

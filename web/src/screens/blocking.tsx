@@ -2,7 +2,6 @@
 import { useState } from "preact/hooks";
 import { ask, get, may } from "../api";
 import {
-  blocksAnything,
   changeBlocking,
   hasBedtime,
   inheritedLabel,
@@ -12,6 +11,7 @@ import {
   ownTimer,
   PAUSE_S,
   resumeBlocking,
+  stateSentence,
   timedStateOf,
   useOverview,
 } from "../blocking";
@@ -27,6 +27,8 @@ import { time } from "../parts/revision";
 import { LiftOwnRules, nameOfSource } from "../parts/rule";
 import { Schedule } from "../parts/schedule";
 import { Services } from "../parts/services";
+import { SettingWarnings } from "../parts/setting_warnings";
+import { InternetOff, TemporaryRules } from "../parts/temporary";
 import { parameters, route } from "../route";
 import {
   deviceOf,
@@ -59,7 +61,7 @@ export function Blocking() {
 function Rules({ device, view }: { device: string | undefined; view: string | null }) {
   const found = useOverview(device, view);
   const known = useLoad(() => get<{ lists: KnownList[] }>("/v1/blocking/catalog"), []);
-  const services = useLoad(() => get<KnownServices>("/v1/blocking/services"), []);
+  const services = useLoad(() => get<KnownServices>("/v1/blocking/services"), [], "changes");
   const catalog = known.value?.lists ?? [];
   const { all: overview, report } = found.value ?? {};
   const layers = overview ? [overview.everybody, ...overview.views] : [];
@@ -80,6 +82,7 @@ function Rules({ device, view }: { device: string | undefined; view: string | nu
         )}
         <Tabs groups={layers.filter((each) => !deviceOf(each))} shown={group} />
       </header>
+      <SettingWarnings screen="blocking" />
       <Contents of={found}>
         {({ all }) => {
           if (!group) return <Problems of={[{ detail: t.views.gone(view ?? "") }]} />;
@@ -90,6 +93,7 @@ function Rules({ device, view }: { device: string | undefined; view: string | nu
               <State {...props} />
               {report?.may_be[0] && <p class="warning">{texts.rules.mayBe(report.may_be)}</p>}
               {report?.is_view_certain === false && <p class="dim">{texts.rules.uncertain}</p>}
+              <TemporaryRules {...props} />
               {!isForAll(group) && <Schedule {...props} />}
               <BlockedNames {...props} />
               {isForAll(group) && <Family {...props} />}
@@ -123,11 +127,10 @@ function Tabs({ groups, shown }: { groups: Layer[]; shown: Group | undefined }) 
 
 /** Return one sentence on the state of *group*. */
 function stateOf(group: Group, all: Overview): string {
-  const words = texts.pause;
   const timed = timedStateOf(group);
   if (timed) return timed;
-  if (group.below.some(({ paused_until }) => paused_until)) return words.partly;
-  return blocksAnything(all) ? words.on(isForAll(group) ? null : labelOf(group)) : words.nothing;
+  const isPartly = group.state === "on" && group.below.some(({ paused_until }) => paused_until);
+  return isPartly ? texts.pause.partly : stateSentence(group, all);
 }
 
 function State(props: Props) {
@@ -143,7 +146,7 @@ function State(props: Props) {
   const isPauseFolded = !isPaused && (hasBedtime(group) || Boolean(group.device));
   const means = <p class="dim">{isForAll(group) ? words.means : words.meansInView}</p>;
   return (
-    <div class={`card blocking-state ${paused.length ? "paused" : ""}`}>
+    <div class={`card blocking-state ${paused.length ? "paused" : ""}`} data-blocking={group.state}>
       <div>
         <p role="status">
           <b>{stateOf(group, all)}</b>{" "}
@@ -173,6 +176,7 @@ function State(props: Props) {
           : means}
       </div>
       <MoreTime {...props} />
+      <InternetOff {...props} />
       {may("settings") &&
         (isPauseFolded ? (
           <details>

@@ -1,5 +1,5 @@
 // The nodes with their figures, and the backups.
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { ApiError, ask, get, may, type JoinToken, type Member, type Statistics, type Status } from "../api";
 import { Backends } from "../parts/backends";
 import { Backups } from "../parts/backups";
@@ -10,10 +10,10 @@ import { NewNode } from "../parts/new_node";
 import { isConfirmed } from "../parts/question";
 import { Secondaries } from "../parts/secondaries";
 import { t } from "../texts";
+import { states } from "../texts/server_states";
 
 type Figures = Statistics["total"];
 
-const RELOAD_MS = 3000;
 const READINGS = [t.cluster.queries, t.cluster.latency, t.cluster.memory, t.cluster.processor];
 
 export function Cluster() {
@@ -25,11 +25,7 @@ export function Cluster() {
       findObstacle(),
     ]);
     return { members, status, obstacle, figures: new Map(figures.map((each) => [each.id, each.figures])) };
-  }, []);
-  useEffect(() => {
-    const timer = setInterval(found.reload, RELOAD_MS);
-    return () => clearInterval(timer);
-  }, [found.reload]);
+  }, [], "state");
   const [token, setToken] = useState<JoinToken>();
   const { problems, run } = useAction();
   const remove = (id: string) =>
@@ -75,7 +71,7 @@ export function Cluster() {
                   <td>
                     <b>{member.id}</b> <span class="badge">{member.id === status.leader ? t.cluster.leader : member.role}</span>
                   </td>
-                  <td class={member.connected === false ? "warning" : ""}>{stateOf(member)}</td>
+                  <td class={member.connected === false ? "warning" : ""}>{found.problems.length ? states.unknown : stateOf(member)}</td>
                   <Readings of={figures.get(member.id)} />
                   <td class="across" data-label={t.cluster.address}>
                     {member.address}
@@ -87,7 +83,7 @@ export function Cluster() {
                         label={t.home.node(member.id)}
                         of={[
                           member.role === "voter" && member.connected !== false && Boolean(status.leader) && member.id !== status.leader && { label: t.cluster.lead, run: () => lead(member.id) },
-                          { label: t.remove, isDangerous: true, run: () => remove(member.id) },
+                          members.length > 1 && { label: t.remove, isDangerous: true, run: () => remove(member.id) },
                         ]}
                       />
                     </td>
@@ -98,10 +94,10 @@ export function Cluster() {
           </table>
         )}
       </Contents>
+      <Backups />
       <Backends />
       <Secondaries />
       <Certificate />
-      <Backups />
     </section>
   );
 }
@@ -157,5 +153,6 @@ function versionOf({ connected, version }: Member): string {
 
 function stateOf({ connected, lag }: Member): string {
   if (connected === false) return t.cluster.lost;
+  if (!connected || typeof lag !== "number") return states.unknown;
   return lag ? t.cluster.behind(lag) : t.cluster.current;
 }

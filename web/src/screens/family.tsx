@@ -1,7 +1,7 @@
-// The screen of the role "parent": allow a site, give extra time, and undo these changes.
-import { useEffect, useRef, useState } from "preact/hooks";
-import { get } from "../api";
-import { changeBlocking, setName, undoRevision } from "../blocking";
+// The screen for the family: pause blocking. A parent can also allow sites and give extra time.
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { get, may } from "../api";
+import { changeBlocking, PAUSE_S, setName, undoRevision, withHosts } from "../blocking";
 import { result } from "../drafts/results";
 import type { components } from "../openapi";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
@@ -17,18 +17,13 @@ type Props = { of: Overview; onChanged: () => void };
 type Choice = { site: string; client: string };
 
 /** A parent may not read the events about changes. */
-const RELOAD_MS = 15_000;
 const BLOCKED_MAX = 8;
 
 const labelOf = ({ device, view }: Client) => device ?? view ?? "";
 const keyOf = ({ device, view }: Client) => (device ? `device ${device}` : `view ${view}`);
 
 export function Family() {
-  const found = useLoad(() => get<Overview>("/v1/blocking/family"), []);
-  useEffect(() => {
-    const timer = setInterval(() => document.hidden || found.reload(), RELOAD_MS);
-    return () => clearInterval(timer);
-  }, []);
+  const found = useLoad(() => get<Overview>("/v1/blocking/family"), [], "state");
   // An undo resets the form, whose confirmation may no longer be true.
   const [undos, setUndos] = useState(0);
   return (
@@ -39,8 +34,9 @@ export function Family() {
       <Contents of={found}>
         {(overview) => (
           <>
-            <Bedtimes of={overview} onChanged={found.reload} />
-            <AllowSite key={undos} of={overview} onChanged={found.reload} />
+            {may("exceptions") && <Bedtimes of={overview} onChanged={found.reload} />}
+            <Pauses of={overview} onChanged={found.reload} />
+            {may("exceptions") && <AllowSite key={undos} of={overview} onChanged={found.reload} />}
             <OwnChanges
               of={overview}
               onChanged={() => {
@@ -51,6 +47,77 @@ export function Family() {
           </>
         )}
       </Contents>
+    </section>
+  );
+}
+
+/** Return the cluster's time, which was *now* at the last load, and draw again every second. */
+function useClusterTime(now: string): number {
+  const offsetMs = useMemo(() => Date.parse(now) - Date.now(), [now]);
+  const [, setTick] = useState(0);
+  useEffect(() => {
+    const timer = setInterval(() => setTick(Date.now()), 1000);
+    return () => clearInterval(timer);
+  }, []);
+  return Date.now() + offsetMs;
+}
+
+function timeLeft(ms: number): string {
+  const seconds = Math.ceil(ms / 1000);
+  if (seconds < 60) return `${seconds} s`;
+  const minutes = Math.round(seconds / 60);
+  return minutes < 120 ? `${minutes} min` : `${Math.round(minutes / 60)} h`;
+}
+
+function Pauses({ of: { everybody, clients, now }, onChanged }: Props) {
+  const { problems, isBusy, run } = useAction();
+  const [seconds, setSeconds] = useState(PAUSE_S);
+  const nowMs = useClusterTime(now);
+  const shown = [everybody, ...clients].filter((each) => each.may_pause);
+  if (!shown.length) return null;
+  const leftMs = ({ paused_until }: Client) => Date.parse(paused_until ?? "") - nowMs;
+  const row = (client: Client) => {
+    const [label, isPaused] = [labelOf(client) || texts.everybody, leftMs(client) > 0];
+    const common = leftMs(everybody) > 0 ? texts.pausedForEverybody : texts.notPaused;
+    const otherState = client.is_offline ? texts.offline : common;
+    const action = isPaused ? texts.resume : texts.pause;
+    const change = () =>
+      isPaused
+        ? changeBlocking("resume", undefined, client)
+        : changeBlocking("pause", { duration_s: seconds }, client);
+    return (
+      <li key={keyOf(client)}>
+        <div>
+          <b>{label}</b>
+          <p class="dim">{isPaused ? texts.paused(timeLeft(leftMs(client))) : otherState}</p>
+        </div>
+        <button
+          type="button"
+          disabled={isBusy}
+          aria-label={`${action}: ${label}`}
+          onClick={() => run(() => change().then(onChanged))}
+        >
+          {action}
+        </button>
+      </li>
+    );
+  };
+  return (
+    <section class="card">
+      <h2>{texts.pauseTitle}</h2>
+      <label>
+        {texts.pauseLength}
+        <select value={seconds} onChange={(event) => setSeconds(Number(event.currentTarget.value))}>
+          {Object.entries(texts.pauseLengths).map(([value, label]) => (
+            <option key={value} value={value}>
+              {label}
+            </option>
+          ))}
+        </select>
+      </label>
+      <Problems of={problems} />
+      <ul>{shown.map(row)}</ul>
+      <p class="dim">{may("exceptions") ? texts.pauseLifts : texts.pauseKeeps}</p>
     </section>
   );
 }
@@ -104,7 +171,7 @@ function AllowSite({ of: overview, onChanged }: Props) {
   const client = overview.clients.find((each) => keyOf(each) === choice.client);
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    const site = (URL.canParse(choice.site) && new URL(choice.site).hostname) || choice.site.trim();
+    const site = withHosts(choice.site);
     setAllowed("");
     void run(async () => {
       const made = await setName("allow", [site], seconds, client ?? {}, false);

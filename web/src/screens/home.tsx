@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { get, may, type Revisions, type Status } from "../api";
-import { blocksAnything, useOverview } from "../blocking";
+import { useOverview } from "../blocking";
 import { digCommand } from "../dns_address";
 import { changes } from "../live";
 import { Alarms } from "../parts/alarms";
@@ -20,7 +20,7 @@ import { t } from "../texts";
 const RECENT = 10;
 
 export function Home() {
-  const found = useLoad(() => get<Revisions>("/v1/history", { limit: RECENT, lines: LINES, automatic: "false" }), [changes.value[0]?.revision]);
+  const found = useLoad(() => get<Revisions>("/v1/history", { limit: RECENT, lines: LINES, automatic: "false" }), [changes.value[0]?.revision], "changes");
   const history = found.value?.revisions;
   // This follows the history, so that a burst of changes does not multiply the requests.
   const hosted = useLoad(async () => history && Promise.all([loadRecentZones(history), get<Status>("/v1/status")]), [history]);
@@ -30,7 +30,7 @@ export function Home() {
   const sample = zones.find(({ name }) => /^\w[\w.-]*$/.test(name));
   const firstQuery = status?.dns.length ? <Command text={digCommand(status, sample ? `${sample.name} SOA` : "example.com")} /> : null;
   const { value: blocking, reload } = useOverview();
-  const rules = blocking && blocksAnything(blocking.all) && { all: blocking.all, onChanged: reload };
+  const rules = blocking && blocking.all.state !== "no_rules" && { all: blocking.all, onChanged: reload };
   // The dialog outlasts its card, which goes when the only blocked name is allowed.
   const [isAllowing, setAllowing] = useState(false);
   return (

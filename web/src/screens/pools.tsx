@@ -1,6 +1,6 @@
 // The pools, with the state of each member as each node sees it.  #/pools/NAME shows one of them, and
 // #/pools/NAME/new makes it.
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { ask, may, type Changed, type PoolState } from "../api";
 import { Contents, Empty, Problems, useAction, useLoad } from "../parts/loading";
 import { RowMenu } from "../parts/menu";
@@ -8,20 +8,15 @@ import { NewPool, placeOf, PoolEditor } from "../parts/pool_editor";
 import { isConfirmed } from "../parts/question";
 import { time } from "../parts/revision";
 import { listPools, pathOf } from "../pools";
+import { shownName } from "../reading";
 import { link, route } from "../route";
+import { confirmingForce } from "../settings";
 import { t } from "../texts";
 import { tell } from "../drafts";
 
-const RELOAD_MS = 2000;
-
 export function Pools() {
   const [, only, isNew] = route.value;
-  const found = useLoad(listPools, [isNew]);
-  // Counted from the last reply, which takes seconds while a node is silent.
-  useEffect(() => {
-    const timer = setTimeout(found.reload, RELOAD_MS);
-    return () => clearTimeout(timer);
-  }, [found.problems]);
+  const found = useLoad(listPools, [isNew], "state");
   const [edited, setEdited] = useState<PoolState>();
   const isStale = found.problems.length > 0;
   return (
@@ -58,12 +53,12 @@ function State({ state }: { state: keyof typeof t.pools.states }) {
 
 function PoolCard({ of: { name, zone, pool, members, answered, problem }, onEdit, onChanged }: { of: PoolState; onEdit: () => void; onChanged: () => void }) {
   const { problems, isBusy, run } = useAction();
-  const order = (method: string, path: string, body?: object) => tell(() => ask<Changed>(method, `${pathOf(name)}${path}?wait=all`, body)).then(onChanged);
+  const order = (method: string, path: string, body?: object) => confirmingForce((force) => tell(() => ask<Changed>(method, `${pathOf(name)}${path}?wait=all&force=${force}`, body))).then(onChanged);
   const mayEdit = may("update", zone);
   const pause = (isPaused: boolean, address?: string) => {
     const label = isPaused ? t.pools.resume : t.pools.pause;
     const turn = () => order("POST", isPaused ? "/resume" : "/pause", { members: address ? [address] : [] });
-    return mayEdit && <button class="quiet" disabled={isBusy} aria-label={`${label} ${address ?? name}`} onClick={() => run(turn)}>{label}</button>;
+    return mayEdit && <button class="quiet" disabled={isBusy} aria-label={`${label} ${address ?? shownName(name)}`} onClick={() => run(turn)}>{label}</button>;
   };
   const remove = async () => {
     if (await isConfirmed({ title: t.pools.removeSure(name), lines: [t.pools.removeMeans(answered.join(", "))], yes: t.remove })) await order("DELETE", "");
@@ -71,7 +66,7 @@ function PoolCard({ of: { name, zone, pool, members, answered, problem }, onEdit
   return (
     <article class="card">
       <header>
-        <h2><a href={link("zones", zone, "records", name)}>{name}</a></h2>
+        <h2><a href={link("zones", zone, "records", name)}>{shownName(name)}</a></h2>
         {pause(pool.paused)}
         {mayEdit && <RowMenu label={name} of={[{ label: t.edit, run: onEdit }, { label: t.remove, isDangerous: true, run: () => run(remove) }]} />}
       </header>
@@ -95,7 +90,7 @@ function PoolCard({ of: { name, zone, pool, members, answered, problem }, onEdit
               </li>
             ))}
           </ul>
-          {pause(member.paused, address)}
+          {pool.members.some((other) => other !== member && !other.paused) && pause(member.paused, address)}
         </div>
       ))}
     </article>

@@ -3,6 +3,7 @@ import { Cache } from "../parts/cache";
 import { EntryList } from "../parts/entries";
 import { useLoad } from "../parts/loading";
 import { LocalNames } from "../parts/local_names";
+import { SettingWarnings } from "../parts/setting_warnings";
 import { TrustAnchors } from "../parts/trust_anchors";
 import { Upstreams } from "../parts/upstreams";
 import { t } from "../texts";
@@ -10,12 +11,13 @@ import { t } from "../texts";
 const addressOf = ({ address, port, url }: Upstream) => url ?? (port === 53 ? address : `${address}:${port}`);
 
 export function Resolver() {
-  const servers = useLoad(() => get<{ servers: Upstream[] }>("/v1/resolver/upstreams"), []);
+  const servers = useLoad(() => get<{ servers: Upstream[] }>("/v1/resolver/upstreams"), [], "state");
   return (
     <section class="screen scroll">
       <header>
         <h1>{t.resolver.title}</h1>
       </header>
+      <SettingWarnings screen="resolver" />
       {readsAll() && <Upstreams />}
       {readsAll() && <LocalNames />}
       <Cache />

@@ -1,27 +1,32 @@
 // The settings of the cluster by topic, each with its value in force and where that comes from.
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { get, may, type SettingAuthor, type SettingForm, type SettingInForce, type SettingTopics } from "../api";
 import { discardInput, inputAt, keepInput } from "../drafts";
 import { Contents, Problems, useAction, useLoad } from "../parts/loading";
 import { isConfirmed } from "../parts/question";
 import { time } from "../parts/revision";
 import { Field, linesFor, valueOf } from "../parts/setting_field";
+import { useSettingWarnings, type SettingWarning } from "../parts/setting_warnings";
+import { Warnings } from "../parts/warnings";
 import { link, parameters } from "../route";
-import { change } from "../settings";
+import { saveSettings } from "../settings";
 import { t } from "../texts";
 import { texts } from "../texts/drafts";
+import { texts as editTexts } from "../texts/edits";
 
 const LINES_MAX = 8;
 
 export function Settings() {
-  const found = useLoad(() => get<SettingTopics>("/v1/setting-topics"), []);
+  const found = useLoad(() => get<SettingTopics>("/v1/setting-topics"), [], "changes");
   // Finding them can take a while, so they come after the settings.
-  const authors = useLoad(async () => found.value && get<{ authors: SettingAuthor[] }>("/v1/setting-authors"), [found.value]).value?.authors;
+  const authors = useLoad(async () => found.value && get<{ authors: SettingAuthor[] }>("/v1/setting-authors"), [JSON.stringify(found.value)]).value?.authors;
+  const warnings = useSettingWarnings();
   const [search, setSearch] = useState(parameters.value["name"] ?? "");
+  useEffect(() => setSearch(parameters.value["name"] ?? ""), [parameters.value]);
   const [isChangedOnly, setChangedOnly] = useState(false);
   const fits = (name: string, text: string) => `${name} ${name.replaceAll("_", " ")} ${text}`.toLowerCase().includes(search.trim().toLowerCase());
   const isShown = ({ form, origin }: SettingInForce) => fits(form.name, `${form.title} ${form.description}`) && !(isChangedOnly && origin === "default");
-  const ownKeys = (search.trim() && found.value?.own_keys.filter(({ name, description, given }) => fits(name, description) && (given || !isChangedOnly))) || [];
+  const ownKeys = (search.trim() && found.value?.own_keys.filter(({ name, title, description, given }) => fits(name, `${title} ${description}`) && (given || !isChangedOnly))) || [];
   return (
     <section class="screen">
       <header>
@@ -49,7 +54,7 @@ export function Settings() {
                     <h2 id={`topic-${n}`} tabIndex={-1} onFocus={(event) => event.currentTarget.scrollIntoView()}>{title}</h2>
                     <div class="card">
                       {settings.map((each) => (
-                        <Row key={each.form.name} of={each} node={node} author={authors?.find(({ name }) => name === each.form.name)} isHidden={!isShown(each)} onChanged={found.reload} />
+                        <Row key={each.form.name} of={each} node={node} author={authors?.find(({ name }) => name === each.form.name)} warnings={warnings.filter(({ name }) => name === each.form.name)} isHidden={!isShown(each)} onChanged={found.reload} />
                       ))}
                     </div>
                   </section>
@@ -58,10 +63,10 @@ export function Settings() {
                   <section>
                     <h2>{t.settings.own}</h2>
                     <div class="card">
-                      {ownKeys.map(({ name, description, given }) => (
+                      {ownKeys.map(({ name, title, description, given }) => (
                         <article class={`setting from-${given ? "file" : "default"}`} key={name}>
                           <div>
-                            <code>{name}</code>
+                            <b>{title}</b> <code class="dim">{name}</code>
                             <Description text={description} />
                           </div>
                           <p class="origin">{t.settings.ownWhere(node, file, given)}</p>
@@ -95,14 +100,14 @@ function keepEdit(form: SettingForm, edit: Edit): void {
   keepInput({ id: inputIdOf(form), label: form.name, text, href: location.hash, form: edit, hint: texts.unsavedSetting, isSecret });
 }
 
-function Row(props: { of: SettingInForce; node: string; author?: SettingAuthor | undefined; isHidden: boolean; onChanged: () => void }) {
+function Row(props: { of: SettingInForce; node: string; author?: SettingAuthor | undefined; warnings: SettingWarning[]; isHidden: boolean; onChanged: () => void }) {
   const { form, value, origin, place, screen } = props.of;
   const { problems, isBusy, run } = useAction();
   // *before* is what the user saw: a change that somebody else makes meanwhile is not overwritten.
   const edit = editOf(form);
   const save = (before: unknown, after: () => unknown) =>
     run(async () => {
-      await change(form.name, before, after()).finally(props.onChanged);
+      await saveSettings({ what: editTexts.what.setting, labels: { [form.name]: form.title }, seen: { [form.name]: before }, typed: { [form.name]: after() } }).finally(props.onChanged);
       const latest = editOf(form);
       if (latest && latest !== edit) keepEdit(form, { ...latest, before: after() ?? form.default });
       else discardInput(inputIdOf(form));
@@ -145,6 +150,7 @@ function Row(props: { of: SettingInForce; node: string; author?: SettingAuthor |
           {origin === "cluster" && isOpen && <button type="button" class="quiet" title={`${t.settings.default}: ${usual}`} onClick={reset}>{t.settings.reset}</button>}
           {screen && <a href={link(...screen.split("/"))}>{t.settings.open((t.screens as Record<string, string>)[screen.split("/")[0]!] ?? screen)}</a>}
         </p>
+        <Warnings of={props.warnings.map(({ text }) => ({ detail: text }))} />
         <Problems of={problems} />
       </form>
     </article>

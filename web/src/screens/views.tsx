@@ -6,8 +6,10 @@ import { Contents, Empty, Problems, useAction, useLoad } from "../parts/loading"
 import { RowMenu } from "../parts/menu";
 import { isConfirmed } from "../parts/question";
 import { time } from "../parts/revision";
+import { SettingWarnings } from "../parts/setting_warnings";
 import { ViewEditor } from "../parts/view_editor";
 import { describe, preview } from "../preview";
+import { nameOf } from "../reading";
 import { link } from "../route";
 import { LISTS } from "../settings";
 import { t } from "../texts";
@@ -55,6 +57,7 @@ export function Views() {
         {mayEdit && <button class="main" onClick={() => setEdited(null)}>{t.views.new}</button>}
       </header>
       <p class="dim">{t.views.help}</p>
+      <SettingWarnings screen="views" />
       <Problems of={problems.map((problem) => locate(problem))} />
       <Contents of={found}>
         {({ views, known, lists, isFixed }) => (
@@ -161,7 +164,7 @@ function Summary({ of: { name, within, recursion, routes, ...lists }, known }: {
           <dt>{t.views.differsIn}</dt>
           <dd>
             {zones.slice(0, SHOWN_MAX).map((zone) => (
-              <a key={zone.name} href={link("zones", zone.name, "view", name)}>{zone.name}</a>
+              <a key={zone.name} href={link("zones", zone.name, "view", name)}>{nameOf(zone)}</a>
             ))}
             {t.preview.zones("", zones.length - SHOWN_MAX)}
           </dd>

@@ -38,7 +38,7 @@ export function ZoneScreen({ name }: { name: string }) {
   const [, , part = "records", ...rest] = route.value;
   const view = part === "view" ? rest.shift() : undefined;
   const [wanted, filter = ""] = [part === "view" ? "records" : part, ...rest];
-  const zone = useLoad(() => get<ZoneDetails>(`/v1/zones/${encodeURIComponent(name)}`), [name, changes.value[0]?.revision]);
+  const zone = useLoad(() => get<ZoneDetails>(`/v1/zones/${encodeURIComponent(name)}`), [name, changes.value[0]?.revision], "changes");
   useRefresh(Boolean(zone.value?.secondary), zone);
   const tabs = zone.value ? tabsOf(zone.value) : [];
   const hasRecords = zone.value && (zone.value.records > 0 || isPartlyReadable(zone.value));

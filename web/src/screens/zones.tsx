@@ -16,6 +16,7 @@ import { link } from "../route";
 import { t } from "../texts";
 import { texts } from "../texts/all_zones";
 import { knownViews } from "../views";
+import { listZones, withoutLists } from "../zone_listing";
 
 type Sort = "name" | "records" | "changed";
 
@@ -45,7 +46,7 @@ export function Zones() {
     <section class="screen zones">
       <header>
         <h1>{t.zones.title}</h1>
-        {status && <span class="dim">{Math.max(status.zones, listed).toLocaleString("en")}</span>}
+        {status && <span class="dim">{Math.max(withoutLists(status.zones), listed).toLocaleString("en")}</span>}
         <input type="search" aria-label={t.zones.filter} placeholder={t.zones.filter} value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
         <button class="quiet" aria-pressed={isDeleted} onClick={() => setDeleted(!isDeleted)}>
           {t.zones.deleted}
@@ -59,7 +60,7 @@ export function Zones() {
           </button>
         )}
       </header>
-      {isDeleted ? <DeletedZones search={search} /> : <AllZones key={isImporting} search={search} version={version} onListed={setListed} />}
+      {isDeleted ? <DeletedZones search={search} version={version} /> : <AllZones key={isImporting} search={search} version={version} onListed={setListed} />}
       {isImporting && <ImportZones onClose={() => setImporting(false)} />}
       {isChecking && <DanglingRecords onClose={() => setChecking(false)} />}
       {isNew && <NewZone onClose={() => setNew(false)} />}
@@ -72,7 +73,7 @@ function AllZones({ search, version, onListed }: { search: string; version: stri
   const [refreshes, setRefreshes] = useState(0);
   const pages = usePages(async (after) => {
     const descending = sort === "name" ? undefined : "true";
-    const { zones, next } = await get<Page>("/v1/zones", { search, sort, descending, after, limit: 500 });
+    const { zones, next } = await listZones({ search, sort, descending, after, limit: 500 });
     return { rows: zones, next: next ?? null };
   }, [search, sort], `${version} ${refreshes}`);
   const traffic = useLoad(() => get<Estimates>("/v1/statistics/zones"), []).value;

@@ -1,5 +1,5 @@
 // Adds many records from pasted text. It shows what the node understood before anything is added.
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import {
   acceptInput,
   beforePublish,
@@ -18,6 +18,7 @@ import { t } from "../texts";
 import { texts } from "../texts/records";
 import { shortName } from "./actions";
 import { additionAt, sideEffects } from "./add_row";
+import { RefusedLines } from "./refused_lines";
 import type { Scope } from "./rows";
 
 const TYPING_PAUSE_MS = 200;
@@ -103,7 +104,10 @@ export function PasteDialog({ scope, onClose }: { scope: Scope; onClose: () => v
     return { text, ...(await readLines(scope.zone, text, scope.view)) };
   }, [text]);
   const found = reading.value;
-  const isReady = found?.text === text && found.rrsets.length > 0 && !found.problems.length;
+  const isReady = found?.text === text && found.rrsets.length > 0;
+  const problems = found?.problems ?? [];
+  const count = found?.rrsets.reduce((sum, { values }) => sum + values.length, 0) ?? 0;
+  const [added, setAdded] = useState(0);
 
   const edits = editsFor(scope, found?.rrsets ?? []);
   const effects = edits.flatMap(sideEffects).map((detail) => ({ detail }));
@@ -111,11 +115,14 @@ export function PasteDialog({ scope, onClose }: { scope: Scope; onClose: () => v
   const add = () => {
     const input = inputAt(idOf(scope));
     if (!isReady || input?.text !== text) return;
-    if (acceptInput(input, edits)) onClose();
+    if (!acceptInput(input, edits)) return;
+    if (!found.rest) return onClose();
+    keepPastedText(scope, found.rest);
+    setAdded(added + count);
   };
-  // Ctrl+Enter publishes the lines too, but only once their preview is shown.
+  // Ctrl+Enter publishes the lines too, but only once their preview is shown without problems.
   const latestAdd = useRef(add);
-  latestAdd.current = add;
+  latestAdd.current = () => (problems.length ? undefined : add());
   useEffect(() => beforePublish(() => latestAdd.current()), []);
 
   const discard = () => {
@@ -141,12 +148,18 @@ export function PasteDialog({ scope, onClose }: { scope: Scope; onClose: () => v
             onInput={(event) => keepPastedText(scope, event.currentTarget.value)}
           />
         </label>
-        <Problems of={[...reading.problems, ...withLines(found?.problems ?? [])]} />
+        {added > 0 && <p role="status">{texts.paste.added(added)}</p>}
+        <RefusedLines
+          text={text}
+          problems={problems}
+          onChange={(changed) => keepPastedText(scope, changed)}
+        />
+        <Problems of={[...reading.problems, ...problems.filter(({ line }) => !line)]} />
         <Warnings of={[...withLines(found?.warnings ?? []), ...effects]} />
         <Preview zone={scope.zone} rrsets={found?.rrsets ?? []} />
         <div class="tools">
           <button type="submit" class="main" disabled={!isReady}>
-            {texts.paste.submit}
+            {problems.length && count ? texts.paste.submitValid(count) : texts.paste.submit}
           </button>
           <button type="button" onClick={discard}>
             {text ? texts.add.discard : t.cancel}

@@ -1,7 +1,7 @@
 // One row of the record table: the records of one type at one name.
 // biome-ignore-all lint/a11y/useSemanticElements: rows of a <table> can't be positioned freely.
 // biome-ignore-all lint/a11y/useFocusableInteractive: the focus goes to rows, not to cells.
-import { type Content, draftAt, inputAt, isEmpty } from "../drafts";
+import { type Content, draftAt, inputAt, isEmpty, POOL } from "../drafts";
 import { RowMenu } from "../parts/menu";
 import { nameOf, shownValue, type Value, valuesOf } from "../reading";
 import { link } from "../route";
@@ -15,9 +15,26 @@ const LINE_PX = 22;
 const PADDING_PX = 15;
 const LINES_MAX = 4;
 
+/** Returns the pending new addresses of the members of a row's pool, by their old ones. */
+function newAddresses({ place, rrset }: Row): Map<string, string> {
+  const draft = rrset?.pool ? draftAt({ name: place.name, type: POOL }) : undefined;
+  const found = new Map<string, string>();
+  for (const [n, old] of draft?.before.records.entries() ?? []) {
+    const address = draft?.after.records[n] ?? old;
+    if (address !== old && old.includes(":") === (place.type === "AAAA")) found.set(old, address);
+  }
+  return found;
+}
+
 /** A row that is about to be deleted still shows what it had. */
-const drawnContent = ({ place, content }: Row): Content =>
-  isEmpty(content) ? (draftAt(place)?.before ?? content) : content;
+function drawnContent(row: Row): Content {
+  const { place, content } = row;
+  if (isEmpty(content)) return draftAt(place)?.before ?? content;
+  const replaced = newAddresses(row);
+  if (!replaced.size) return content;
+  const records = new Set(content.records.map((old) => replaced.get(old) ?? old));
+  return { ...content, records: [...records] };
+}
 
 /** Returns the height of a row. On narrow screens, the name has a line of its own. */
 export function rowHeightPx(row: Row, isNarrow: boolean): number {
@@ -36,6 +53,7 @@ function Badges({ row }: { row: Row }) {
   const { place, rrset } = row;
   const { comment, state = "own" } = drawnContent(row);
   const views = rrset?.views?.join(", ");
+  const replacements = [...newAddresses(row)].map((pair) => pair.join(" → ")).join(", ");
   return (
     <>
       {comment && (
@@ -46,6 +64,11 @@ function Badges({ row }: { row: Row }) {
       {inputAt(inputIdOf(place)) && <span class="badge warning">{texts.badges.unfinished}</span>}
       {place.view && <span class={`badge ${state}`}>{t.views.states[state]}</span>}
       {rrset?.pool && <span class="badge own">{t.pools.mark}</span>}
+      {replacements && (
+        <span class="badge warning" title={replacements}>
+          {texts.badges.replacement}
+        </span>
+      )}
       {views && (
         <span class="badge" title={t.views.differ(views)}>
           {texts.badges.differs(views)}
@@ -85,9 +108,9 @@ function Values({ row }: { row: Row }) {
   );
 }
 
-function changeClass({ place }: Row): string {
-  const draft = draftAt(place);
-  if (!draft) return "";
+function changeClass(row: Row): string {
+  const draft = draftAt(row.place);
+  if (!draft) return newAddresses(row).size ? "changed" : "";
   if (isEmpty(draft.after)) return "removed";
   return isEmpty(draft.before) ? "added" : "changed";
 }

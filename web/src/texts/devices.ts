@@ -16,7 +16,11 @@ export const texts = {
   sharing: {
     open: "Share rules with other devices",
     means:
-      "Devices in the same view, such as those of one child, follow its rules. This device keeps its own rules too, but leaves the view that it is in now.",
+      "This device’s schedule, sites, services, lists and safe search move into a view, and apply to all devices in it. Pauses, temporary rules and exemptions stay with this device.",
+    others: "Other devices",
+    leaves: (view: string) => `now in the view ${view}`,
+    oneView:
+      "A device is in only one view, so it leaves its present one. A new view inherits from this device’s present view.",
     name: "New or existing view",
   },
   picker: {
@@ -45,12 +49,6 @@ export const texts = {
   view: "View",
   byNetwork: "the view of its network",
   roaming: "Its ids let it use the resolver from anywhere (copy them now: only hashes are kept)",
-  gone: (name: string) =>
-    `Somebody else has renamed or removed the device ${name}. Nothing was saved.`,
-  overwriteSure: "Overwrite somebody else’s change?",
-  conflict: (was: string, theirs: string, yours: string) =>
-    `Since you opened this device, “${was}” was changed to “${theirs}”. You entered “${yours}”.`,
-  overwrite: "Overwrite",
   removeSure: (name: string) => `Remove the device ${name}?`,
   removeMeans: "It loses its name and its own rules, and gets the view of its network.",
 };

@@ -10,9 +10,9 @@ export const texts = {
   },
   notices: {
     stale:
-      "What you see may be out of date: this node can’t confirm it with the cluster. Changes may be refused until it can.",
+      "What you see may be out of date: this node can’t confirm it with the cluster. Lasting changes may be refused until it can.",
     why: "See why",
-    noPassword: "You need a password to log in next time.",
+    noPassword: "To log in again without a link, you need a password.",
     setPassword: "Set a password",
     later: "Not now",
     passwordHint: (length: number) => `At least ${length} characters.`,

@@ -6,6 +6,22 @@ export const texts = {
     `Each node keeps its queries for ${days} ${days === 1 ? "day" : "days"}${mib ? `, in up to ${mib} MiB` : ""}.`,
   changeLimits: "Change the limits",
   leaveOut: "Leave out clients or names",
+  privacy: {
+    only_blocked: {
+      label: "Only blocked queries",
+      sure: "Record only blocked queries?",
+      means: "Every node deletes the other queries from its log, and the top names.",
+      note: "Only blocked queries are recorded, so other names are not listed.",
+    },
+    without_clients: {
+      label: "Don’t record who asked",
+      sure: "Stop recording who asked?",
+      means: "Every node deletes the clients from its log and its statistics.",
+      note: "Clients are not recorded, so none are listed.",
+    },
+  },
+  restrict: "Turn on and delete",
+  noClient: "A client",
   overridden: "The configuration file of this node overrides this switch.",
   deleteSure: "Turn off the query log?",
   deleteMeans: "Every node deletes the queries that it has stored.",

@@ -12,6 +12,7 @@ export const texts = {
   badges: {
     disabled: "disabled",
     unfinished: "unfinished edit",
+    replacement: "pending replacement",
     differs: (views: string) => `differs in ${views}`,
   },
   actions: {
@@ -86,6 +87,10 @@ export const texts = {
     hint: "www 300 A 192.0.2.1\nmail A 192.0.2.2\n@ MX 10 mail",
     label: (zone: string) => `Lines pasted into ${zone}`,
     understood: (records: number) => `The node understood ${t.count(records, "record")}:`,
+    line: (line: number) => `Line ${line}`,
+    submitValid: (records: number) => `Add ${t.count(records, "valid record")}`,
+    added: (records: number) =>
+      `${t.count(records, "record")} added to the pending changes. Correct the rest, or discard it.`,
     atLine: (line: number, detail: string) => `Line ${line}: ${detail}`,
     joins: (records: number) => `joins ${t.count(records, "existing record")}`,
     submit: "Add to pending changes",

@@ -22,5 +22,4 @@ export const texts = {
   validated: "automatic",
   unvalidated: "off",
   try: "Try the servers",
-  overtaken: "Somebody else has changed this route. Close the dialog, and open the route again.",
 };

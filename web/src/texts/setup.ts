@@ -23,6 +23,8 @@ export const texts = {
   unchanged: "The servers in use now",
   servers: "Addresses or URLs of the resolver",
   list: "Block list",
+  otherList: "Another list …",
+  listAddress: "Web address of the list",
   log: "Keep a query log, which shows what each device asks for",
   start: "Start blocking",
   force: "Set it up anyway",

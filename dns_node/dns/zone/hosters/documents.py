@@ -8,6 +8,7 @@ import msgspec
 
 from dns_node.config.load import parse_yaml
 from dns_node.config.source_text import parse_json
+from dns_node.diagnostics.decoding_errors import describe_decoding_error
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.dns.zone.check import ZoneLimits
 from dns_node.dns.zone.contents import ZoneContents
@@ -75,7 +76,9 @@ def read_document(
             try:
                 _collect(_convert(path, item), place, draft, allowance)
             except (ParseError, msgspec.ValidationError, UnicodeError) as error:
-                reader.problems.add(draft.where(place), str(error))
+                reader.problems.add(
+                    draft.where(place), describe_decoding_error(error, "the record")
+                )
             if reader.problems.are_too_many:
                 break
     except TooLongError as error:

@@ -7,6 +7,7 @@ from msgspec import Meta, Struct
 
 from dns_node.config.openid_section import Provider
 from dns_node.diagnostics.refusal_codes import Code
+from dns_node.features.accounts.browsers import browser_of
 from dns_node.features.accounts.logins import LoginRefusal
 from dns_node.features.accounts.openid.flow import ProviderLogins
 from dns_node.features.accounts.sessions import Me, reply_with_session
@@ -74,7 +75,7 @@ class ProviderActions:
         """Begin a session for a person who has logged in at the identity provider."""
         asked = call.body
         found = await self._openid.finish(
-            _provider(call), asked.ticket, asked.state, asked.code, call.origin()
+            _provider(call), asked.ticket, asked.state, asked.code, call.origin(), browser_of(call)
         )
         if isinstance(found, LoginRefusal):
             raise ActionError(Code.FORBIDDEN, ProblemItem(found.why), who=found.name)

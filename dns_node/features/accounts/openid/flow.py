@@ -20,6 +20,7 @@ from dns_node.config.openid_section import Provider
 from dns_node.diagnostics.errors import InputError, StoreError
 from dns_node.diagnostics.logs import LineLimit
 from dns_node.features.accounts.accounts import ADMINISTRATOR, change_account, check_account
+from dns_node.features.accounts.browsers import Browser
 from dns_node.features.accounts.login_limits import network_of
 from dns_node.features.accounts.login_queue import LoginQueue
 from dns_node.features.accounts.logins import LoginRefusal, Logins, OpenSession
@@ -83,7 +84,7 @@ class ProviderLogins:
         return compose_login_url(provider, metadata, attempt), ticket
 
     async def finish(
-        self, provider: Provider, ticket: str, state: str, code: str, address: str
+        self, provider: Provider, ticket: str, state: str, code: str, address: str, browser: Browser
     ) -> OpenSession | LoginRefusal:
         """Complete the login that `begin` issued *ticket* for, and begin a session. *state* and
         *code* come from the provider's redirect back to the web page."""
@@ -103,7 +104,7 @@ class ProviderLogins:
         except StaleCodeError as error:
             return LoginRefusal(f"The identity provider refuses this login: {error}. Log in again.")
         self._wrong_setup = None
-        return await self._admit(provider, person)
+        return await self._admit(provider, person, browser)
 
     def _read_secret(self, provider: Provider) -> str | None:
         with self._store.snapshot() as snapshot:
@@ -178,7 +179,9 @@ class ProviderLogins:
 
     # The account
 
-    async def _admit(self, provider: Provider, person: Person) -> OpenSession | LoginRefusal:
+    async def _admit(
+        self, provider: Provider, person: Person, browser: Browser
+    ) -> OpenSession | LoginRefusal:
         """Update the rules of *person*'s account from their current groups, and begin a session."""
         with self._store.snapshot() as snapshot:
             own = (each for each in snapshot.accounts() if each[1].identity == person.identity)
@@ -203,7 +206,7 @@ class ProviderLogins:
                 return LoginRefusal(f"{why} {hint}", name=name)
         if refusal:
             return LoginRefusal(refusal, name=name)
-        return await self._logins.admit(name, person.identity)
+        return await self._logins.admit(name, person.identity, browser)
 
     async def _put(
         self, provider: Provider, person: Person, name: str, rules: tuple[str, ...]

@@ -17,6 +17,7 @@ from urllib.parse import quote_plus, urlencode
 import msgspec
 
 from dns_node.config.openid_section import Provider, is_on_this_machine
+from dns_node.diagnostics.decoding_errors import describe_decoding_error
 from dns_node.features.accounts.openid.errors import (
     ClientRefusedError,
     ProviderError,
@@ -62,7 +63,8 @@ def discover(world: World, provider: Provider) -> Metadata:
     try:
         found = msgspec.convert(_fetch(world, url), Metadata)
     except msgspec.ValidationError as error:
-        raise ProviderError(f"{url} does not describe a provider: {error}") from None
+        why = describe_decoding_error(error, "the reply")
+        raise ProviderError(f"{url} does not describe a provider: {why}") from None
     if found.issuer.rstrip("/") != provider.issuer.rstrip("/"):
         hint = "set issuer to that"
         if "{tenantid}" in found.issuer:

@@ -4,10 +4,12 @@ from collections.abc import Collection, Iterable, Iterator
 from typing import Final
 
 from dns_node.config.block_lists import has_list
+from dns_node.config.temporary_rules import subject_of, turned_on
 from dns_node.config.views_section import Group, ViewSection
 from dns_node.diagnostics.messages import Message
 from dns_node.features.blocking.draft import Draft
 from dns_node.features.blocking.service_domains import ServiceDomains
+from dns_node.resolver.feeds.layers import Section
 from dns_node.resolver.feeds.name_entries import (
     covering_names,
     current_entries,
@@ -26,14 +28,15 @@ def note_pause(draft: Draft, *, keeps_own_rules: bool) -> None:
     affected = [
         each
         for each in draft.higher
-        if each.blocked_services
+        if own_services(draft, each)
         or _own_lists(draft, each)
         or current_entries(each.blocked_names, draft.now_s)
     ]
     _note_own_rules(draft, affected, are_kept=keeps_own_rules)
     if labels := draft.labels(each for each in draft.higher if each.schedule):
         text = "the schedules of these clients stay in force: {views}"
-        draft.notes.append(Message.note("schedules_stay", text, views=labels))
+        message = Message.note("schedules_stay", text, views=labels)
+        draft.notes.append(message.replace(fallback="schedules stay in force"))
 
 
 def note_exception(draft: Draft, names: Collection[WireName], *, keeps_own_rules: bool) -> None:
@@ -44,7 +47,7 @@ def note_exception(draft: Draft, names: Collection[WireName], *, keeps_own_rules
         periods = group.schedule
         if _own_lists(draft, group) or any(each.block_all or each.block_lists for each in periods):
             return True
-        services = set(group.blocked_services).union(*(each.blocked_services for each in periods))
+        services = own_services(draft, group).union(*(each.blocked_services for each in periods))
         scheduled = [parse_entry(text).name for each in periods for text in each.blocked_names]
         return any(
             any(domains.may_overlap(each, name) for each in services)
@@ -101,7 +104,23 @@ def _find_lifting_exception(draft: Draft, names: Iterable[WireName]) -> str | No
 def _own_lists(draft: Draft, group: Group) -> list[str]:
     chosen = group.block_lists_by_key.get("block_lists", ())
     own = [each for each in chosen if not has_list(draft.policy.block_lists, each)]
-    return [*own, *group.extra_block_lists]
+    return [*own, *group.extra_block_lists, *_turned_on(draft, group, "block_list")]
+
+
+def own_services(draft: Draft, group: Group) -> set[str]:
+    """Return the services that *group* blocks at all hours, for good or temporarily."""
+    return {*group.blocked_services, *_turned_on(draft, group, "service")}
+
+
+def _turned_on(draft: Draft, group: Group, kind: str) -> tuple[str, ...]:
+    return turned_on((each for each in group.temporary_rules if each.until_s > draft.now_s), kind)
+
+
+def choice_of(draft: Draft, group: Section, kind: str, value: str | None = None) -> bool | None:
+    """Return whether a temporary rule of *group* turns something on or off now; None if none."""
+    subject = subject_of(kind, value)
+    rules = (each for each in reversed(group.temporary_rules) if each.until_s > draft.now_s)
+    return next((each.enabled for each in rules if each.subject == subject), None)
 
 
 def _note_own_rules(draft: Draft, groups: Collection[Group], *, are_kept: bool) -> None:

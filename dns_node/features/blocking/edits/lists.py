@@ -1,5 +1,6 @@
 """Adds, removes and switches block lists and allow lists."""
 
+from math import inf
 from typing import Final
 
 from dns_node.config.block_lists import (
@@ -11,13 +12,14 @@ from dns_node.config.block_lists import (
 )
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.list_passwords import hide_password, hide_secrets
+from dns_node.config.temporary_rules import turned_on
 from dns_node.config.typed_values import Shape
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.catalog import list_entry, list_label
 from dns_node.features.blocking.draft import Draft
-from dns_node.features.blocking.edits.higher_layers import note_disabled_lists
+from dns_node.features.blocking.edits.higher_layers import choice_of, note_disabled_lists
 from dns_node.features.blocking.edits.refusals import (
     FILE_SUFFIXES,
     about_target,
@@ -25,8 +27,9 @@ from dns_node.features.blocking.edits.refusals import (
     read_value,
     require,
 )
+from dns_node.features.blocking.edits.temporary import add_temporary, end_temporary
 from dns_node.features.blocking.warnings import list_without_zone
-from dns_node.resolver.feeds.layers import Layers, Rule, RuleState
+from dns_node.resolver.feeds.layers import Layer, Layers, Rule, RuleState
 from dns_node.service.actions.errors import ActionError
 from dns_node.wire.names import parse_name
 
@@ -42,28 +45,41 @@ def change_lists(draft: Draft, wanted: requests.ListChange) -> None:
         keys, shape = ["allow_lists"], allow_list()
     elif not draft.is_common:
         keys.insert(0, "extra_block_lists")
+    draft.deletes_uploads = wanted.delete_uploads
+    kind, duration_s = "allow_list" if wanted.is_allow_list else "block_list", wanted.duration_s
     for entry in map(list_entry, wanted.remove):
-        if _drop_list(draft, keys, entry):
+        if duration_s is not None:
+            _switch_list(draft, read_value(shape, entry), duration_s, is_on=False)
+        elif end_temporary(draft, kind, entry) | _drop_list(draft, keys, entry):
             _forget_switch(draft, entry)
         elif _is_inherited_by_device(draft, wanted, entry):
-            _switch_list(draft, entry, is_on=False)
+            _switch_list(draft, entry, None, is_on=False)
         else:
             raise missing(draft, keys[0], read_value(shape, entry))
     for entry in map(list_entry, wanted.add):
-        if _is_inherited_by_device(draft, wanted, entry) and _drop_list(draft, [DISABLED], entry):
+        if _is_inherited_by_device(draft, wanted, entry) and _is_exempt(draft, entry):
+            _set_switch(draft, read_value(shape, entry), duration_s, is_on=True)
             continue
         if isinstance(wanted, requests.NewLists):
             read_value(shape, entry)
             _check_new_list(draft, keys, entry)
-        _add_list(draft, keys, entry, shape)
+        if duration_s is None:
+            end_temporary(draft, kind, entry)
+            _add_list(draft, keys, entry, shape)
+        else:
+            is_lasting = any(
+                has_list(getattr(draft.target, key, None) or (), entry) for key in keys
+            )
+            add_temporary(draft, duration_s, kind, entry, enabled=True, is_lasting=is_lasting)
         if is_missing_zone(draft, entry) and not draft.is_forced:
             draft.obstacles.append(list_without_zone(entry))
         warn_if_disabled(draft, entry)
     for entries, is_on in ((wanted.enable, True), (wanted.disable, False)):
         for entry in map(list_entry, entries):
-            _switch_list(draft, read_value(block_list(), entry), is_on=is_on)
+            _switch_list(draft, read_value(block_list(), entry), duration_s, is_on=is_on)
     if draft.is_common:
-        note_disabled_lists(draft, list(map(list_entry, wanted.disable)))
+        switched_off = [*wanted.disable, *(wanted.remove if duration_s else ())]
+        note_disabled_lists(draft, list(map(list_entry, switched_off)))
     names = ", ".join(view.name for view in draft.settings.views if view.block_lists is not None)
     if names and wanted.add and draft.is_common and not wanted.is_allow_list:
         draft.notes.append(
@@ -79,10 +95,16 @@ def change_lists(draft: Draft, wanted: requests.ListChange) -> None:
 def _is_inherited_by_device(draft: Draft, wanted: requests.ListChange, entry: str) -> bool:
     """Return whether the target is a device whose view or cluster uses the list. Removing such a
     list exempts the device, and adding it ends the exemption."""
-    lower = Layers(draft.policy, draft.layers.view, None, draft.now_s)
+    lower = Layers(draft.policy, draft.layers.view, None, inf)
     rules = lower.allow_lists if wanted.is_allow_list else lower.block_lists
     used = (rule.value for rule in rules if rule.state is not RuleState.OFF)
     return isinstance(draft.target, DeviceRules) and has_list(used, entry)
+
+
+def _is_exempt(draft: Draft, entry: str) -> bool:
+    """Return whether the device that is edited switches the list off, for good or temporarily."""
+    is_on = draft.layers.list_switch(Layer.DEVICE, entry).value
+    return not is_on or has_list(draft.target.disabled_lists, entry)
 
 
 def _subscriptions(draft: Draft) -> list[str]:
@@ -93,32 +115,49 @@ def _subscriptions(draft: Draft) -> list[str]:
         entries += draft.policy.block_lists
     for group in draft.higher if draft.is_common else draft.layers.groups.values():
         entries += sum(group.block_lists_by_key.values(), group.allow_lists)
-    return entries
+        entries += turned_on(group.temporary_rules, "allow_list")
+    return [
+        *entries,
+        *turned_on(draft.layers.temporary[Layer.EVERYBODY], "block_list", "allow_list"),
+    ]
 
 
-def _switch_list(draft: Draft, entry: str, *, is_on: bool) -> None:
-    disabled = draft.get(DISABLED) or ()
-    if not has_list((*disabled, *_subscriptions(draft)), entry):
+def _switch_list(draft: Draft, entry: str, duration_s: int | None, *, is_on: bool) -> None:
+    layers = draft.layers
+    if not has_list((*draft.target.disabled_lists, *_subscriptions(draft)), entry):
         raise missing(draft, "block_lists", entry)
-    if not is_on:
-        _add_list(draft, [DISABLED], entry, block_list())
-        return
-    if not draft.is_common and has_list(draft.policy.disabled_lists, entry):
+    if is_on and not draft.is_common and not layers.list_switch(Layer.EVERYBODY, entry).value:
         what = f"{list_label(entry)} is switched off for all clients."
         raise ActionError.of(Code.CONFLICT, what, "Enable it without naming a view or a device.")
-    view = draft.layers.view
-    if view and has_list(view.disabled_lists, entry) and not has_list(disabled, entry):
-        what = f"{list_label(entry)} is switched off in a view that applies here too."
-        raise ActionError.of(Code.CONFLICT, what, "Enable it there, or add it here.")
-    draft.set(DISABLED, [each for each in disabled if not is_same_list(entry, each)] or None)
+    if is_on and layers.view and not layers.list_switch(Layer.VIEW, entry).value:
+        is_temporary = choice_of(draft, draft.target, "list", entry) is False
+        if not (is_temporary or has_list(draft.get(DISABLED) or (), entry)):
+            what = f"{list_label(entry)} is switched off in a view that applies here too."
+            raise ActionError.of(Code.CONFLICT, what, "Enable it there, or add it here.")
+    _set_switch(draft, entry, duration_s, is_on=is_on)
+
+
+def _set_switch(draft: Draft, entry: str, duration_s: int | None, *, is_on: bool) -> None:
+    if duration_s is not None:
+        is_lasting = not draft.outer and has_list(draft.target.disabled_lists, entry) != is_on
+        add_temporary(draft, duration_s, "list", entry, enabled=is_on, is_lasting=is_lasting)
+        return
+    end_temporary(draft, "list", entry)
+    if is_on:
+        others = [each for each in draft.get(DISABLED) or () if not is_same_list(entry, each)]
+        draft.set(DISABLED, others or None)
+    else:
+        _add_list(draft, [DISABLED], entry, block_list())
 
 
 def _forget_switch(draft: Draft, entry: str) -> None:
     """Remove the switch of a list that is being removed, unless it has another use. The switch
     for all clients would begin to apply to the views and devices that have the list."""
     uses = sum(is_same_list(entry, each) for each in _subscriptions(draft))
-    if (uses == 1 or draft.is_common) and has_list(draft.target.disabled_lists, entry):
-        _drop_list(draft, [DISABLED], entry)
+    if uses == 1 or draft.is_common:
+        end_temporary(draft, "list", entry)
+        if has_list(draft.target.disabled_lists, entry):
+            _drop_list(draft, [DISABLED], entry)
 
 
 def warn_if_disabled(draft: Draft, entry: str) -> None:

@@ -5,7 +5,8 @@ only those that would end before it or with it, and the others apply again after
 """
 
 from collections.abc import Mapping
-from math import ceil, inf
+from math import inf
+from typing import Final
 
 from dns_node.config.block_lists import KEEP_OWN_RULES, NARROW_SINCE, blocked_name
 from dns_node.config.cluster_settings import check_size
@@ -29,6 +30,7 @@ from dns_node.features.blocking.edits.refusals import (
     read_value,
     require,
 )
+from dns_node.features.blocking.edits.temporary import cancel, end_s
 from dns_node.features.blocking.name_checks import check_name
 from dns_node.features.blocking.obstacles import OBSTACLE_TEXTS, Obstacles
 from dns_node.resolver.feeds.layers import (
@@ -42,13 +44,20 @@ from dns_node.resolver.feeds.name_entries import (
     texts_for,
 )
 from dns_node.service.actions.errors import ActionError
+from dns_node.wire.names import ROOT
 from dns_node.wire.rrset import WireName
+
+_EVERYTHING: Final = frozenset((ROOT, b"\1*" + ROOT))
 
 
 def block(draft: Draft, wanted: requests.NameRule) -> None:
     """Block names. On request, a permanent block for all clients also removes the exceptions of
     views and devices for the same names."""
     names = _add_names(draft, BLOCKED, ALLOWED, wanted)
+    if draft.is_common and not _EVERYTHING.isdisjoint(names):
+        hint = Hint("To choose the clients, add device=NAME or view=NAME.", page="")
+        text = "this cuts all clients off from the Internet."
+        draft.obstacles.append(Message.warning("blocks_everybody", text, hint))
     is_removing = draft.is_common and wanted.duration_s is None and not wanted.keep_own_rules
     overridden = []
     for group in [each for each in draft.higher if each.allowed_names]:
@@ -93,8 +102,11 @@ def allow(draft: Draft, wanted: requests.NameRule) -> None:
 
 
 def remove_names(draft: Draft, wanted: requests.NameRemoval) -> None:
-    """Remove entries from the blocked and the allowed names."""
-    require(wanted.blocked or wanted.allowed, "Give the blocked or allowed names to remove.")
+    """Remove entries from the blocked and the allowed names, and end temporary rules."""
+    given = wanted.blocked or wanted.allowed or wanted.temporary
+    require(given, "Give the blocked or allowed names to remove.")
+    for word in dict.fromkeys(wanted.temporary):
+        cancel(draft, word)
     for key, texts in ((BLOCKED, wanted.blocked), (ALLOWED, wanted.allowed)):
         if texts:
             _remove(draft, key, texts, wanted.until)
@@ -102,15 +114,17 @@ def remove_names(draft: Draft, wanted: requests.NameRemoval) -> None:
 
 def _remove(draft: Draft, key: str, texts: list[str], until: str | None) -> None:
     names = {parse_entry(text).name: text for text in texts}
+    if key == BLOCKED and requests.ALL in texts:
+        names |= dict.fromkeys(_EVERYTHING, requests.ALL)
     kept, found = [], set()
     for text in draft.get(key) or ():
         entry = parse_entry(text)
         if entry.name in names and until in (None, _end_text(entry)):
-            found.add(entry.name)
+            found.add(names[entry.name])
         else:
             kept.append(text)
-    for name, text in names.items():
-        if name not in found:
+    for text in names.values():
+        if text not in found:
             raise missing(draft, key, text[:260])
     draft.set(key, kept or None)
 
@@ -129,7 +143,7 @@ def _add_names(
     require(wanted.replaces or not wanted.replaces_until, "replaces_until needs replaces.")
     if wanted.replaces is not None:
         _remove(draft, key, [wanted.replaces], wanted.replaces_until)
-    until_s = inf if wanted.duration_s is None else ceil(draft.now_s) + wanted.duration_s
+    until_s = end_s(draft, wanted.duration_s)
     has_dropped = _drop_names(draft, draft.target, opposite, names, until_s)
     others = current_entries(texts_for(getattr(draft.target, opposite), names), until_s)
     contested = {each.name for each in others}
@@ -165,6 +179,8 @@ def _add_names(
 
 def _read_name(draft: Draft, key: str, text: str, replaced: str | None) -> tuple[WireName, str]:
     """Return the name *text* and its stored spelling. Raises InputError."""
+    if key == BLOCKED and text.lower() == requests.ALL:
+        text = "."
     if text not in ("*", replaced):
         check_name(text)
     read_value(blocked_name(), text)

@@ -11,13 +11,14 @@ from dns_node.features.blocking import requests
 from dns_node.features.blocking.draft import Draft
 from dns_node.features.blocking.edits.higher_layers import note_pause
 from dns_node.features.blocking.edits.refusals import NEEDS_GROUP, require
+from dns_node.features.blocking.edits.temporary import end_s
 from dns_node.resolver.feeds.layers import Layer, future_s, pause_keeps_own_rules
 from dns_node.service.actions.errors import ActionError
 
 
 def pause(draft: Draft, wanted: requests.BlockingPause) -> None:
     """Pause blocking, in place of any earlier pause."""
-    until = compose_instant(ceil(draft.now_s) + wanted.duration_s)
+    until = compose_instant(end_s(draft, wanted.duration_s))
     _set_pause(draft, until, keeps_own_rules=wanted.keep_own_rules)
     draft.notes.append(
         Message.note("paused", "blocking resumes by itself at {until:word}", until=until)
@@ -35,6 +36,11 @@ def _set_pause(draft: Draft, until: str | None, *, keeps_own_rules: bool = True)
         draft.set("pause_keeps_own_rules", keeps_own_rules if is_stated else None)
 
 
+def end_pause(draft: Draft) -> None:
+    """End the pause, and nothing else."""
+    _set_pause(draft, None)
+
+
 def give_more_time(draft: Draft, wanted: requests.MoreTime) -> None:
     """Put off the current bedtime, or else the next one. All other blocking stays in force."""
     require(not draft.is_common, NEEDS_GROUP)
@@ -45,7 +51,10 @@ def give_more_time(draft: Draft, wanted: requests.MoreTime) -> None:
             page="A pause lifts lists, names and services.",
         )
         raise ActionError.of(Code.CONFLICT, "There is no bedtime to put off.", hint)
-    until = compose_instant(ceil(start_s) + wanted.duration_s)
+    until_s = ceil(draft.now_s if wanted.from_now else start_s) + wanted.duration_s
+    if until_s <= start_s:
+        raise ActionError.of(Code.CONFLICT, "There is no bedtime before that time.")
+    until = compose_instant(until_s)
     draft.set("bedtime_lifted_until", until)
     draft.notes.append(
         Message.note(
@@ -54,6 +63,10 @@ def give_more_time(draft: Draft, wanted: requests.MoreTime) -> None:
             until=until,
         )
     )
+    if draft.layers.blocks_all_names():
+        hint = Hint("; see BLOCK remove all")
+        text = "the Internet stays off, because all names are blocked"
+        draft.notes.append(Message.warning("all_blocked", text, hint))
     others = (each for each in draft.higher if any(period.block_all for period in each.schedule))
     if labels := draft.labels(others):
         text = "these clients keep their own bedtimes: {clients}"

@@ -47,6 +47,7 @@ def change_schedule(draft: Draft, wanted: requests.ScheduleChange) -> None:
             value[SERVICES] = read_services(draft, added.blocked_services)
         new = read_value(period(), value)
         warn_of_period(draft, new)
+        _warn_of_whole_day(draft, new)
         periods = [*(pair for pair in periods if pair[0] != new), (new, value)]
     draft.set("schedule", [value for _, value in periods] or None)
     zone = wanted.time_zone
@@ -56,6 +57,14 @@ def change_schedule(draft: Draft, wanted: requests.ScheduleChange) -> None:
         draft.set("time_zone", zone, draft.policy)
     if wanted.add:
         _note_time_zone(draft, zone)
+
+
+def _warn_of_whole_day(draft: Draft, new: Period) -> None:
+    """Point out a period that ends at the time of its start, which is often a typing error."""
+    if new.start == new.end != "00:00":
+        text = "a period from {time:public} to {time:public} lasts 24 hours."
+        draft.side_effect = Message.warning("whole_day", text, time=new.start)
+        draft.notes.append(draft.side_effect)
 
 
 def _note_time_zone(draft: Draft, new: str | None = None) -> None:
@@ -78,6 +87,7 @@ def move_period(draft: Draft, wanted: requests.PeriodMove) -> None:
     if wanted.days:
         moved["days"] = wanted.days
     new = read_value(period(), moved)
+    _warn_of_whole_day(draft, new)
     others = [each for each in values if each is not found[0] and read_value(period(), each) != new]
     draft.set("schedule", [*others, moved])
     _note_time_zone(draft)

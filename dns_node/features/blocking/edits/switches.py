@@ -7,8 +7,9 @@ from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.blocking import requests
 from dns_node.features.blocking.draft import Draft
-from dns_node.features.blocking.edits.higher_layers import NAMES_NOTED
-from dns_node.features.blocking.edits.refusals import about_target, read_value
+from dns_node.features.blocking.edits.higher_layers import NAMES_NOTED, choice_of
+from dns_node.features.blocking.edits.refusals import about_target, read_value, require
+from dns_node.features.blocking.edits.temporary import add_temporary, end_temporary
 from dns_node.features.blocking.name_checks import check_name
 from dns_node.service.actions.errors import ActionError
 
@@ -17,9 +18,9 @@ AAAA_NAMES: Final = "filter_aaaa_names"
 
 def set_safe_search(draft: Draft, wanted: requests.SafeSearch) -> None:
     """Turn safe search on or off, or restore its default."""
-    draft.set("safe_search", wanted.enabled)
+    _set_switch(draft, "safe_search", wanted.enabled, wanted.duration_s)
     if wanted.youtube is not None or (wanted.enabled is None and not draft.is_common):
-        draft.set("safe_search_youtube", wanted.youtube)
+        _set_switch(draft, "safe_search_youtube", wanted.youtube, wanted.duration_s)
     _note_other_choices(draft, "safe_search", wanted.enabled)
 
 
@@ -28,12 +29,22 @@ def set_aaaa_filter(draft: Draft, wanted: requests.AaaaFilter) -> None:
     if wanted.names:
         _change_domains(draft, wanted)
     else:
-        draft.set("filter_aaaa", wanted.enabled)
+        _set_switch(draft, "filter_aaaa", wanted.enabled, wanted.duration_s)
     _note_other_choices(draft, "filter_aaaa", wanted.enabled)
     if not wanted.enabled and not wanted.names and draft.target.filter_aaaa_names:
         text = "AAAA records are still removed for {domains}"
         domains = ", ".join(draft.target.filter_aaaa_names[:NAMES_NOTED])
         draft.notes.append(Message.warning("aaaa_still_filtered", text, domains=domains))
+
+
+def _set_switch(draft: Draft, key: str, is_on: bool | None, duration_s: int | None) -> None:
+    if duration_s is None:
+        end_temporary(draft, key)
+        draft.set(key, is_on)
+        return
+    require(is_on is not None, "A temporary rule is either on or off.")
+    is_lasting = not draft.outer and getattr(draft.target, key) == is_on
+    add_temporary(draft, duration_s, key, enabled=bool(is_on), is_lasting=is_lasting)
 
 
 def _change_domains(draft: Draft, wanted: requests.AaaaFilter) -> None:
@@ -42,13 +53,30 @@ def _change_domains(draft: Draft, wanted: requests.AaaaFilter) -> None:
         if wanted.enabled:
             check_name(text)
         domain = read_value(whole_domain(), text)
-        if wanted.enabled:
-            domains.setdefault(domain, text.lower())
-        elif domains.pop(domain, None) is None:
+        is_known = domain in domains or choice_of(draft, draft.target, "filter_aaaa", domain)
+        if not (wanted.enabled or is_known):
             what = about_target(draft, f"{text} is not among the domains without AAAA records for")
             hint = "A single domain can't be exempted from a wider filter."
             raise ActionError.of(Code.NOT_FOUND, what, hint)
-    draft.set(AAAA_NAMES, list(domains.values()) or None)
+        if wanted.duration_s is not None:
+            is_on = bool(wanted.enabled)
+            is_lasting = is_on and domain in domains
+            add_temporary(
+                draft,
+                wanted.duration_s,
+                "filter_aaaa",
+                domain,
+                enabled=is_on,
+                is_lasting=is_lasting,
+            )
+            continue
+        end_temporary(draft, "filter_aaaa", domain)
+        if wanted.enabled:
+            domains.setdefault(domain, text.lower())
+        else:
+            domains.pop(domain, None)
+    if wanted.duration_s is None:
+        draft.set(AAAA_NAMES, list(domains.values()) or None)
     is_for_all = any(rule.is_active and rule.value == "." for rule in draft.layers.aaaa_domains)
     if is_for_all and not wanted.enabled:
         text = "AAAA records are still removed for all names"

@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 import msgspec
 from msgspec import Struct
 
+from dns_node.diagnostics.decoding_errors import describe_decoding_error
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.system.world import World
 from dns_node.transports.http.client import FetchError, fetch
@@ -157,6 +158,7 @@ class PowerDns:
                 raise
             return missing
         except (msgspec.DecodeError, RecursionError) as error:
-            what = f"this is not the API of PowerDNS: unexpected reply to {path}: {error}."
+            why = describe_decoding_error(error, "the reply")
+            what = f"this is not the API of PowerDNS: unexpected reply to {path}: {why}."
             hint = "Check webserver-address and webserver-port in pdns.conf."
             raise InputError([Problem(self.url, what, hint)]) from None

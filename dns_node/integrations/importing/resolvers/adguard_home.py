@@ -166,10 +166,9 @@ class _Reader:
                 prefixes = keys.get("dns.dns64_prefixes", ["64:ff9b::/96"])
                 settings["recursion.policy.dns64"] = prefixes[:1]
             case "querylog.enabled":
-                is_anonymous = keys.get("dns.anonymize_client_ip") is True
-                settings["logging.keep_queries"] = value is True and not is_anonymous
-                if value and is_anonymous:
-                    found.leave(self._path, "addresses can't be masked, so the query log is off.")
+                settings["logging.keep_queries"] = value is True
+            case "dns.anonymize_client_ip" if value is True:
+                settings["logging.without_clients"] = True
             case "querylog.interval":
                 found.keep_log_for(self._path, value if isinstance(value, int) else _days(value))
             case "querylog.ignored" if keys.get("querylog.ignored_enabled", True):

@@ -31,7 +31,7 @@ _IMPORTED: Final = """
     filtering.filters_update_interval filtering.safe_search filtering.safesearch_enabled
     filtering.blocked_services querylog.enabled querylog.interval querylog.ignored
     querylog.ignored_enabled dhcp.dhcpv4 filtering.blocking_mode filtering.blocking_ipv4
-    filtering.blocking_ipv6"""
+    filtering.blocking_ipv6 dns.anonymize_client_ip"""
 _IRRELEVANT: Final = """
     http bind_host bind_port beta_bind_port users auth_attempts block_auth_min http_proxy language
     theme debug_pprof web_session_ttl log log_file log_max_backups log_max_size log_max_age
@@ -57,7 +57,7 @@ KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dns.port", OWN_ADDRESSES),
     ("tls.enabled", ENCRYPTED_DNS),
     ("dhcp.enabled", NO_DHCP),
-    ("dns.anonymize_client_ip statistics.ignored", NO_PRIVACY),
+    ("statistics.ignored", NO_PRIVACY),
     ("statistics.enabled", replace(NO_PRIVACY, equivalent=("true",))),
     ("filtering.parental_enabled filtering.safebrowsing_enabled", _NO_SERVICE),
     ("filtering.protection_enabled", Reported("blocking is on here.", "", ("true",))),

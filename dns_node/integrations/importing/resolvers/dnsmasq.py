@@ -12,6 +12,7 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.printable import to_copy
 from dns_node.integrations.importing.model.configuration import FILES_MAX, ReadFiles
 from dns_node.integrations.importing.model.differences import Gap
+from dns_node.integrations.importing.resolvers.dhcp import copy_option, is_dhcp_option
 from dns_node.integrations.importing.resolvers.dnsmasq_options import GAPS, OPTIONS
 from dns_node.integrations.importing.resolvers.hosts import Line, number_lines, read_hosts
 from dns_node.integrations.importing.resolvers.other_resolver import (
@@ -21,6 +22,7 @@ from dns_node.integrations.importing.resolvers.other_resolver import (
     TTL_S,
     WILDCARD,
     Device,
+    DhcpServer,
     OtherResolver,
     compose_server,
     is_address,
@@ -37,7 +39,7 @@ _COMMENT: Final = re.compile(r'("(?:\\.|[^"\\])*")|\s#.*')
 _QUOTED: Final = re.compile(r'"((?:\\.|[^"\\])*)"?')
 _FIELD: Final = re.compile(r',((?:"(?:\\.|[^"\\])*"?|[^,"])*)')
 _ESCAPES: Final = {'"': '"', "\\": "\\", "t": "\t", "n": "\n", "r": "\r", "b": "\b", "e": "\x1b"}
-_LEASE_TIME: Final = re.compile(r"\d+[smhdw]?|infinite|ignore")
+_LEASE_TIME: Final = re.compile(r"\d+[smhdw]?|infinite|ignore", re.IGNORECASE)
 
 Option = tuple[str, str, str]
 """The place, name and value of an option."""
@@ -57,10 +59,11 @@ def parse_server(text: str) -> str:
 
 
 class DnsmasqReader:
-    """Converts options into *found*. *read_files* reads the files that they name."""
+    """Converts options into *found*. *read_files* reads the files that they name. The DHCP
+    options are copied into *dhcp* if it is given, and a range is among them."""
 
-    def __init__(self, found: OtherResolver, read_files: ReadFiles):
-        self._found, self._read_files = found, read_files
+    def __init__(self, found: OtherResolver, read_files: ReadFiles, dhcp: DhcpServer | None = None):
+        self._found, self._read_files, self._dhcp = found, read_files, dhcp
         self._included: set[str] = set()
         self._last: dict[str, str] = {}
         self._ttl_s = TTL_S
@@ -77,9 +80,15 @@ class DnsmasqReader:
         if (ttl := self._last.get("local-ttl", "")).isdecimal():
             self._ttl_s = int(ttl)
         found.settings["recursion.validation"] = "dnssec" in self._last
+        dhcp = self._dhcp if "dhcp-range" in self._last else None
         # Host records come first, since they decide reverse lookups.
         for where, name, value in sorted(options, key=lambda each: each[1] != "host-record"):
-            if found.check(OPTIONS, where, name, value):
+            if dhcp and (is_dhcp_option(name) or name == "domain"):
+                with found.reading(where, name[:80]):
+                    copy_option(found, dhcp, where, name, value, _fields(value))
+                    if name in ("dhcp-range", "dhcp-host", "domain"):
+                        self._convert(where, name, value)
+            elif found.check(OPTIONS, where, name, value):
                 with found.reading(where, name, gap=GAPS.get(name)):
                     self._convert(where, name, value)
         if "no-hosts" not in self._last:
@@ -293,7 +302,8 @@ class DnsmasqReader:
         found = self._found
         addresses = [each.strip("[]") for each in fields if is_address(each.strip("[]"))]
         if option == "dhcp-range":
-            found.leave(where, f"DHCP is not imported: {NO_DHCP.consequence}", NO_DHCP.hint)
+            if not self._dhcp:
+                found.leave(where, f"DHCP is not imported: {NO_DHCP.consequence}", NO_DHCP.hint)
             if addresses and ":" not in addresses[0]:
                 mask = next((each for each in addresses if each.startswith("255.")), "24")
                 found.home_networks.append(parse_network(f"{addresses[0]}/{mask}"))
@@ -303,6 +313,9 @@ class DnsmasqReader:
         others = (w for w in words if not (is_address(w) or parse_mac(w)))
         host = next((word for word in others if not _LEASE_TIME.fullmatch(word)), "")
         found.leases.append(Device(host, addresses, macs))
+        if self._dhcp and macs:
+            whole = [str(ip_address(each)) for each in addresses if not each.startswith("::")]
+            self._dhcp.reserved.append(Device(host, whole, macs))
         names = [f"{host}.{self._domain}", host] if self._domain and "." not in host else [host]
         for address in addresses if host and "dhcp-range" in self._last else ():
             if not address.startswith("::"):  # That is only the host part of an address.

@@ -91,7 +91,7 @@ def _block_sinkholed(found: OtherResolver, records: dict[WireName, Records]) -> 
     to many unrelated public domains. The rules keep the address, unless it is a known sinkhole."""
     owners: dict[bytes, list[WireName]] = {}
     for name, node in records.items():
-        if node.keys() <= {A, AAAA} and _is_public(name):
+        if node.keys() <= {A, AAAA} and is_public(name):
             for rdata in (*node.get(A, ()), *node.get(AAAA, ())):
                 owners.setdefault(rdata, []).append(name)
     for rdata, names in owners.items():
@@ -136,7 +136,7 @@ def _exceptions(
 def _is_leaky(domain: WireName, records: Mapping[WireName, Records]) -> bool:
     """Return whether records displace an NXDOMAIN entry that the local *domain* needs."""
     nodes = [records[name] for name in (domain, WILDCARD + domain) if name in records]
-    return any(_is_public(domain) or node.keys().isdisjoint((A, AAAA, CNAME)) for node in nodes)
+    return any(is_public(domain) or node.keys().isdisjoint((A, AAAA, CNAME)) for node in nodes)
 
 
 def _is_covered(name: WireName, owners: Container[WireName]) -> bool:
@@ -183,7 +183,7 @@ def _local_domains(found: OtherResolver, used: Container[WireName]) -> list[Wire
     most of these come from block lists. The routes in a blocked domain are exempt."""
     domains, rules = [], found.common_rules
     for name in sorted(found.local_domains - found.routes.keys() - _BUILT_IN):
-        if name != ROOT and (name in used or not _is_public(name)):
+        if name != ROOT and (name in used or not is_public(name)):
             domains.append(name)
         else:
             rules.block(name, has_below=True)
@@ -195,7 +195,7 @@ def _local_domains(found: OtherResolver, used: Container[WireName]) -> list[Wire
     return domains
 
 
-def _is_public(name: WireName) -> bool:
+def is_public(name: WireName) -> bool:
     """Return whether *name* is below a top-level domain of the Internet, except arpa and onion."""
     top = labels(name)[-1].decode("latin-1")
     is_listed = _suffixes().publicsuffix(top, False) is not None

@@ -120,6 +120,22 @@ class Device:
 
 
 @dataclass(slots=True)
+class DhcpServer:
+    """The old resolver's DHCP server, whose *options* are lines for dnsmasq."""
+
+    options: list[str] = field(default_factory=list)
+    networks: list[str] = field(default_factory=list)
+    """The network of each range, or its first address if it has no netmask."""
+    domains: list[str] = field(default_factory=list)
+    reserved: list[Device] = field(default_factory=list)
+    """The reservations that have a MAC address; names may be empty."""
+    ipv6_interface: str = ""
+    """The interface on which the server sends router advertisements, if it does."""
+    leases: str = field(default="", compare=False)
+    """The text of the lease file, which differs in each export."""
+
+
+@dataclass(slots=True)
 class ClientGroup:
     """Clients that are treated alike. They have the resolver's filters if *filters* is None.
     *settings* are further keys of their view."""
@@ -179,6 +195,8 @@ class OtherResolver:
     devices: list[Device] = field(default_factory=list)
     leases: list[Device] = field(default_factory=list)
     """Known pairs of addresses and MAC addresses, the most reliable first; names may be empty."""
+    dhcp: DhcpServer | None = None
+    """The DHCP server, if dnsmasq is to take it over."""
     serves_clients: bool = True
     """Whether the source configures a server, which a hosts file does not."""
     is_recursive: bool = False

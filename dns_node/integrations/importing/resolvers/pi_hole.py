@@ -8,8 +8,10 @@ import os
 import re
 import tomllib
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from fnmatch import fnmatchcase
 from functools import partial
+from ipaddress import IPv4Address
 from typing import Any, Final
 
 from dns_node.config.devices_section import parse_mac
@@ -17,11 +19,13 @@ from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.utf8 import decode_text_file
 from dns_node.integrations.importing.model.configuration import ReadFiles
 from dns_node.integrations.importing.model.differences import Gap
+from dns_node.integrations.importing.resolvers.dhcp import parse_leases
 from dns_node.integrations.importing.resolvers.dnsmasq import DnsmasqReader
 from dns_node.integrations.importing.resolvers.gravity import TABLES, read_gravity
 from dns_node.integrations.importing.resolvers.hosts import Line, number_lines
 from dns_node.integrations.importing.resolvers.other_resolver import (
     Device,
+    DhcpServer,
     OtherResolver,
     is_address,
     list_keys,
@@ -32,6 +36,7 @@ from dns_node.integrations.importing.resolvers.teleporter import Tables, read_ta
 NAME: Final = "pi-hole"
 _TOML: Final = "pihole.toml"
 _TOML_PATH: Final = "/etc/pihole/pihole.toml"
+_LEASES_PATH: Final = "/etc/pihole/dhcp.leases"
 _DNSMASQ_DIR: Final = "/etc/dnsmasq.d"
 _DOMAIN_FILES: Final = "whitelist.exact", "blacklist.exact", "whitelist.regex", "blacklist.regex"
 """The files of version 5 with the rows of the table domainlist, in the order of their types."""
@@ -63,6 +68,9 @@ def read_pihole_toml(path: str, text: str, read_files: ReadFiles) -> OtherResolv
         what = "the names in Pi-hole's /etc/hosts and /etc/dnsmasq.d are missing."
         found.leave(path, what, f"Copy them and {_TOML_PATH} with their paths, and add --root.")
     _convert(found, path, keys, read_files)
+    if found.dhcp:
+        with suppress(InputError):
+            found.dhcp.leases = parse_leases("".join(text for _, text in read_files(_LEASES_PATH)))
     return found
 
 
@@ -88,6 +96,8 @@ def read_teleporter(path: str, octets: bytes) -> OtherResolver:
         what = "this is not a Teleporter archive of Pi-hole 5 or 6."
         raise InputError([Problem(path, what, "Unpack it, and name the configuration in it.")])
     found.leases += _list_leases(files)
+    if found.dhcp:
+        found.dhcp.leases = parse_leases(_text(files, "dhcp.leases"))
     read_gravity(found, tables)
     return found
 
@@ -146,6 +156,10 @@ def _read_old_settings(found: OtherResolver, files: Mapping[str, bytes]) -> dict
     keys["dns.revServers"] = [",".join(fields)]
     keys["dns.hosts"] = _text(files, "custom.list").split("\n")
     has_dhcp = keys.get("dhcp.active") is True
+    if has_dhcp:
+        hours = keys.get("dhcp.leaseTime") or "24"
+        keys["dhcp.leaseTime"] = "infinite" if hours == "0" else f"{hours}h"
+        keys.setdefault("dns.domain.name", "lan")
     return keys | {"dns.domain.local": has_dhcp, "dns.expandHosts": has_dhcp}
 
 
@@ -169,7 +183,16 @@ def _convert(
             lines += number_lines(name, text)
         else:
             found.leave(name, "it is skipped, as in Pi-hole: misc.etc_dnsmasq_d is false.")
-    DnsmasqReader(found, read_files).read(lines, hosts)
+    dhcp = DhcpServer()
+    DnsmasqReader(found, read_files, dhcp).read(lines, hosts)
+    if dhcp.networks:
+        found.dhcp = dhcp
+        if keys.get("dhcp.active") and keys.get("dhcp.ipv6") is True:
+            interface = str(keys.get("dns.interface"))
+            is_named = "dns.interface" in keys and re.fullmatch(r"[\w.-]{1,15}", interface, re.A)
+            dhcp.ipv6_interface = interface if is_named else "eth0"
+    elif any(each.startswith("dhcp-range=") for each in dhcp.options):
+        found.leave(path, "DHCP is not moved, because no range has whole addresses to hand out.")
     with found.reading(path, "the query log"):
         _convert_logging(found, path, keys)
     if "dns.blocking.mode" in keys:
@@ -207,13 +230,29 @@ def _options(key: str, value: Any, keys: Mapping[str, Any]) -> Iterator[str]:
     elif key == "dns.domainNeeded" and value:
         yield "domain-needed"
     elif key == "dhcp.active" and value:
-        yield f"dhcp-range={keys.get('dhcp.start', '')},{keys.get('dhcp.netmask', '')}"
+        yield from _dhcp_options(keys)
     elif key == "dns.hostRecord" and value:
         yield f"host-record={value}"
     elif key == "dns.cache.optimizer" and value > 0:
         yield f"use-stale-cache={value}"
     elif key in ("dns.dnssec", "dns.expandHosts") and value:
         yield "dnssec" if key == "dns.dnssec" else "expand-hosts"
+
+
+def _dhcp_options(keys: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the options of dnsmasq for Pi-hole's own DHCP settings. Raises ValueError."""
+    start, end, mask, router = (
+        str(IPv4Address(keys.get(f"dhcp.{name}") or 0)).removeprefix("0.0.0.0")
+        for name in ("start", "end", "netmask", "router")
+    )
+    yield "dhcp-authoritative"
+    yield f"dhcp-range={start},{end},{mask},{keys.get('dhcp.leaseTime', '')}"
+    if router:
+        yield f"dhcp-option=option:router,{router}"
+    if keys.get("dhcp.rapidCommit") is True:
+        yield "dhcp-rapid-commit"
+    if keys.get("dhcp.ignoreUnknownClients") is True:
+        yield "dhcp-ignore=tag:!known"
 
 
 def _reverse_server(text: str) -> list[str]:
@@ -238,11 +277,16 @@ def _convert_blocking_mode(found: OtherResolver, path: str, keys: Mapping[str, A
 
 def _convert_logging(found: OtherResolver, path: str, keys: Mapping[str, Any]) -> None:
     days = int(keys.get("database.maxDBdays", 91))
-    is_private = int(keys.get("misc.privacylevel", 0)) > 0
-    is_kept = keys.get("dns.queryLogging", True) is True and days != 0 and not is_private
+    # Level 1 hides the names, level 2 the clients too, and level 3 keeps no queries at all.
+    level = int(keys.get("misc.privacylevel", 0))
+    is_kept = keys.get("dns.queryLogging", True) is True and days != 0 and level <= 0
     found.settings["logging.keep_queries"] = is_kept
-    if is_private:
-        found.leave(path, "there are no privacy levels, so the query log stays off.")
+    if level > 0:
+        found.settings |= {"logging.top_lists": False, "logging.only_blocked": True}
+        what = "no log can hide all names, so the query log and logging.top_lists are off."
+        found.leave(path, what, "Turned on, they have only blocked queries (logging.only_blocked).")
+    if level > 1:
+        found.settings["logging.without_clients"] = True
     if is_kept:
         found.keep_log_for(path, days)
     if keys.get("dns.ignoreLocalhost"):

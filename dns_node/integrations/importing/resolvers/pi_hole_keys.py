@@ -6,31 +6,30 @@ from typing import Final
 from dns_node.integrations.importing.model.statements import Reported
 from dns_node.integrations.importing.resolvers.other_resolver import (
     ENCRYPTED_DNS,
-    NO_PRIVACY,
     OWN_ADDRESSES,
     compose_table,
 )
 
 _IMPORTED: Final = """
+    misc.privacylevel
     dns.upstreams dns.hosts dns.expandHosts dns.domain dns.domain.name dns.domain.local dns.dnssec
     dns.hostRecord dns.cnameRecords dns.revServers dns.queryLogging dns.ignoreLocalhost
     dns.blocking.active dns.specialDomains.mozillaCanary dns.specialDomains.iCloudPrivateRelay
     dns.cache.optimizer dhcp.active dhcp.start dhcp.end dhcp.netmask dhcp.hosts database.maxDBdays
     misc.etc_dnsmasq_d misc.dnsmasq_lines dns.blocking.mode dns.reply.blocking.IPv4
-    dns.reply.blocking.IPv6 dns.reply.blocking.force4 dns.reply.blocking.force6 dns.domainNeeded"""
+    dns.reply.blocking.IPv6 dns.reply.blocking.force4 dns.reply.blocking.force6 dns.domainNeeded
+    dhcp.router dhcp.leaseTime dhcp.ipv6 dhcp.rapidCommit dhcp.ignoreUnknownClients"""
 _IRRELEVANT: Final = """
     dns.blockESNI dns.showDNSSEC dns.analyzeOnlyAandAAAA dns.replyWhenBusy dns.blockTTL
     dns.interface dns.cache.size dns.cache.upstreamBlockedTTL dns.cache.rrtype dns.blocking.edns
     dns.specialDomains.designatedResolver dns.reply.host dns.rateLimit.interval dns.EDNS0ECS
-    dhcp.router dhcp.leaseTime dhcp.ipv6 dhcp.rapidCommit dhcp.multiDNS dhcp.logging
-    dhcp.ignoreUnknownClients ntp.ipv4.address ntp.ipv6 ntp.sync resolver database.DBimport
+    dhcp.multiDNS dhcp.logging ntp.ipv4.address ntp.ipv6 ntp.sync resolver database.DBimport
     database.DBinterval database.useWAL database.forceDisk database.network webserver files debug
     misc.nice misc.delay_startup misc.addr2line misc.extraLogging misc.readOnly misc.normalizeCPU
     misc.hide_dnsmasq_warn misc.hide_connection_error misc.check"""
 
 KEYS: Final = compose_table(_IMPORTED, _IRRELEVANT, (
     ("dns.port", OWN_ADDRESSES),
-    ("misc.privacylevel", NO_PRIVACY),
     ("API_EXCLUDE_CLIENTS", Reported(
         "these clients appear in the top lists.",
         "Add them to logging.ignored_clients or logging.uncounted_clients.", ("",))),
@@ -64,6 +63,11 @@ OLD_NAMES: Final = {
     "DHCP_ACTIVE": "dhcp.active",
     "DHCP_START": "dhcp.start",
     "DHCP_END": "dhcp.end",
+    "DHCP_ROUTER": "dhcp.router",
+    "DHCP_LEASETIME": "dhcp.leaseTime",
+    "DHCP_IPv6": "dhcp.ipv6",
+    "DHCP_rapid_commit": "dhcp.rapidCommit",
+    "PIHOLE_INTERFACE": "dns.interface",
     "BLOCKINGMODE": "dns.blocking.mode",
     "BLOCK_IPV4": "dns.reply.blocking.IPv4",
     "BLOCK_IPV6": "dns.reply.blocking.IPv6",
@@ -80,7 +84,7 @@ OLD_NAMES: Final = {
 """The key of version 6 for each setting of version 5 that has an effect on answers or logs."""
 
 OLD_IRRELEVANT: Final = (
-    "PIHOLE_INTERFACE", "IPV4_ADDRESS", "IPV6_ADDRESS", "INSTALL_WEB", "LIGHTTPD_", "WEB", "API_",
+    "IPV4_ADDRESS", "IPV6_ADDRESS", "INSTALL_WEB", "LIGHTTPD_", "WEB", "API_",
     "CACHE_SIZE", "TEMPERATURE", "ADMIN_EMAIL", "DHCP_", "GRAVITY", "BLOCK_ESNI", "EDNS0_ECS",
     "LOCAL_IPV", "REPLY_", "BLOCK_TTL", "MAXLOGAGE", "AAAA_QUERY_ANALYSIS", "ANALYZE_",
     "SHOW_DNSSEC", "SOCKET", "FTLPORT", "RESOLVE_IPV", "DELAY_STARTUP", "NICE", "MAXNETAGE",

@@ -1,6 +1,6 @@
 """The plans for the manual's examples of resolving and blocking."""
 
-from tests.end_to_end.pages.plan import INTERNET, TOKEN, Plan
+from tests.end_to_end.pages.plan import FOR_ANOTHER_PROGRAM, INTERNET, TOKEN, Plan
 
 PLANS = {
     "tutorials/home.md": Plan(
@@ -28,6 +28,9 @@ PLANS = {
         left_out=dict.fromkeys(
             ("dns-node import", "ctl POLICY"), "test_moving_resolvers.py has it"
         ),
+    ),
+    "guides/dashboards.md": Plan(
+        left_out=dict.fromkeys(("widget:", "- type: dns", "- type: pi"), FOR_ANOTHER_PROGRAM)
     ),
     "guides/devices.md": Plan(
         before={"ctl SETTINGS access.recursion": "configure 'del(.access)'; ctl RELOAD"},

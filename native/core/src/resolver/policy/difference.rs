@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::resolver::policy::filters::Query;
 use crate::resolver::policy::rpz_match::{find_question, PolicyZone};
-use crate::resolver::policy::rpz_rules::{trigger, FORGED_ANSWER};
+use crate::resolver::policy::rpz_rules::{trigger, FORGED_ANSWER, SYNTHESIZED};
 use crate::resolver::policy::rpz_table::Table;
 use crate::resolver::question::{Name, Outcome};
 use crate::rrtypes::{AAAA, CNAME};
@@ -21,7 +21,7 @@ pub struct Chain {
 impl Chain {
     /// Return the chain of *outcome*; None if a rule has replaced it with other data.
     pub fn of(outcome: &Outcome) -> Option<Chain> {
-        if outcome.errors.iter().any(|error| error.code == FORGED_ANSWER) {
+        if outcome.errors.iter().any(|error| matches!(error.code, FORGED_ANSWER | SYNTHESIZED)) {
             return None;
         }
         let aliases = outcome.answer.iter().filter(|owned| owned.rrtype == CNAME);

@@ -11,9 +11,7 @@ use crate::resolver::policy::filters::Query;
 use crate::resolver::policy::rpz_match::{
     find_address, find_question, has_client_filter, PolicyZone,
 };
-use crate::resolver::policy::rpz_rules::{
-    trigger, Action, ActionKind, RRset, BLOCKED, FORGED_ANSWER, WILDCARD,
-};
+use crate::resolver::policy::rpz_rules::{trigger, Action, ActionKind, RRset, BLOCKED, WILDCARD};
 use crate::resolver::question::{
     ExtendedError, Outcome, OwnedRRset, Question, Security, NOERROR, NXDOMAIN,
 };
@@ -325,7 +323,8 @@ impl<'h> Hit<'h> {
     /// Return the outcome in which *data* follows the aliases.
     fn rewritten(&self, data: impl IntoIterator<Item = OwnedRRset>) -> Outcome {
         let answer: Vec<_> = self.prefix.iter().cloned().chain(data).collect();
-        let code = if self.action.kind == ActionKind::Data { FORGED_ANSWER } else { BLOCKED };
+        let is_data = self.action.kind == ActionKind::Data;
+        let code = if is_data { self.zone.settings.data_error } else { BLOCKED };
         Outcome {
             rcode: NOERROR,
             ttl_s: answer.iter().map(|owned| owned.ttl_s).fold(self.action.ttl_s, u32::min),

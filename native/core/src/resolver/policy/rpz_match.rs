@@ -34,6 +34,8 @@ pub struct ZoneSettings {
     /// The layer of the zone in this policy: everybody (0), the view, or the device.
     #[serde(default)]
     pub layer: u8,
+    /// The extended error of answers with a rule's own data.
+    pub data_error: u16,
 }
 
 /// The answer for a blocked name: the RRset of the query's type, or else an empty one with `rcode`.

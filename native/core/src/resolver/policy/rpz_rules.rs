@@ -19,6 +19,8 @@ pub mod trigger {
 pub const WILDCARD: &[u8] = b"\x01*";
 /// The extended error for an answer with local data (RFC 8914 section 4.5).
 pub const FORGED_ANSWER: u16 = 4;
+/// The extended error for an answer of safe search.
+pub const SYNTHESIZED: u16 = 29;
 /// The extended error for a blocked answer (RFC 8914 section 4.16).
 pub const BLOCKED: u16 = 15;
 

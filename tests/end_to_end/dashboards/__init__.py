@@ -1,0 +1,1 @@
+"""The clients of Pi-hole's API against whole nodes."""
