@@ -68,11 +68,11 @@ class Supervised:
     def events(self, kind: str, **values: Any) -> list[dict[str, Any]]:
         """Return the notes of one kind that have these values."""
         with contextlib.suppress(FileNotFoundError):
-            text = (self.folder / "events.jsonl").read_text()
-            lines = [json.loads(line) for line in text.splitlines()]
+            # A child may be in the middle of writing the last line.
+            *lines, _unfinished = (self.folder / "events.jsonl").read_text().split("\n")
             return [
                 e
-                for e in lines
+                for e in map(json.loads, lines)
                 if e["kind"] == kind and all(e.get(k) == v for k, v in values.items())
             ]
         return []
