@@ -17,6 +17,7 @@ pytest.importorskip("lightkube")
 from tests.deploy.installation import ADDRESS, DEADLINE_S, HOST, Installation
 from tests.deploy.machine import VOTERS
 from tests.end_to_end.cluster import ROOT
+from tests.end_to_end.upgrade.cluster import unpack_previous_release
 from tests.end_to_end.waiting import always, eventually
 
 pytestmark = [
@@ -57,11 +58,12 @@ def old_chart(site, cleanup):
     folder = Path(tempfile.mkdtemp(prefix="dns-node-old-"))
     cleanup.later(shutil.rmtree, folder)
     folder.chmod(0o755)
-    command = ["git", "archive", RELEASE_1_0, "dns_node", "deploy"]
+    command = ["git", "archive", RELEASE_1_0, "deploy"]
     archive = subprocess.run(command, cwd=ROOT, capture_output=True)
     if archive.returncode:
         pytest.skip("this clone lacks the commit of release 1.0.0")
     subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
+    unpack_previous_release(folder, RELEASE_1_0)
     subprocess.run([sys.executable, "-m", "compileall", "-q", folder / "dns_node"], check=True)
     site.machine.images["dns-node:old"] = folder
     return folder / "deploy" / "helm" / "dns-node"

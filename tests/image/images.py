@@ -28,7 +28,7 @@ class Images:
         self._variables = {} if USES_DOCKER else engine_variables(folder, folder)
         (folder / "done").mkdir(parents=True, exist_ok=True)
         if not USES_DOCKER and not (folder / "done/fetch").exists():
-            run(Path(__file__).with_name("fetch"), folder)
+            run(Path(__file__).with_name("fetch"), folder, EARLIER)
             (folder / "done/fetch").touch()
 
     def from_source(self, command: str) -> str:
