@@ -41,9 +41,12 @@ def test_two_voters_survive_a_crash_during_a_repair():
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("size", [1, 2, 3])
-def test_every_trial(size):
-    check_trials([kind for kind in KINDS if size > 1 or kind not in NEEDS_PEER], size)
+@pytest.mark.parametrize(
+    ("kind", "size"),
+    [(kind, size) for size in (1, 2, 3) for kind in KINDS if size > 1 or kind not in NEEDS_PEER],
+)
+def test_every_trial(kind, size):
+    check_trials([kind], size)
 
 
 def start_from_an_older_store():
