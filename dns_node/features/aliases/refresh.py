@@ -38,7 +38,9 @@ from dns_node.wire.rrtypes import ALIAS
 TASK: Final = "following ALIAS records"
 NOT_FOLLOWED: Final = AlarmKind("alias", Audience.CLUSTER, Place("alias"), group="aliases")
 LEAST_S: Final = 30.0
-"""Minimum interval between lookups of a target, regardless of its TTL."""
+"""Minimum interval between successful lookups of a target, regardless of its TTL."""
+RETRY_S: Final = 2.0
+"""First backoff after a failure, which may be as brief as the restart of a worker."""
 NAMES_MAX: Final = 200
 """Maximum number of ALIAS records in a batch."""
 PAUSE_S_MAX: Final = 600.0
@@ -69,7 +71,8 @@ class _Schedule:
         """Record the result of a refresh, and schedule the next one."""
         failing_s = self.failing_s(now_s)
         self.problem, self.since_s = problem, now_s - failing_s
-        self.due_s = now_s + max(LEAST_S, min(failing_s, PAUSE_S_MAX) if problem else ttl_s)
+        backoff_s = min(max(RETRY_S, failing_s), PAUSE_S_MAX)
+        self.due_s = now_s + (backoff_s if problem else max(LEAST_S, ttl_s))
 
 
 class AliasRefresher:

@@ -46,6 +46,14 @@ def test_a_dead_target_is_asked_less_often_and_its_alarm_ends_with_the_record(le
     assert not leader.aliases.problems()
 
 
+def test_a_new_record_gets_its_addresses_soon_after_a_brief_failure(leader):
+    leader.do(f"ADD: {WWW} 60 ALIAS late.test.")
+    assert leader.refresh() and not leader.served()
+    leader.targets["late.test."] = 9
+    leader.refresh(3)
+    assert leader.served() == [(60, 9)]
+
+
 def test_addresses_outlast_a_failure_of_their_target_but_not_of_a_new_one(leader):
     leader.do(f"ADD: {WWW} 60 ALIAS lb.test.")
     leader.refresh()
