@@ -101,7 +101,8 @@ def test_servers_are_tried_before_they_are_saved(person: Person, upstreams: list
     wait_answer(person, "before.corp.example.net", "127.0.0.1")
     person.click(dialog.get_by_role("button", name="Save"))
     wait_answer(person, "before.corp.example.net", "127.0.0.2")
-    page.get_by_role("cell", name=upstreams[1]).wait_for()
+    # The table of name servers lists it too, once it has been refreshed.
+    page.get_by_role("region", name="Routes").get_by_role("cell", name=upstreams[1]).wait_for()
     person.click("Try them")
     page.wait_for_selector(".trial")
     assert page.locator(".trial .badge").all_inner_texts() == ["works", "fails", "works"]
