@@ -40,8 +40,9 @@ def test_a_node_without_queries_offers_one_and_then_counts_it(person: Person, ap
 
     eventually(lambda: any(counts()), 30, "the query to be counted")
     page.unroute_all(behavior="wait")
+    page.goto("about:blank")  # Otherwise the next response could be one to the old page's polling.
     with page.expect_response("**/v1/statistics?*") as shown:
-        page.reload()
+        person.open()
     points = shown.value.json()["history"]["points"]
     plot = page.get_by_role("group", name="Queries")
     for point in reversed(points):
