@@ -14,7 +14,7 @@ import time
 from pathlib import Path
 from typing import Final, NamedTuple
 
-RELEASE: Final = "1.4.0"
+RELEASE: Final = "2.0.0"
 """The latest release.  Only a release commit changes it (docs/development/releasing.md)."""
 
 COMMIT_FILE: Final = "commit"

@@ -559,7 +559,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:1.4.0
+          image: dns-node:2.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -637,7 +637,7 @@ spec:
         app.kubernetes.io/instance: dns-node
         app.kubernetes.io/component: voter
       annotations:
-        checksum/configuration: "2ad57695cc348aa3"
+        checksum/configuration: "736e326abe99bf1f"
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
       enableServiceLinks: false
@@ -661,7 +661,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:1.4.0
+          image: dns-node:2.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -730,7 +730,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-ab137797
+  name: dns-node-setup-090c9149
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node
@@ -758,7 +758,7 @@ spec:
       serviceAccountName: dns-node-setup
       containers:
         - name: setup
-          image: dns-node:1.4.0
+          image: dns-node:2.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -490,7 +490,7 @@ spec:
         app.kubernetes.io/instance: dns-node
         app.kubernetes.io/component: voter
       annotations:
-        checksum/configuration: "057e56b9d719997d"
+        checksum/configuration: "9f82b06d5a83aac5"
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
       enableServiceLinks: false
@@ -514,7 +514,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:1.4.0
+          image: dns-node:2.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -583,7 +583,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: dns-node-setup-ab137797
+  name: dns-node-setup-090c9149
   namespace: dns-node
   labels:
     app.kubernetes.io/name: dns-node
@@ -611,7 +611,7 @@ spec:
       serviceAccountName: dns-node-setup
       containers:
         - name: setup
-          image: dns-node:1.4.0
+          image: dns-node:2.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -553,7 +553,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:1.4.0
+          image: dns-node:2.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -649,7 +649,7 @@ spec:
         app.kubernetes.io/instance: cluster-name
         app.kubernetes.io/component: voter
       annotations:
-        checksum/configuration: "3c45aa0d9d62507a"
+        checksum/configuration: "fbb37d61bc529310"
     spec:
       # The variables that Kubernetes makes for Services look like those of dns-node.
       enableServiceLinks: false
@@ -673,7 +673,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: dns-node
-          image: dns-node:1.4.0
+          image: dns-node:2.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -742,7 +742,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: cluster-name-setup-5aba8b84
+  name: cluster-name-setup-41df5cd1
   namespace: cluster-namespace
   labels:
     app.kubernetes.io/name: dns-node
@@ -770,7 +770,7 @@ spec:
       serviceAccountName: cluster-name-setup
       containers:
         - name: setup
-          image: dns-node:1.4.0
+          image: dns-node:2.0.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
