@@ -80,7 +80,7 @@ def build_page() -> str:
         install.append("--omit=dev")
     steps = (
         (install, "npm could not install its packages; check that it reaches its registry"),
-        (["node", "build.js"], "web/build.js failed; check that Node.js is 24 or later"),
+        (["node", "build.js"], "web/build.js failed; check that Node.js is 26 or later"),
     )
     for command, problem in steps:
         try:
@@ -114,7 +114,7 @@ def update_manual() -> str:
 def native_problem() -> str:
     """Return why setuptools-rust has left the native module out, with the remedy."""
     if shutil.which(os.environ.get("CARGO", "cargo")):
-        return "cargo failed; it needs Rust 1.96 or later, a C compiler and access to its registry"
+        return "cargo failed; it needs Rust 1.100 or later, a C compiler and access to its registry"
     return "pip found no cargo; run scripts/build-native in the checkout, which downloads it"
 
 

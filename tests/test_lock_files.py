@@ -8,22 +8,21 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from scripts.lib.lock_files import LOCKS, ROOT, declared_groups, header, pins, python_versions
+from scripts.lib.lock_files import LOCKS, ROOT, declared_groups, header, pins
 
 GROUPS = declared_groups()
 ENTRY = r"[a-z0-9-]+==[\w.]+( ; [\w '.*<>=!()]+)?( \\\n    --hash=sha256:[0-9a-f]{64})+\n"
 
 
-def applies(requirement, python):
-    machine = {"python_version": python, "python_full_version": f"{python}.0"}
-    return not requirement.marker or requirement.marker.evaluate(machine)
+def applies(requirement):
+    return not requirement.marker or requirement.marker.evaluate()
 
 
 @cache
-def locked(group, python):
-    """Return the version of each package that *python* installs for *group*."""
+def locked(group):
+    """Return the version of each package that is installed for *group*."""
     found = map(Requirement, pins((LOCKS / f"{group}.txt").read_text()))
-    return {pin.name: str(pin.specifier).lstrip("=") for pin in found if applies(pin, python)}
+    return {pin.name: str(pin.specifier).lstrip("=") for pin in found if applies(pin)}
 
 
 def test_each_group_of_requirements_has_a_lock_file():
@@ -32,11 +31,9 @@ def test_each_group_of_requirements_has_a_lock_file():
 
 @pytest.mark.parametrize("group", GROUPS)
 def test_the_locked_versions_meet_the_requirements(group):
-    for python in python_versions():
-        for wanted in map(Requirement, GROUPS[group]):
-            if applies(wanted, python):
-                version = locked(group, python).get(canonicalize_name(wanted.name))
-                assert version and version in wanted.specifier, f"{wanted}: run scripts/lock"
+    for wanted in map(Requirement, GROUPS[group]):
+        version = locked(group).get(canonicalize_name(wanted.name))
+        assert version and version in wanted.specifier, f"{wanted}: run scripts/lock"
 
 
 @pytest.mark.parametrize("group", GROUPS)
@@ -46,11 +43,10 @@ def test_a_lock_file_has_its_requirements_then_versions_with_checksums_and_no_ad
     assert "://" not in rest
 
 
-@pytest.mark.parametrize("python", python_versions())
-def test_all_lock_files_fit_into_one_environment(python):
+def test_all_lock_files_fit_into_one_environment():
     versions = {}
     for group in GROUPS:
-        for name, version in locked(group, python).items():
+        for name, version in locked(group).items():
             assert versions.setdefault(name, version) == version, name
 
 

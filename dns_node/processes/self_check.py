@@ -15,8 +15,7 @@ LIBRARIES: Final = (
     "acme", "aioquic", "cachetools", "cryptography", "dns", "h11", "h2", "hpack", "josepy",
     "joserfc", "lmdb", "maxminddb", "msgspec", "OpenSSL", "prometheus_client", "prompt_toolkit",
     "publicsuffixlist", "pymysql", "pyroute2", "pysyncobj", "re2", "redis", "requests",
-    "ruamel.yaml", "service_identity", "siphash24", "twisted", "typing_extensions", "tzdata",
-    "webencodings",
+    "ruamel.yaml", "service_identity", "siphash24", "twisted", "tzdata", "webencodings",
 )  # fmt: skip
 """The required libraries. Importing `_PROGRAMS` would miss those that are loaded on first use."""
 

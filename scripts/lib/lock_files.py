@@ -17,6 +17,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 LOCKS = ROOT / "deploy" / "requirements"
+PYTHON = (ROOT / ".python-version").read_text().strip()
 PLATFORMS = ("x86_64-manylinux_2_34", "aarch64-manylinux_2_34")
 """amd64 and arm64, with the oldest C library that the Debian package allows."""
 WITHOUT_WHEELS = ("argparse-manpage", "bravado", "gssapi", "pysyncobj")
@@ -28,11 +29,6 @@ def read_setup() -> configparser.RawConfigParser:
     setup = configparser.RawConfigParser()
     setup.read(ROOT / "setup.cfg", encoding="utf-8")
     return setup
-
-
-def python_versions() -> list[str]:
-    """Return the versions of Python that the classifiers name, the oldest first."""
-    return re.findall(r"Python :: (3\.\d+)", read_setup()["metadata"]["classifiers"])
 
 
 def declared_groups() -> dict[str, list[str]]:
@@ -58,7 +54,7 @@ def pins(lock: str) -> list[str]:
 
 
 def versions(lock: str) -> dict[str, set[str]]:
-    """Return the versions of each package in *lock*.  Different Pythons may need different ones."""
+    """Return the versions of each package in *lock*.  Different systems may need different ones."""
     found: dict[str, set[str]] = {}
     for pin in pins(lock):
         name, version = pin.split()[0].split("==")
@@ -85,19 +81,19 @@ def resolve(requirements: list[str], *options: str, preferred: str = "", allowed
         run_uv(
             "compile", requirements, "-", "--directory", folder, "--output-file", output,
             "--constraints", "allowed.txt", "--no-header", "--no-annotate",
-            "--universal", "--python-version", python_versions()[0], *options,
+            "--universal", "--python-version", PYTHON, *options,
         )  # fmt: skip
         return output.read_text()
 
 
 def check_wheels(lock: str) -> None:
-    """Raise CalledProcessError if a package of *lock* lacks a wheel for a Python or a platform."""
+    """Raise CalledProcessError if a package of *lock* lacks a wheel for a platform."""
     wanted = [pin for pin in pins(lock) if pin.partition("==")[0] not in WITHOUT_WHEELS]
     with tempfile.TemporaryDirectory() as folder:
-        for python, platform in itertools.product(python_versions(), PLATFORMS):
+        for platform in PLATFORMS:
             run_uv(
                 "install", wanted, "-r", "-", "--dry-run", "--target", folder, "--no-deps",
-                "--only-binary", ":all:", "--python-version", python, "--python-platform", platform,
+                "--only-binary", ":all:", "--python-version", PYTHON, "--python-platform", platform,
             )  # fmt: skip
 
 

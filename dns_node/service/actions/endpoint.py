@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any, Generic
 
 import msgspec
-from typing_extensions import TypeVar
+from typing import TypeVar
 
 from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import InputError
