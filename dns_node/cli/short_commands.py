@@ -1,8 +1,8 @@
 """Starts short commands quickly. Most of their time would go to importing code that they never run.
 
-From Python 3.15 on, their imports are lazy (PEP 810): a module is loaded at the first use of one of
-its names. A node never imports lazily, because its workers share the modules that the supervisor
-has loaded, and because an upgrade may replace the files while it runs.
+All their imports are lazy (PEP 810): a module is loaded at the first use of one of its names. A
+node defers only the imports that are marked `lazy`, because its workers share the modules that the
+supervisor has loaded, and because an upgrade may replace the files while it runs.
 """
 
 import gc
@@ -28,11 +28,10 @@ def only_prints(words: Sequence[str]) -> bool:
 
 
 def import_lazily() -> None:
-    """From now on, defer imports, if this Python can."""
-    if sys.version_info >= (3, 15):
-        sys.set_lazy_imports_filter(_may_defer)
-        sys.set_lazy_imports("all")
-        gc.set_threshold(50_000)  # Imports create many objects, and hardly any garbage.
+    """From now on, defer imports."""
+    sys.set_lazy_imports_filter(_may_defer)
+    sys.set_lazy_imports("all")
+    gc.set_threshold(50_000)  # Imports create many objects, and hardly any garbage.
 
 
 def _may_defer(importer: str | None, imported: str, _names: object) -> bool:

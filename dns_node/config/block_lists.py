@@ -31,7 +31,7 @@ NARROW_SINCE: Final = 20
 LIFT_OWN_RULES: Final = "lift-own-rules"
 """The last word of an exception that also lifts the rules of higher layers."""
 KEEP_OWN_RULES: Final = "keep-own-rules"
-"""A last word that states the default. Members of older releases need it."""
+"""A last word that states the default. Stored exceptions may end with it."""
 
 _ZONE: Final = re.compile(r"(?:[a-z0-9_-]{1,63}\.)+[a-z0-9_-]{1,63}\.?", re.IGNORECASE)
 _NAME_IN_LINE: Final = re.compile(
@@ -173,8 +173,6 @@ def allowed_name() -> Shape:
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         text = value if isinstance(value, str) else ""
-        if not keeps_own_rules(text):
-            reading.require_schema(NARROW_SINCE)
         hint = _allowed_name_hint(without_reach(text))
         try:
             parse_allowed_name(text)

@@ -25,7 +25,6 @@ from dns_node.config.typed_values import boolean, list_of, optional, setting
 from dns_node.diagnostics.errors import Problem
 
 DEVICE_RULES: Final = "device_rules"
-DEVICE_PAUSES_SINCE: Final = 21
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +84,6 @@ class DeviceRules:
         "device and of its view then stay in force.",
         False,
         is_live=True,
-        since=DEVICE_PAUSES_SINCE,
     )
     bedtime_lifted_until: str | None = setting(
         optional(instant()),

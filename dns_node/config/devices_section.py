@@ -10,7 +10,6 @@ from itertools import islice
 from typing import Any, Final, NamedTuple
 
 from dns_node.config.list_changes import ListIndex
-from dns_node.config.list_passwords import KEYS_SINCE
 from dns_node.config.section import section_shape
 from dns_node.config.typed_values import (
     UNREADABLE,
@@ -105,8 +104,6 @@ def parse_reference(text: str) -> str:
 def _shape(parse: Callable[[str], str], expected: str) -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if isinstance(value, str) and (found := parse(value)):
-            if is_hashed_id(found):  # An older member would accept the hash as the id.
-                reading.require_schema(KEYS_SINCE)
             return found
         return reading.refuse(path, f"expected {expected}, found {shown_json(value)}.")
 

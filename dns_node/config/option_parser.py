@@ -49,15 +49,13 @@ def new_parser(prog: str, description: str) -> argparse.ArgumentParser:
     # Without a width, argparse imports shutil to find one, which slows down every call of `ctl`.
     columns = os.environ.get("COLUMNS", "")
     width = (int(columns) if columns.isdecimal() else 80) - 2
-    parser = _Parser(
+    return _Parser(
         prog=prog,
         description=description,
         allow_abbrev=False,
         formatter_class=lambda prog: argparse.RawDescriptionHelpFormatter(prog, width=width),
+        color=os.isatty(1),  # Colours take a slow import.
     )
-    if sys.version_info >= (3, 14):
-        parser.color = os.isatty(1)  # Colours take a slow import.
-    return parser
 
 
 def add_node_options(parser: argparse.ArgumentParser) -> None:

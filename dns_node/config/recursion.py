@@ -7,7 +7,6 @@ from typing import Any
 
 from dns_node.config.recursion_policy import PolicySection, policy_shape
 from dns_node.config.route_names import (
-    ALIASES_SINCE,
     SHORT_NAMES,
     SHORT_NAMES_KEY,
     is_set_name,
@@ -147,7 +146,6 @@ class RouteSection:
         "Everybody who can edit a public zone can then look up any name of the route.",
         False,
         is_live=True,
-        since=ALIASES_SINCE,
     )
 
     @property
@@ -415,7 +413,6 @@ class RecursionSection:
         "route does not have `aliases`.",
         [],
         is_live=True,
-        since=ALIASES_SINCE,
     )
     root_hints: tuple[Hint, ...] | None = setting(
         optional(hints_file()),

@@ -23,6 +23,7 @@ from dns_node.config.rule_changes import (
 )
 from dns_node.config.setting_topics import title_of, unit_of
 from dns_node.config.shared_settings import ALL
+from dns_node.diagnostics.printable import first_few
 
 POLICY: Final = "recursion.policy."
 NAMED_BY: Final = {VIEWS: "name", DEVICES: "name", DEVICE_RULES: "device"}
@@ -82,8 +83,7 @@ def _describe_entries(
     elif name == DOMAIN_SETS:
         for verb, sets in (("removed", old), ("added", new)):
             for each, domains in (sets or {}).items():
-                more = f" and {len(domains) - ITEMS_MAX} more" * (len(domains) > ITEMS_MAX)
-                yield f"Domain set {each}: {verb} {', '.join(domains[:ITEMS_MAX])}{more}"
+                yield f"Domain set {each}: {verb} {first_few(domains, ITEMS_MAX)}"
     elif (key := name.removeprefix(POLICY)) in RULE_KEYS:
         yield from describe_rule_change("All clients", key, old, new, is_for_page=is_for_page)
     elif name in NAMED_BY:

@@ -1,39 +1,23 @@
-"""Converts quickly between JSON values and the text in which settings are stored."""
+"""Converts between JSON values and the text in which settings are stored."""
 
 import json
-import re
-from typing import Any, Final
+from typing import Any
 
 import msgspec
-
-_NOT_ASCII: Final = re.compile(r"[^\x00-\x7f]+")
-_UNUSUAL: Final = (ValueError, TypeError, OverflowError, RecursionError, msgspec.MsgspecError)
 
 _encode = msgspec.json.Encoder().encode
 
 
-def parse_value(text: str) -> Any:
-    """Return the value of the JSON *text*, like `json.loads` but faster."""
-    try:
-        return msgspec.json.decode(text)
-    except _UNUSUAL:
-        return json.loads(text)
-
-
 def compose_value(value: object) -> str:
     """Return *value* as it is stored: as JSON in ASCII, without spaces."""
-    try:
-        text = _encode(value).decode()
-    except _UNUSUAL:
-        return json.dumps(value, separators=(",", ":"))
-    return text if text.isascii() else _NOT_ASCII.sub(lambda run: json.dumps(run[0])[1:-1], text)
+    return json.dumps(value, separators=(",", ":"))
 
 
 def fingerprints(items: list[Any]) -> list[bytes] | None:
     """Return a hashable form of each of the JSON *items*, or None if one can't be encoded."""
     try:
         return list(map(_encode, items))
-    except _UNUSUAL:
+    except (ValueError, TypeError, OverflowError, RecursionError):
         return None
 
 

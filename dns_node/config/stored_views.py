@@ -1,12 +1,12 @@
 """Parses the stored `views` setting leniently, so that an error in it never makes a private zone
 public."""
 
+import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from typing import Any
 
-from dns_node.config.stored_json import parse_value
 from dns_node.wire.key_names import canonical_key_name
 from dns_node.wire.names import parse_name
 from dns_node.wire.rrset import WireName
@@ -66,7 +66,7 @@ def key_views(stored: str | None) -> dict[str, str]:
 @lru_cache(maxsize=4)
 def _views(stored: str | None) -> list[dict[str, Any]]:
     try:
-        found = parse_value(stored or "[]")
+        found = json.loads(stored or "[]")
     except (ValueError, RecursionError):
         return []
     return [each for each in found if isinstance(each, dict)] if isinstance(found, list) else []

@@ -25,7 +25,6 @@ from dns_node.config.typed_values import (
 )
 
 TEMPORARY_RULES: Final = "temporary_rules"
-TEMPORARY_SINCE: Final = 21
 
 Subject = tuple[str, str]
 """The kind of a rule, and its value in one spelling."""
@@ -104,7 +103,6 @@ def temporary_rule() -> Shape:
     """Return the parser for a temporary rule."""
 
     def read(value: Any, path: str, reading: ParseContext) -> Any:
-        reading.require_schema(TEMPORARY_SINCE)
         found = read_section(TemporaryRule, value, path, reading)
         if found is UNREADABLE:
             return found
@@ -135,7 +133,6 @@ def temporary_rules_setting() -> Any:
         "same thing, the one that ends first decides.",
         [],
         is_live=True,
-        since=TEMPORARY_SINCE,
     )
 
 

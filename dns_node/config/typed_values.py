@@ -29,13 +29,13 @@ from dns_node.diagnostics.utf8 import describe_invalid_utf8
 Networks = Annotated[tuple[str, ...], "Networks"]
 """Networks as strings; the native core parses them into its own `Networks` type."""
 
-UNREADABLE: Any = object()
+UNREADABLE: Any = sentinel("UNREADABLE")
 """Sentinel for an invalid value whose problem has already been recorded."""
 
-IGNORED: Any = object()
+IGNORED: Any = sentinel("IGNORED")
 """Sentinel for an item that `list_of` drops; its warning has already been recorded."""
 
-REQUIRED: Any = object()
+REQUIRED: Any = sentinel("REQUIRED")
 """Marks a key that has no default."""
 
 PROBLEMS_MAX: Final = 20

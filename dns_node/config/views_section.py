@@ -58,7 +58,6 @@ def _outer_view() -> Shape:
     def read(value: Any, path: str, reading: ParseContext) -> Any:
         if value is None or value is False:
             return None
-        reading.require_schema(NESTING_SINCE)
         return inner.read(value, path, reading)
 
     return Shape(inner.expected, read, is_text=True)

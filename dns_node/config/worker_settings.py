@@ -7,7 +7,7 @@ writes.
 
 from dataclasses import dataclass, field
 from operator import attrgetter
-from typing import Annotated, Any, Final, NewType
+from typing import Annotated, Any, NewType
 
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.devices_section import DeviceSection, network_or_device, parse_mac
@@ -124,8 +124,6 @@ LogSwitch = Annotated[bool, None]
 SyslogReceiver = NewType("SyslogReceiver", str)
 """The path of a socket, or an address with a port."""
 
-LOG_PRIVACY_SINCE: Final = 21
-
 
 def _syslog_receiver() -> Shape:
     expected = 'a socket like "/dev/log", or an address like "192.0.2.5:514"'
@@ -200,7 +198,6 @@ class Logging:
         "deletes the other queries.",
         False,
         is_live=True,
-        since=LOG_PRIVACY_SINCE,
     )
     without_clients: LogSwitch = setting(
         boolean(),
@@ -208,7 +205,6 @@ class Logging:
         "the clients from them.",
         False,
         is_live=True,
-        since=LOG_PRIVACY_SINCE,
     )
     ignored_clients: tuple[str, ...] = setting(
         list_of(network_or_device()),

@@ -12,7 +12,7 @@ import os
 import re
 import sys
 import textwrap
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import cache
 from typing import Final, TextIO
 
@@ -144,6 +144,12 @@ def _ignoring_broken_pipe(stream: TextIO) -> Iterator[None]:
         # Text that stays in the buffer would raise again at the end of the process.
         with contextlib.suppress(OSError, ValueError), open(os.devnull, "wb") as nowhere:
             os.dup2(nowhere.fileno(), stream.fileno())
+
+
+def first_few(items: Sequence[str], shown_max: int) -> str:
+    """Return at most *shown_max* of the *items* as a list in words: ``a, b and 3 more``."""
+    shown, more = ", ".join(items[:shown_max]), len(items) - shown_max
+    return f"{shown} and {more:,} more" if more > 0 else shown
 
 
 def counted(number: int, noun: str) -> str:

@@ -35,8 +35,6 @@ def main(world: World) -> int:
     """
     start = read_start(os.environ)  # type: ignore[arg-type]
     try:
-        if not start:  # The supervisor runs release 1.1.
-            raise DnsNodeError(_TOO_OLD)
         if start["words"] is not None:
             _try(world, start["words"], start["environment"])
     except (DnsNodeError, OSError) as error:

@@ -53,10 +53,10 @@ nests views, hides roaming ids and the keys in URLs, and restricts ALIAS and PTR
 exceptions in blocking, and remembers the export of an earlier cluster key. Schema 21 names the rows
 of secondary zones by their zones, and lets a zone of the cluster become a secondary zone."""
 
-PREVIOUS_SCHEMA = 18
+PREVIOUS_SCHEMA = 21
 """The `STORE_SCHEMA` of `PREVIOUS_RELEASE`. A peer that cannot read it is refused, and features
 make no changes until the store has it. Only replay, and code that reads data, meet a lower one."""
-PREVIOUS_RELEASE = "1.4"
+PREVIOUS_RELEASE = "2.0"
 
 ROOT_COPY_SINCE = 16
 """The first schema in which a copy of the root zone encloses no names."""

@@ -3,6 +3,7 @@
 import ctypes
 import os
 import pwd
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -91,7 +92,8 @@ def acting_as(user: User | None) -> Iterator[None]:
     """Within the block, give this process exactly the rights of *user* (None: no change).
 
     The process returns to root afterwards, so that a command can still read files that only root
-    may read. Raises InputError if root lacks the capabilities to switch users.
+    may read. Raises InputError if root lacks the capabilities to switch users, or if *user* can't
+    read the code.
     """
     if user is None:
         yield
@@ -100,9 +102,19 @@ def acting_as(user: User | None) -> Iterator[None]:
     with _explained(user):
         act_as(user.uid, user.gid, user.groups())
     try:
+        _require_readable_code(user)
         yield
     finally:
         act_as(*before)
+
+
+def _require_readable_code(user: User) -> None:
+    """Raise InputError unless the effective *user* can import modules, as any call may do."""
+    for folder in os.path.dirname(os.__file__), sys.prefix, os.path.dirname(__file__):
+        if not os.access(folder, os.R_OK | os.X_OK, effective_ids=True):
+            what = f"the node's user {user.name or user.uid} can't read {folder}."
+            hint = "Use a dns-node and a Python that every user can read, such as one in /opt."
+            raise InputError([Problem("", what, hint)])
 
 
 def acted_user() -> tuple[int, int, list[int]] | None:
@@ -130,10 +142,7 @@ def _explained(user: User) -> Iterator[None]:
 
 
 def act_as(uid: int, gid: int, groups: list[int]) -> None:
-    """Take the rights of this user and these groups, except for imports."""
-    from dns_node.system.root_imports import import_as_root  # Few processes need its imports.
-
-    import_as_root()
+    """Take the rights of this user and these groups."""
     os.seteuid(0)  # only root can change its groups
     os.setgroups(groups)
     os.setegid(gid)

@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass
 
+from dns_node.diagnostics.backoff import backoff_s
+
 DEATH_WINDOW_S = 10.0
 STABLE_S = 600.0
 LATE_DEATHS_FREE = 3
@@ -49,4 +51,4 @@ class RestartBackoff:
 
 def _delay_s(deaths: int, delay_s_max: float) -> float:
     # Limit the exponent: 2.0 ** 1100 is an OverflowError, and a series may be long.
-    return min(delay_s_max, DELAY_S_FIRST * 2.0 ** min(deaths - 1, 16)) if deaths > 0 else 0.0
+    return backoff_s(deaths - 1, DELAY_S_FIRST, delay_s_max) if deaths > 0 else 0.0

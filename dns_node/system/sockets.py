@@ -6,7 +6,6 @@ import socket
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from types import MappingProxyType
 
 from dns_node.config.address import lacks_interface
 from dns_node.config.image import is_in_docker
@@ -157,7 +156,7 @@ def resolve_ports(addresses: Places, key: str = "query_loc") -> Places:
 
 
 def bind_worker(
-    addresses: Places, encrypted: Mapping[str, Places] = MappingProxyType({})
+    addresses: Places, encrypted: Mapping[str, Places] = frozendict()
 ) -> WorkerSockets:
     """Return the sockets of one worker: a UDP and a TCP socket for each of *addresses*, and one
     socket for each address of each *encrypted* transport. All are non-blocking and bound with

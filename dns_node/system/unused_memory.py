@@ -68,9 +68,8 @@ class MemoryReclaimer:
     Objects that `gc.freeze` has excluded are never visited."""
 
     def __init__(self, clock: Clock):
-        self._collection = _PacedTask(self._collect_all, COLLECTION_SHARE, clock)
+        self._collection = _PacedTask(gc.collect, COLLECTION_SHARE, clock)
         self._trim = _PacedTask(_trim_heap, TRIM_SHARE, clock)
-        self._young_collections = 0  # `gc.get_count` lacks this number in some releases of 3.14.
 
     def assist_collector(self) -> None:
         """Do what is due in a process that has automatic collection. Does nothing during
@@ -85,15 +84,10 @@ class MemoryReclaimer:
         An automatic collection runs in whichever thread happens to allocate, but the objects of the
         native core can only be freed by the thread that made them.
         """
-        if self._young_collections >= YOUNG_COLLECTIONS_MAX:
+        if gc.get_count()[1] >= YOUNG_COLLECTIONS_MAX:
             self._collection.run()
         else:
             self._collection.run_if_due()
         if gc.get_count()[0] >= gc.get_threshold()[0]:
             gc.collect(0)
-            self._young_collections += 1
         self._trim.run_if_due()
-
-    def _collect_all(self) -> None:
-        gc.collect()
-        self._young_collections = 0

@@ -10,6 +10,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from dns_node.diagnostics.backoff import backoff_s
 from dns_node.system.due_times import DueTimes
 from dns_node.wire.codes import NOERROR
 from dns_node.wire.rrset import WireName
@@ -207,7 +208,7 @@ class ServerQueue:
         elif task.kind == "notify" and not reply.error:
             state.is_told = True
             state.attempts = 0 if was_silent else state.attempts
-        delay_s = min(FIRST_WAIT_S * 2**state.attempts, WAIT_S_MAX)
+        delay_s = backoff_s(state.attempts, FIRST_WAIT_S, WAIT_S_MAX)
         state.attempts = min(state.attempts + 1, 8 * RENOTIFY_AFTER_CHECKS)
         if task.kind == "soa" and not (state.is_refused or state.attempts % RENOTIFY_AFTER_CHECKS):
             state.is_told = False

@@ -3,6 +3,7 @@
 from enum import Enum
 from typing import Final
 
+from dns_node.diagnostics.backoff import backoff_s
 from dns_node.wire.soa import SoaTimers, is_later
 
 WAIT_S_MIN: Final = 1.0
@@ -42,7 +43,7 @@ def wait_s(timers: SoaTimers | None, failures: int, rng: float) -> float:
     if not failures:
         wait = float(MISSING_S if timers is None else timers.refresh_s)
     elif timers is None:
-        wait = min(FIRST_RETRY_S * 2 ** min(failures - 1, 20), NEW_RETRY_S_MAX)
+        wait = backoff_s(failures - 1, FIRST_RETRY_S, NEW_RETRY_S_MAX)
     else:
         wait = float(min(timers.retry_s, timers.refresh_s))
     return max(WAIT_S_MIN, min(wait, WAIT_S_MAX)) * (1 - JITTER * rng)

@@ -29,8 +29,6 @@ HEAVY = {"OpenSSL", "aioquic", "asyncio", "cryptography", "dns", "lmdb", "prompt
          "pysyncobj", "twisted", "dns_node.config.schema", "dns_node.service.features"}  # fmt: skip
 ADDRESS = bytes((203, 0, 113, 77))
 
-HAS_LAZY_IMPORTS = sys.version_info >= (3, 15)
-
 
 def run(*words):
     """Return the exit status of a command, its output, and the names of its modules."""
@@ -49,8 +47,7 @@ def store_with_record(directory):
 def test_help_and_version_load_nothing_heavy(line):
     status, output, modules = run(*line.split())
     assert status == 0 and output
-    if HAS_LAZY_IMPORTS:
-        assert modules & HEAVY <= ({"dns"} if line.startswith("query") else set())
+    assert modules & HEAVY <= ({"dns"} if line.startswith("query") else set())
 
 
 def test_ctl_loads_nothing_heavy(tmp_path):
@@ -75,8 +72,7 @@ def test_a_backup_loads_neither_tls_nor_the_features(tmp_path):
     node = store_with_record(tmp_path / "node")
     status, _, modules = run("backup", "--data-dir", node, tmp_path / "b")
     assert status == 0
-    if HAS_LAZY_IMPORTS:
-        assert not modules & {"OpenSSL", "aioquic", "dns", "pysyncobj", "dns_node.service.features"}
+    assert not modules & {"OpenSSL", "aioquic", "dns", "pysyncobj", "dns_node.service.features"}
 
 
 def test_check_knows_the_record_types_that_dnspython_lacks(tmp_path):

@@ -4,8 +4,6 @@ Zones are text; servers have addresses and serve zones as RFC 1034 section 4.3.2
 drives a resolution: it hands each ask to the server at its address, and time passes only there.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import random

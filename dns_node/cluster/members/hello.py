@@ -44,7 +44,6 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     - *calm* means that the node has no alarms for the other members to display.
     - *mute* means that none of its workers answers DNS queries.
     - *compacting* means that it is compacting its store, or is about to.
-    - *calls*, *pre_vote* and *zlib* are always true. Release 1.4 reads them.
     - *settings* holds checksums of the configuration keys that must be equal on all members.
     - *limits* lists the keys that keep clients out, if its own configuration sets them.
     - *own_keys* describes the cluster-wide settings that its own configuration overrides.
@@ -68,9 +67,6 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     calm: bool = False
     mute: bool = False
     compacting: bool = False
-    calls: bool = True
-    pre_vote: bool = True
-    zlib: bool = True
     settings: dict[str, int] = {}
     limits: tuple[_Short, ...] = ()
     instance: _Proof = b""

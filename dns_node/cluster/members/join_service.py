@@ -33,9 +33,6 @@ EDGES_MAX = 1000
 a reusable join token could add edges indefinitely."""
 DELIVERY_S = 15.0
 """Timeout for a joining node to read the reply, which can hold a large member table."""
-FORMER_SINCE = 20
-"""Nodes that read this schema understand the refusal ``former``. It means that they were removed,
-unless they have only just joined."""
 
 REMOVED = (
     "node {node} was removed from the cluster; to bring it back, move its data directory away and "
@@ -90,7 +87,7 @@ class JoinService:
         if is_ours and member is None and self._log.is_leading():
             return PeerRefusal("removed", REMOVED.format(node=peer.node))
         is_gone = member is None or bool(member.fingerprint)  # Another node may have its id now.
-        if is_ours and is_gone and peer.reads >= FORMER_SINCE and self._log.is_current():
+        if is_ours and is_gone and self._log.is_current():
             return PeerRefusal("former", refusal.text)
         return refusal
 

@@ -11,6 +11,7 @@ from twisted.logger import Logger
 
 from dns_node.cluster.members.hello import id_order
 from dns_node.cluster.members.link_sockets import LinkCredentials, connect
+from dns_node.diagnostics.backoff import backoff_s
 
 BACK_OFF_MIN_S = 0.1
 BACK_OFF_MAX_S = 2.0
@@ -29,8 +30,7 @@ def back_off_s(attempt: int, rng: random.Random) -> float:
     """Return how long to wait before dial number *attempt* + 1 (0 is the first).  The delay doubles
     from 0.1 s to 2 s and is shortened by a random amount of up to half, so that nodes don't dial in
     step."""
-    delay_s = min(BACK_OFF_MAX_S, BACK_OFF_MIN_S * 2 ** min(attempt, 8))
-    return delay_s * (1 - rng.random() / 2)
+    return backoff_s(attempt, BACK_OFF_MIN_S, BACK_OFF_MAX_S) * (1 - rng.random() / 2)
 
 
 class Dialer:

@@ -41,8 +41,7 @@ class Fetch(msgspec.Struct, frozen=True, array_like=True, tag="fetch"):
 
 class SnapshotManifest(msgspec.Struct, frozen=True, array_like=True, tag="manifest"):
     """Describes a snapshot. *index* and *term* identify its last applied entry, and *voters* are
-    the Raft voters at that index. *size_octets* and *sha256* describe the LMDB file.
-    *is_audited* and *is_striped* are always true. Release 1.4 reads them."""
+    the Raft voters at that index. *size_octets* and *sha256* describe the LMDB file."""
 
     snapshot_id: _Id
     index: _Count
@@ -51,8 +50,6 @@ class SnapshotManifest(msgspec.Struct, frozen=True, array_like=True, tag="manife
     voters: tuple[str, ...]
     size_octets: _Count
     sha256: _Digest
-    is_audited: bool = True
-    is_striped: bool = True
 
 
 class Chunk(msgspec.Struct, frozen=True, array_like=True, tag="chunk"):

@@ -55,7 +55,6 @@ class Consensus:
     """Drives the Raft core of one node.
 
     - *send(node, message)* returns False when the connection could not accept the message.
-    - *without_pre_vote()* returns the connected members whose release can't answer a pre-vote.
     - *on_stop(why)* is called when this node must stop replicating.
     - *on_need_snapshot(node)* is called when *node* needs entries that are no longer in the log.
     - *on_distrust(node, why)* is called when *node* sends a message that no correct leader would

@@ -5,6 +5,7 @@ from typing import Final
 
 from cachetools import FIFOCache
 
+from dns_node.diagnostics.backoff import backoff_s
 from dns_node.service.access.local_user import THIS_MACHINE
 
 NETWORK_FREE: Final = 5
@@ -70,8 +71,7 @@ class LoginLimits:
         count, last_s = self._failures.get(key, (0, 0.0))
         if count < free or now_s - last_s > FORGOTTEN_S:
             return 0.0
-        delay_s = min(most_s, 2.0 ** min(count - free, 20))
-        return max(0.0, last_s + delay_s - now_s)
+        return max(0.0, last_s + backoff_s(count - free, 1.0, most_s) - now_s)
 
     def note_failure(self, address: str, account: str, now_s: float) -> None:
         """Count a failed login."""

@@ -221,7 +221,7 @@ class Logins:
             self._store.now_ms(),
         )
         lifetime_s = (
-            LONG_SESSION_S if browser.stays and self._sessions.can_store_details else SESSION_S
+            LONG_SESSION_S if browser.stays else SESSION_S
         )
         session = LoginSession(
             hash_of(secret),

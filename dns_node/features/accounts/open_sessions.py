@@ -17,7 +17,7 @@ from dns_node.service.node import NodeApi
 from dns_node.service.reports.answer import Answer, Done
 from dns_node.service.requests.request import NO_OPTIONS, Actor, Options
 from dns_node.service.scheduler import never, task
-from dns_node.store.rows import SESSION_DETAILS_SINCE, AccountRow, LoginSession
+from dns_node.store.rows import AccountRow, LoginSession
 
 SESSION_S: Final = 12 * 3600
 LONG_SESSION_S: Final = 180 * DAY_S
@@ -68,11 +68,6 @@ class OpenSessions:
         self._used_accounts: set[str] = set()
         """The accounts with a session whose saved use is outdated."""
 
-    @property
-    def can_store_details(self) -> bool:
-        """Whether all members know sessions with a start, a last use and a long lifetime."""
-        return self._store.shared_snapshot().meta().schema >= SESSION_DETAILS_SINCE
-
     def find(self, row: AccountRow, hashed: str) -> LoginSession | None:
         """Return the open session of the account *row* whose secret has the hash *hashed*."""
         found = next((each for each in row.sessions if each.cookie_hash == hashed), None)
@@ -113,10 +108,7 @@ class OpenSessions:
     ) -> tuple[LoginSession, ...]:
         """Return the sessions *new*, and as many *others* as an account can have. Those that would
         expire first are left out, so that short logins don't displace a long one."""
-        kept = (*sorted(others, key=lambda each: each.until_ms), *new)[-SESSIONS_MAX:]
-        if self.can_store_details:
-            return kept
-        return tuple(LoginSession(each.cookie_hash, each.until_ms) for each in kept)
+        return (*sorted(others, key=lambda each: each.until_ms), *new)[-SESSIONS_MAX:]
 
     async def end(
         self, actor: Actor, name: str, row: AccountRow, hashes: Collection[str],

@@ -6,7 +6,6 @@ from typing import Final, NamedTuple
 from dns_node.cluster.operations.records import Add, Replace
 from dns_node.config.recursion import RouteSection
 from dns_node.config.route_names import (
-    ALIASES_SINCE,
     PUBLISHED_NAMES,
     ROUTES,
     SHORT_NAMES_KEY,
@@ -59,7 +58,7 @@ class RouteFinder:
         self._routes: dict[str, RouteSection] = {each.suffix: each for each in routes}
         stored = snapshot.setting(PUBLISHED_NAMES)
         self.published: tuple[str, ...] = effective_value(settings, PUBLISHED_NAMES, stored)
-        self._has_closed = snapshot.meta().schema >= ALIASES_SINCE and any(map(_is_closed, routes))
+        self._has_closed = any(map(_is_closed, routes))
 
     def __contains__(self, domain: object) -> bool:
         return isinstance(domain, bytes) and self._route_at(domain) is not None

@@ -14,7 +14,7 @@ from dns_node.system.machine_time_zone import machine_time_zone
 def fix_moment(as_of: str, now_s: float) -> str:
     """Return the option *as_of* in a form that depends neither on the present Unix time *now_s* nor
     on this machine's time zone. Raises InputError."""
-    now = datetime.fromtimestamp(now_s, find_time_zone(machine_time_zone(now_s)) or UTC)
+    now = datetime.fromtimestamp(now_s, find_time_zone(machine_time_zone()) or UTC)
     return str(parse_moment(as_of, "--as-of", now))
 
 

@@ -12,7 +12,7 @@ from dns_node.cluster.members.new_cluster_keys import fresh_keys
 from dns_node.cluster.operations.keyring import renew_keyring
 from dns_node.config.cluster_settings import QUIET
 from dns_node.diagnostics.errors import InputError
-from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.printable import counted, first_few
 from dns_node.dns.zone.owner import has_own_serials, is_secondary, owner_of
 from dns_node.dns.zone.signed import is_signed
 from dns_node.features.backups.as_of import wanted_revision
@@ -149,9 +149,7 @@ def _describe_missing_keys(snapshot: LmdbSnapshot) -> tuple[str, ...]:
     ]
     if not names:
         return ()
-    shown = ", ".join(names[:NAMED_MAX])
-    if len(names) > NAMED_MAX:
-        shown += f" and {len(names) - NAMED_MAX} more"
+    shown = first_few(names, NAMED_MAX)
     return (
         f"NO DNSSEC KEYS were restored for the signed zones {shown}: they refuse changes, keep "
         "their serials, and stop validating when their signatures expire",

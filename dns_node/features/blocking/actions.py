@@ -55,12 +55,11 @@ _log = logging.getLogger("dns_node.policy")
 
 class ListOptions(ChangeOptions, kw_only=True):
     """The common options for a change, and the *view* or *device* to which the block list applies
-    (default: all clients). *alone* is accepted with a device, and changes nothing.
+    (default: all clients).
     With *wide_rules*, it may have very broad rules, such as those for `*` or `com`."""
 
     view: str | None = None
     device: str | None = None
-    alone: bool = False
     wide_rules: bool = False
 
 
@@ -189,7 +188,7 @@ def _plan(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edit
     if above is not None and above[0] != apex:
         what = f"{name} belongs to your zone {name_text(above[0])}, whose records it would hide."
         raise ActionError.of(Code.CONFLICT, what, "Choose a name of its own, such as blocked.rpz.")
-    if call.query.device is not None or call.query.alone:
+    if call.query.device is not None:
         return _plan_for_device(snapshot, apex, call)
     settings, view_name = call.api.settings, _view_name(call)
     key = SETTING if view_name is None else VIEWS
@@ -210,7 +209,7 @@ def _plan(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edit
 def _plan_for_device(snapshot: LmdbReader, apex: WireName, call: Call[ListOptions]) -> Edits:
     """Like `_plan`, for a list that a device gets in addition to those that it has."""
     query = call.query
-    clients = ClientOptions(view=query.view, device=query.device, alone=query.alone)
+    clients = ClientOptions(view=query.view, device=query.device)
     draft = Draft(call, snapshot, clients, call.api.store.now_ms())
     lists = draft.get("extra_block_lists") or []
     if not (is_listed := _is_among(apex, lists)):

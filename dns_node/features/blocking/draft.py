@@ -23,6 +23,7 @@ from dns_node.config.shared_settings import LIVE, find_setting, in_force, read_s
 from dns_node.config.views_section import Group, ViewSection
 from dns_node.diagnostics.errors import InputError
 from dns_node.diagnostics.messages import Message
+from dns_node.diagnostics.printable import first_few
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.dns.zone.owner import BlockList
 from dns_node.features.blocking.device_views import DeviceLocator, give_view, view_name_for
@@ -90,7 +91,6 @@ class Draft(SettingsDraft):
         self.now_s = now_ms / 1000
         self.directory = policy_directory(Path(call.api.launch.node.data_dir))
         """The directory with this node's downloads."""
-        self.schema = snapshot.meta().schema
         self.policy: PolicySection = self.settings.recursion.policy
         self.is_forced = options_of(call, clients).is_forced
         self.is_changed = False
@@ -115,8 +115,6 @@ class Draft(SettingsDraft):
         self, clients: ClientOptions, body: object
     ) -> tuple[ViewSection | None, DeviceRules | None]:
         view_name = clients.view and read_view_name(clients.view)
-        if clients.alone and (view_name or clients.device is None):
-            raise ActionError.of(Code.INVALID, "The option alone needs a device, and no view.")
         if clients.device is None:
             return (_find_view(self.settings.views, view_name) if view_name else None), None
         device = self.locator.locate(clients.device)
@@ -253,12 +251,7 @@ class Draft(SettingsDraft):
                 words.append(f"{self.label(group)} ({devices})")
             else:
                 words.append(self.label(group))
-        return _first_of(words)
-
-
-def _first_of(words: Sequence[str]) -> str:
-    shown = ", ".join(words[:GROUPS_NOTED])
-    return f"{shown} and {len(words) - GROUPS_NOTED} more" if len(words) > GROUPS_NOTED else shown
+        return first_few(words, GROUPS_NOTED)
 
 
 def _find_view(views: Sequence[ViewSection], name: str) -> ViewSection:

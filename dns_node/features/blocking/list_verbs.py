@@ -86,14 +86,12 @@ def add_lists(
     allow: bool = False,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     return change(
         "LIST add",
         controls.change_lists,
         view,
         device,
-        alone,
         requests.NewLists([*list_], [], allow, duration_s=time),
         until(time, end),
     )
@@ -114,11 +112,10 @@ def remove_lists(
     allow: bool = False,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     wanted = requests.ListChange([], [*list_], allow, duration_s=time)
     return change(
-        "LIST remove", controls.change_lists, view, device, alone, wanted, until(time, end)
+        "LIST remove", controls.change_lists, view, device, wanted, until(time, end)
     )
 
 
@@ -149,7 +146,6 @@ def switch_lists(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     on, off = ([*list_], []) if enable else ([], [*list_])
     return change(
@@ -157,7 +153,6 @@ def switch_lists(
         controls.change_lists,
         view,
         device,
-        alone,
         requests.ListChange(enable=on, disable=off, duration_s=time),
         until(time, end),
     )

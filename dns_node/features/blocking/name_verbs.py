@@ -85,7 +85,6 @@ def add_blocked(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
     lift_own_rules: bool = False,
     keep_own_rules: bool = False,
 ) -> Invocation:
@@ -95,7 +94,6 @@ def add_blocked(
         controls.block_names,
         view,
         device,
-        alone,
         rule(_joined(name), time, keep_own_rules or not lift_own_rules),
         until(time, end),
     )
@@ -114,14 +112,12 @@ def remove_blocked(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     return change(
         "BLOCK",
         controls.remove_names,
         view,
         device,
-        alone,
         requests.NameRemoval(blocked=_joined(name)),
     )
 
@@ -172,7 +168,6 @@ def add_allowed(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
     lift_own_rules: bool = False,
     keep_own_rules: bool = False,
 ) -> Invocation:
@@ -182,7 +177,6 @@ def add_allowed(
         controls.allow_names,
         view,
         device,
-        alone,
         rule(_joined(name), time, keep_own_rules or not lift_own_rules),
         until(time, end),
     )
@@ -201,14 +195,12 @@ def remove_allowed(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     return change(
         "ALLOW",
         controls.remove_names,
         view,
         device,
-        alone,
         requests.NameRemoval(allowed=_joined(name)),
     )
 

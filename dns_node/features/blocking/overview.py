@@ -99,8 +99,7 @@ class BlockingGroup(Struct):
 class BlockingOverview(Struct):
     """The state of blocking at the node's time *now*: the settings of *everybody*, and of each of
     the *views*. It next changes by itself at *changes_at*. Schedules follow *time_zone* (null:
-    UTC). *devices* have rules of their own. *has_layers* is always true. *state* is the best
-    state of any group."""
+    UTC). *devices* have rules of their own. *state* is the best state of any group."""
 
     now: str
     changes_at: str | None
@@ -113,7 +112,6 @@ class BlockingOverview(Struct):
     mode_version: str
     """The version of the mode and its addresses, for `If-Match`."""
     devices: list[BlockingGroup]
-    has_layers: bool
     state: BlockingState
 
 
@@ -153,7 +151,6 @@ def describe_blocking(
         list(policy.blocking_addresses),
         mode_version(settings),
         device_groups,
-        has_layers=True,
         state=best_state(each.state for each in (everybody, *view_groups, *device_groups)),
     )
 

@@ -22,13 +22,12 @@ Mode = Literal["nxdomain", "nodata", "null", "refused", "address"]
 class ClientOptions(ChangeOptions, kw_only=True):
     """Options for a change, which is for all clients unless it names a *view* or a *device*.
 
-    A change for a *device* affects no other client; *alone* is accepted, and changes nothing. With
-    both *view* and *device*, the device is put into that view, which is made if it is new.
+    A change for a *device* affects no other client. With both *view* and *device*, the device is
+    put into that view, which is made if it is new.
     """
 
     view: Label | None = None
     device: Label | None = None
-    alone: bool = False
 
 
 class DeviceFilter(Struct, forbid_unknown_fields=True):

@@ -136,10 +136,9 @@ def block_services(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     wanted = requests.ServiceChange([*id_], duration_s=time)
-    return change("SERVICE", change_services, view, device, alone, wanted, until(time, end))
+    return change("SERVICE", change_services, view, device, wanted, until(time, end))
 
 
 @form(
@@ -157,10 +156,9 @@ def unblock_services(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     wanted = requests.ServiceChange(remove=[*id_], duration_s=time)
-    return change("SERVICE", change_services, view, device, alone, wanted, until(time, end))
+    return change("SERVICE", change_services, view, device, wanted, until(time, end))
 
 
 @form(SERVICE, "catalog", "list the services that can be blocked", example="SERVICE catalog")

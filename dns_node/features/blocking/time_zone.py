@@ -3,9 +3,7 @@ different time zones agree on when a bedtime begins."""
 
 from dns_node.cluster.operations.conditions import SettingIs
 from dns_node.cluster.operations.settings import PutSetting
-from dns_node.config.block_lists import NARROW_SINCE
 from dns_node.config.schedules import TIME_ZONE
-from dns_node.config.schema import Settings
 from dns_node.config.stored_json import compose_value
 from dns_node.diagnostics.errors import StoreError
 from dns_node.service.node import NodeApi
@@ -13,15 +11,6 @@ from dns_node.service.reports.answer import Done, refusal_text
 from dns_node.service.requests.request import Actor, Edits
 from dns_node.service.scheduler import task
 from dns_node.system.machine_time_zone import machine_time_zone
-
-
-def first_time_zone(settings: Settings, schema: int, now_s: float) -> str:
-    """Return the time zone for schedules if *settings* have none. Older releases have used UTC."""
-    return "UTC" if schema < NARROW_SINCE and _has_schedules(settings) else machine_time_zone(now_s)
-
-
-def _has_schedules(settings: Settings) -> bool:
-    return any(group.schedule for group in settings.groups)
 
 
 class TimeZoneRecorder:
@@ -32,7 +21,8 @@ class TimeZoneRecorder:
 
     def _is_missing(self) -> bool:
         settings = self._api.settings
-        return settings.recursion.policy.time_zone is None and _has_schedules(settings)
+        is_unset = settings.recursion.policy.time_zone is None
+        return is_unset and any(group.schedule for group in settings.groups)
 
     @task(
         "recording the time zone",
@@ -47,9 +37,9 @@ class TimeZoneRecorder:
         if not self._is_missing():
             return
         with store.snapshot() as snapshot:
-            if snapshot.meta().schema < NARROW_SINCE or snapshot.setting(TIME_ZONE) is not None:
+            if snapshot.setting(TIME_ZONE) is not None:
                 return
-        put = PutSetting(TIME_ZONE, compose_value(machine_time_zone(store.now_ms() / 1000)))
+        put = PutSetting(TIME_ZONE, compose_value(machine_time_zone()))
         edits = Edits((put,), (SettingIs(TIME_ZONE, None),))
         answer = await store.change(Actor.of_node("schedules", self._api.node_id), edits)
         if not isinstance(answer, Done):

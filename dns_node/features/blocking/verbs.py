@@ -21,7 +21,7 @@ from dns_node.service.requests.request import FORCE
 NAMES_SHOWN: Final = 20
 LAYER_OPTIONS: Final = (
     "The own rules of views and devices stay in force, unless you add the word lift-own-rules. "
-    "The words alone and keep-own-rules only state the default."
+    "The word keep-own-rules only states the default."
 )
 TEMPORARY: Final = (
     "A change is temporary with a TIME like 30m or 2h, or an END like 18:00 or fri 07:00."
@@ -46,14 +46,13 @@ def change(
     action: Callable[..., Awaitable[object]],
     view: str | None,
     device: str | None,
-    alone: bool,
     body: object = None,
     end: str = "",
 ) -> Invocation:
     """Return the invocation of *action* for *view* or *device*, or else for all clients."""
     return Invocation(
         action,
-        query=requests.ClientOptions(view=view, device=device, alone=alone),
+        query=requests.ClientOptions(view=view, device=device),
         body=body,
         subject=subject,
         may_ask=True,
@@ -110,7 +109,6 @@ def pause(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
     lift_own_rules: bool = False,
     keep_own_rules: bool = False,
 ) -> Invocation:
@@ -119,7 +117,6 @@ def pause(
         controls.pause_blocking,
         view,
         device,
-        alone,
         requests.BlockingPause(time or requests.PAUSE_S, keep_own_rules or not lift_own_rules),
         until(time, end),
     )
@@ -139,11 +136,10 @@ def give_more_time(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     wanted = requests.MoreTime(time or requests.MORE_TIME_S, from_now=bool(end))
     return change(
-        "BLOCKING more-time", controls.give_more_time, view, device, alone, wanted, until(time, end)
+        "BLOCKING more-time", controls.give_more_time, view, device, wanted, until(time, end)
     )
 
 
@@ -163,9 +159,9 @@ def set_mode(answer: requests.Mode, address: Sequence[arguments.Address] = ()) -
     BLOCKING, "resume", "end the pause or the extra time", example="BLOCKING resume", writes=NAMES
 )
 def resume(
-    *, view: View | None = None, device: arguments.Device | None = None, alone: bool = False
+    *, view: View | None = None, device: arguments.Device | None = None
 ) -> Invocation:
-    return change("BLOCKING resume", controls.resume_blocking, view, device, alone)
+    return change("BLOCKING resume", controls.resume_blocking, view, device)
 
 
 @form(
@@ -200,7 +196,6 @@ def set_safe_search(
     youtube: Literal["on", "off"] | None = None,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     wanted = requests.SafeSearch(_SWITCHES[switch], _SWITCHES[youtube or "default"], time)
     return change(
@@ -208,7 +203,6 @@ def set_safe_search(
         controls.set_safe_search,
         view,
         device,
-        alone,
         wanted,
         until(time, end),
     )
@@ -232,7 +226,6 @@ def set_aaaa_filter(
     *,
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     wanted = requests.AaaaFilter(_SWITCHES[switch], list(chain(*name)), time)
     return change(
@@ -240,7 +233,6 @@ def set_aaaa_filter(
         controls.set_aaaa_filter,
         view,
         device,
-        alone,
         wanted,
         until(time, end),
     )
@@ -261,11 +253,10 @@ def move_period(
     on: Sequence[arguments.Days] = (),
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     old = requests.SchedulePeriod(*hours, list(chain(*days)))
     wanted = requests.PeriodMove(old, *new, list(dict.fromkeys(chain(*on))))
-    return change("BLOCKING schedule", controls.move_period, view, device, alone, wanted)
+    return change("BLOCKING schedule", controls.move_period, view, device, wanted)
 
 
 @form(
@@ -294,14 +285,13 @@ def change_schedule(
     service: Sequence[arguments.ServiceId] = (),
     view: View | None = None,
     device: arguments.Device | None = None,
-    alone: bool = False,
 ) -> Invocation:
     lists = [each for each in list_ if each != requests.ALL]
     each_day = list(dict.fromkeys(chain(*days)))
     names, is_all = list(chain(*name)), requests.ALL in list_
     periods = [requests.SchedulePeriod(*hours, each_day, is_all, lists, names, list(service))]
     wanted = requests.ScheduleChange(periods if add else [], [] if add else periods)
-    return change("BLOCKING schedule", controls.change_schedule, view, device, alone, wanted)
+    return change("BLOCKING schedule", controls.change_schedule, view, device, wanted)
 
 
 def _render(view: str | None, found: BlockingOverview, call: Call) -> Iterator[str]:

@@ -5,6 +5,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from dns_node.config.acme_section import AcmeSection
+from dns_node.diagnostics.backoff import backoff_s
 from dns_node.features.certificates.state import Attempts, Issued, OrderError, State
 
 HOUR_S: Final = 3600.0
@@ -90,7 +91,7 @@ def is_expiring(issued: Issued, now_s: float) -> bool:
 
 
 def _pause_s(earlier_failures: int) -> float:
-    return min(FIRST_PAUSE_S * 2.0 ** min(earlier_failures, 20), PAUSE_S_MAX)
+    return backoff_s(earlier_failures, FIRST_PAUSE_S, PAUSE_S_MAX)
 
 
 def _options(section: AcmeSection) -> str:

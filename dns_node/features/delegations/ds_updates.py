@@ -3,7 +3,7 @@ alarms about those that are broken."""
 
 from collections.abc import Callable
 from functools import partial
-from itertools import groupby
+from itertools import batched, groupby
 from typing import Final
 
 from dns_node.cluster.operations.note_keys import DELEGATIONS
@@ -101,9 +101,9 @@ class DsUpdater:
         problems, has_changed = [], False
         for above, cuts in groupby(outdated, lambda cut: cut.above):
             children = [cut.apex for cut in cuts]
-            for at in range(0, len(children), BATCH_ZONES):
+            for batch in batched(children, BATCH_ZONES):
                 try:
-                    has_changed |= await self._update_batch(above, children[at : at + BATCH_ZONES])
+                    has_changed |= await self._update_batch(above, batch)
                 except DnsNodeError as error:  # One parent zone must not hold up the others.
                     problems.append(f"{name_text(above)}: {error}")
         if problems:

@@ -6,7 +6,6 @@ from msgspec import structs
 
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.config.devices_section import DEVICES, hash_id
-from dns_node.config.list_passwords import KEYS_SINCE
 from dns_node.config.setting_secrets import WITH_DEVICE_IDS, hashed_ids, hide_ids
 from dns_node.config.shared_settings import read_shared
 from dns_node.diagnostics.errors import InputError, Problem
@@ -17,10 +16,10 @@ from dns_node.service.requests.request import Edits
 @rewrite
 @only_for(PutSetting)
 def hash_roaming_ids(change: PendingChange) -> Edits:
-    """Return the edits with hashes in place of roaming ids, if all members understand these."""
+    """Return the edits with hashes in place of roaming ids."""
     snapshot, edits = change.snapshot, change.edits
     changed = changed_settings(edits.operations)
-    if changed.keys().isdisjoint(WITH_DEVICE_IDS) or snapshot.meta().schema < KEYS_SINCE:
+    if changed.keys().isdisjoint(WITH_DEVICE_IDS):
         return edits
     devices = read_shared(DEVICES, changed.get(DEVICES, snapshot.setting(DEVICES)))
     if not (hashes := hashed_ids(devices) | hashed_ids(change.settings.devices)):

@@ -17,7 +17,7 @@ from dns_node.cluster.operations.expiry import ITEMS_MAX, Redact, Redacted
 from dns_node.cluster.operations.overlays import PutInOverlay
 from dns_node.cluster.operations.settings import PutSetting
 from dns_node.config.devices_section import DEVICES, hash_id, is_hashed_id
-from dns_node.config.list_passwords import KEYS_SINCE, hide_keys, hide_secrets, replace_urls
+from dns_node.config.list_passwords import hide_keys, hide_secrets, replace_urls
 from dns_node.config.setting_secrets import hashed_ids, hide_in_setting, may_have_secrets
 from dns_node.config.shared_settings import LIVE, read_shared
 from dns_node.config.stored_views import texts_at
@@ -133,8 +133,6 @@ class Redactor:
         """Hide one batch of secrets, and return whether there may be more."""
         store = self._api.store
         with store.snapshot() as snapshot:
-            if snapshot.meta().schema < KEYS_SINCE:
-                return False
             last_change = snapshot.last_change()
         if (pools := self._states.pools) is not self._pools:
             has_written = await self._write(_plan_for_pools(pools))

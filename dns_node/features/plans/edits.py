@@ -1,7 +1,7 @@
 """Turns a plan into the one change that carries it out."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import groupby
+from itertools import batched, groupby
 from operator import attrgetter
 
 from dns_node.cluster.operations.command import Operation
@@ -105,5 +105,5 @@ def put_comments(plan: Plan) -> Iterator[PutComments]:
     """Yield the edits of the comments in *plan*."""
     for apex, group in groupby(plan.comments, lambda each: each.place.apex):
         comments = tuple((each.place.owner, each.place.rrtype, each.new) for each in group)
-        for at in range(0, len(comments), AT_ONCE_MAX):
-            yield PutComments(comments[at : at + AT_ONCE_MAX], apex, is_of_file=True)
+        for batch in batched(comments, AT_ONCE_MAX):
+            yield PutComments(batch, apex, is_of_file=True)

@@ -6,7 +6,6 @@ records of that view only, so that they can't leak to other clients.
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from ipaddress import ip_address
-from types import MappingProxyType
 from typing import Final
 
 from msgspec.structs import replace
@@ -23,12 +22,12 @@ from dns_node.wire.rrtypes import AAAA, ANY, CNAME, A
 Health = Mapping[str, bool]
 """Whether each member is up, by address.  Members without a verdict are absent."""
 
-NOT_EVALUATED: Final[Health] = MappingProxyType({})
+NOT_EVALUATED: Final[Health] = frozendict()
 
 ViewNodes = Mapping[str, Node]
 """Each view's own records at a pool's name, by view name."""
 
-NO_VIEW_NODES: Final[ViewNodes] = MappingProxyType({})
+NO_VIEW_NODES: Final[ViewNodes] = frozendict()
 
 
 def addresses_at(node: Node) -> tuple[str, ...]:

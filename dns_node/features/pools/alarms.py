@@ -5,6 +5,7 @@ from typing import Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.printable import first_few
 from dns_node.features.pools.stored import StoredPool
 from dns_node.features.pools.votes import Opinion, Verdict, find_dead_families, key_of, verdicts_on
 from dns_node.service.alarms import QUICK_RECHECK_S, AlarmKind, Audience, Place, Subject, Urgency
@@ -84,6 +85,4 @@ def find_alarms(
 
 
 def _listed(reasons: Iterable[tuple[str, str]]) -> str:
-    found = [f"{address} ({reason})" for address, reason in reasons]
-    more = f" and {len(found) - NAMED_MAX} more" if len(found) > NAMED_MAX else ""
-    return ", ".join(found[:NAMED_MAX]) + more
+    return first_few([f"{address} ({reason})" for address, reason in reasons], NAMED_MAX)

@@ -20,7 +20,6 @@ from dns_node.cluster.operations.records import find_additions
 from dns_node.cluster.operations.secrets import PutAccount
 from dns_node.cluster.operations.settings import PutSetting, changed_settings
 from dns_node.cluster.operations.tenures import (
-    TENURES_SINCE,
     PutTenure,
     grants_key,
     is_deleted,
@@ -65,8 +64,7 @@ def change_tenures(change: PendingChange) -> Edits:
     edits = change.edits
     if not (arriving := dict(_find_arriving(change))):
         return edits
-    is_known = any(isinstance(each, PutTenure) for each in edits.operations)  # A large restore.
-    if is_known or change.snapshot.meta().schema < TENURES_SINCE:
+    if any(isinstance(each, PutTenure) for each in edits.operations):  # A large restore.
         return edits
     return _Handover(change).edits(arriving)
 
@@ -234,8 +232,6 @@ class _Handover:
 def note_newcomers(change: PendingChange) -> Edits:
     """Return the edits, which also record the new grantees of deleted zones."""
     edits = change.edits
-    if change.snapshot.meta().schema < TENURES_SINCE:
-        return edits
     newcomers = _find_newcomers(change)
     for each in edits.operations:
         if isinstance(each, PutTenure | RestoreZone):

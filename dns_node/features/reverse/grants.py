@@ -7,7 +7,7 @@ for the zone, or else everybody who can change the name must also be able to set
 from functools import cached_property
 from ipaddress import ip_address
 
-from dns_node.config.reverse_records import GRANTS_SINCE, Networks
+from dns_node.config.reverse_records import Networks
 from dns_node.config.schema import Settings
 from dns_node.config.shared_settings import effective_value
 from dns_node.service.access.rules import known_rules
@@ -42,8 +42,6 @@ class AddressGrants:
         *address*, whoever has added it. A network /0 is not a grant."""
         parsed = ip_address(address)
         if any(each.prefixlen and parsed in each for each in networks):
-            return True
-        if self._snapshot.meta().schema < GRANTS_SINCE:
             return True
         if read_access(self._snapshot, apex).update_networks:
             return False

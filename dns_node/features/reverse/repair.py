@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from enum import IntEnum
+from itertools import batched
 from typing import Final
 
 from dns_node.cluster.operations.derived import Derived
@@ -78,8 +79,8 @@ class ReverseRepair:
         self._next_s = self._seconds() + PAUSE_FACTOR * (self._seconds() - start_s)
         self._urgency = Urgency.AT_ONCE if pending else Urgency.NONE
         has_changed = False
-        for at in range(0, len(pending), hooks.STEPS_MAX):
-            has_changed |= await self._correct(pending[at : at + hooks.STEPS_MAX])
+        for batch in batched(pending, hooks.STEPS_MAX):
+            has_changed |= await self._correct(batch)
         if pending and not has_changed and store.shared_snapshot().revision() == self._revision:
             raise StoreError("this node does not have the keys that sign a reverse zone.")
         return has_changed

@@ -24,7 +24,6 @@ from dns_node.config.times import EXAMPLES, is_recurring, parse_time
 from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.zone.differences import HIDDEN
 from dns_node.dns.zone.nsec_chain import OF_SIGNER
 from dns_node.dns.zone.pool_choices import POOLS
@@ -70,7 +69,7 @@ from dns_node.service.actions.results import (
 from dns_node.service.actions.times import local_now
 from dns_node.service.changes.locked_changes import not_made
 from dns_node.service.changes.preparation import ChangeContext
-from dns_node.service.reports.answer import Answer, Done, Refused
+from dns_node.service.reports.answer import Answer, Done
 from dns_node.service.requests.compose import suggest_zones
 from dns_node.service.requests.request import Actor, Edits, Options
 from dns_node.service.requests.resources import find_resources
@@ -89,8 +88,6 @@ CLUSTER_LIMITS: Final = 2000, 16 << 20
 AHEAD_DAYS_MAX: Final = 730
 _LATE_MS_MAX: Final = 60_000
 """A time to begin that has passed this recently means "now"."""
-_SINCE: Final = 21
-"""The first schema in which every member that may lead carries out pending changes."""
 
 
 async def submit_timed(call: Call, operations: tuple[Operation, ...]) -> Answer:
@@ -144,10 +141,6 @@ async def schedule_edits(call: Call, edits: Edits, options: Options) -> Answer:
     remarks: list[Any] = []
 
     async def plan() -> Edits | Answer:
-        if (schema := store.shared_snapshot().meta().schema) < _SINCE:
-            return Refused.because(
-                Code.UNAVAILABLE, Reason.TOO_NEW.message(f"{_SINCE}", f"{schema}")
-            )
         period = _read_period(call, options)
         trial_options = structs.replace(options, is_dry_run=True, operation=None)
         trial = await store.change(actor, edits, trial_options)

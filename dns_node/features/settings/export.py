@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import batched
 from typing import Final
 
 from dns_node.cluster.operations.needs import SIGNING
@@ -101,8 +102,8 @@ def _set_lines(snapshot: LmdbSnapshot) -> Iterator[str]:
         sets[name] += part  # In the order of the rows, so that each line changes only a few.
     for name, domains in sorted(sets.items()):
         yield f"# Domains in the set {name}: {len(domains)}. ROUTE domains {name} lists them."
-        for at in range(0, len(domains), DOMAINS_PER_LINE):
-            words = " ".join(f"{each}." for each in sorted(domains[at : at + DOMAINS_PER_LINE]))
+        for batch in batched(domains, DOMAINS_PER_LINE):
+            words = " ".join(f"{each}." for each in sorted(batch))
             yield ScriptOnly(f"ROUTE include {name} {words}")
 
 

@@ -11,7 +11,7 @@ from dns_node.config.stored_views import view_names
 from dns_node.config.typed_values import client_network
 from dns_node.config.views_section import CLIENT_KEYS
 from dns_node.diagnostics.messages import Hint, Message
-from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.printable import counted, first_few
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.diagnostics.suggestions import did_you_mean
 from dns_node.features.devices.verbs import DeviceName
@@ -297,6 +297,5 @@ def _differences(summary: ViewSummary) -> Iterator[str]:
 
 
 def _listed(what: str, items: Sequence[str]) -> Iterator[str]:
-    more = len(items) - ITEMS_NAMED
     if items:
-        yield f"  {what}: {', '.join(items[:ITEMS_NAMED])}" + (f" and {more} more" * (more > 0))
+        yield f"  {what}: {first_few(items, ITEMS_NAMED)}"

@@ -73,9 +73,6 @@ class Readings(Struct, frozen=True):
     cpu_percent: _Amount = 0.0
     backends: Annotated[list[BackendState], Meta(max_length=64)] = []
     secondaries: Annotated[list[SecondaryState], Meta(max_length=SERVERS_SHOWN)] = []
-    stale_copies: Annotated[dict[_ZoneName, _Amount], Meta(max_length=1000)] | None = None
-    """What a leader of 1.4 sends instead of a `stale_page` that has all buckets."""
-
     stale_page: StalePage | None = None
     """Set by the leader: secondary zones that it could not refresh. None if unknown."""
 
@@ -119,7 +116,6 @@ def parse_readings(octets: bytes) -> Readings:
         found = _decoder.decode(octets)
         return msgspec.structs.replace(
             add_readings((found,)),
-            stale_copies=found.stale_copies,
             stale_page=found.stale_page,
             heard_page=found.heard_page,
             file_secondaries=found.file_secondaries,

@@ -3,6 +3,7 @@
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from itertools import batched
 from operator import attrgetter
 from typing import Final
 
@@ -113,8 +114,8 @@ class SecondaryListing:
         """Return the state of each secondary zone among *zones*."""
         secondary = [zone for zone in zones if isinstance(owner_of(zone[1]), Secondary)]
         found, slices = {}, Slices(self._api.reactor)
-        for at in range(0, len(secondary), ROWS_AT_ONCE):
-            headers = dict(secondary[at : at + ROWS_AT_ONCE])
+        for batch in batched(secondary, ROWS_AT_ONCE):
+            headers = dict(batch)
             checks: Mapping[WireName, CopyState] = {}
             with suppress(OSError):  # The zones are listed even if their checks can't be read.
                 checks = self._zones.states_of(headers)

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
-from itertools import chain, islice
+from itertools import batched, chain
 from pathlib import Path
 from typing import Any, Final
 
@@ -87,12 +87,6 @@ def _row_of(snapshot: LmdbSnapshot, apex: WireName) -> str:
     if is_by_zone(SECONDARIES, snapshot.meta().schema) and len(row) <= ID_OCTETS_MAX:
         return row
     return SECONDARIES + MARK if snapshot.has_entry_rows(SECONDARIES) else SECONDARIES
-
-
-def _batches(apexes: Iterable[WireName]) -> Iterator[list[WireName]]:
-    rest = iter(apexes)
-    while some := list(islice(rest, TOGETHER_MAX)):
-        yield some
 
 
 class SecondaryZoneWriter:
@@ -183,7 +177,7 @@ class SecondaryZoneWriter:
         """Suspend those of the unlisted *zones* that are served and still have these owners, and
         return them. Raises StoreError on failure."""
         suspended: list[WireName] = []
-        for some in _batches(zones):
+        for some in batched(zones, TOGETHER_MAX):
             snapshot, conditions = self._api.store.shared_snapshot(), list[Precondition]()
             puts = {}
             for apex in some:
@@ -198,14 +192,14 @@ class SecondaryZoneWriter:
 
     async def resume(self, apexes: Iterable[WireName]) -> None:
         """End what `suspend` did to the zones at *apexes*. Raises StoreError on failure."""
-        for some in _batches(apexes):
+        for some in batched(apexes, TOGETHER_MAX):
             read = self._api.store.shared_snapshot().value
             keys = [k for k in map(suspension_key, some) if read(k) == UNLISTED_SECONDARY_NOTE]
             conditions = tuple(KeyIs(key, UNLISTED_SECONDARY_NOTE) for key in keys)
             await self._make(tuple(map(DeleteKey, keys)), conditions, f"in {SECONDARIES} again")
 
     async def _together(self, zones: dict[WireName, tuple[Secondary, Owner]], make: Any) -> None:
-        for some in _batches(zones):
+        for some in batched(zones, TOGETHER_MAX):
             operations = tuple(each for apex in some for each in make(apex, zones[apex][1]))
             await self._make(operations, tuple(ZoneIsFrom.of(a, zones[a][0]) for a in some))
 

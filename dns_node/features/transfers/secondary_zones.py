@@ -372,8 +372,7 @@ class SecondaryZones:
         theirs = getattr(answer, "file_secondaries", None)
         if theirs is not None and set(self.listed_in_file() or ()).difference(theirs):
             return  # The leader may not check all zones of this node, which then does so itself.
-        stale = getattr(answer, "stale_copies", None)
-        if page := getattr(answer, "stale_page", None) if stale is None else StalePage(stale):
+        if page := getattr(answer, "stale_page", None):
             self._send(StaleZones(page))
 
     @alarm_check(may_begin=has_work)

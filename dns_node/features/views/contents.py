@@ -2,7 +2,6 @@
 serve."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from types import MappingProxyType
 from typing import Final
 
 from dns_node.cluster.operations.conditions import ZoneIs
@@ -24,7 +23,7 @@ from dns_node.wire.rrtypes import ALIAS, ANY, NS, SOA, ZONEMD
 from dns_node.wire.spelling import without_spelling
 
 Nodes = Mapping[WireName, Node]
-_NOTHING: Final[Nodes] = MappingProxyType({})
+_NOTHING: Final[Nodes] = frozendict()
 
 
 def compare_view(

@@ -3,6 +3,7 @@
 `config.nested_views` derives the inherited settings.
 """
 
+import json
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
@@ -17,7 +18,7 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.devices_section import DEVICES, Devices, parse_address
 from dns_node.config.network_ranges import first_owners
 from dns_node.config.shared_settings import effective_value, read_shared
-from dns_node.config.stored_json import compose_value, parse_value
+from dns_node.config.stored_json import compose_value
 from dns_node.config.stored_views import view_nesting
 from dns_node.config.views_section import CLIENT_KEYS
 from dns_node.diagnostics.errors import InputError, Problem
@@ -44,7 +45,7 @@ def place_new_views(change: PendingChange) -> Edits:
     operations, stored = list(change.edits.operations), change.snapshot.setting(VIEWS)
     for index, put in enumerate(operations):
         if isinstance(put, PutSetting) and put.name == VIEWS and put.value:
-            views = parse_value(put.value)
+            views = json.loads(put.value)
             # An invalid value is refused later, with the reason.
             if len(read_shared(VIEWS, put.value)) == len(views) and _place(change, put, views):
                 operations[index] = structs.replace(put, value=compose_value(views))

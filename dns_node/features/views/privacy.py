@@ -18,15 +18,13 @@ from dns_node.config.cluster_settings import VIEWS
 from dns_node.config.private_zones import (
     INHERITED,
     OWN,
-    PRIVACY_SINCE,
     PRIVATE_PREFIX,
     privacy_name,
 )
 from dns_node.config.schema import Settings
 from dns_node.config.stored_views import listed_zones
-from dns_node.diagnostics.errors import InputError, Problem, StoreError
+from dns_node.diagnostics.errors import StoreError
 from dns_node.diagnostics.refusal_codes import Code
-from dns_node.diagnostics.stored_messages import Reason
 from dns_node.dns.answer.visibility import ZoneVisibility
 from dns_node.service.access.rules import Need
 from dns_node.service.actions.action import action
@@ -56,8 +54,7 @@ def record_listed_zones(change: PendingChange) -> Edits:
     would remove it. A name that is no longer listed stays private, unless it has never had a zone.
     """
     snapshot, changed = change.snapshot, changed_settings(change.edits.operations)
-    is_concerned = any(name == VIEWS or name.startswith(PRIVATE_PREFIX) for name in changed)
-    if not is_concerned or snapshot.meta().schema < PRIVACY_SINCE:
+    if not any(name == VIEWS or name.startswith(PRIVATE_PREFIX) for name in changed):
         return change.edits
     stored = snapshot.setting(VIEWS)
     before, after = listed_zones(stored), listed_zones(changed.get(VIEWS, stored))
@@ -82,12 +79,11 @@ def _has_had_zones(snapshot: LmdbSnapshot, apex: WireName) -> bool:
 @only_for(Import, PublishRows)
 def record_before_creating(change: PendingChange) -> Edits:
     """Return the edits, with the private names above their new zones that `PrivacyRecorder` has not
-    recorded yet. With an older schema, this refuses a zone that would become public."""
+    recorded yet."""
     snapshot, operations = change.snapshot, change.edits.operations
     visibility, missing = find_visibility(snapshot, change.settings), set()
     for zone in find_named(operations) if visibility.reserved else ():
-        apex = None if snapshot.zone(zone.apex) else visibility.closest_reserved(zone.apex)
-        if apex and (apex != zone.apex or snapshot.meta().schema >= PRIVACY_SINCE):
+        if not snapshot.zone(zone.apex) and (apex := visibility.closest_reserved(zone.apex)):
             missing.add(apex)
     missing -= snapshot.privacy().own
     return _extended(change.edits, [KeepPrivate(tuple(sorted(missing)))] if missing else [])
@@ -118,7 +114,7 @@ class PrivacyRecorder:
             return False
         with self._api.store.snapshot() as snapshot:
             missing = find_visibility(snapshot, settings).reserved - snapshot.privacy().own
-            if not missing or snapshot.meta().schema < PRIVACY_SINCE:
+            if not missing:
                 return False
             unchanged = SettingIs(VIEWS, snapshot.setting(VIEWS))
         edits = Edits((KeepPrivate(tuple(sorted(missing)[:EDITS_MAX])),), (unchanged,))
@@ -172,8 +168,6 @@ async def unpublish_zone(call: Call[ChangeOptions]) -> Answer:
         visibility = find_visibility(snapshot, draft.settings)
         if apex in visibility.private:
             return Done(snapshot.revision(), has_changed=False)
-        if (schema := snapshot.meta().schema) < PRIVACY_SINCE:
-            raise InputError([Problem("", Reason.TOO_NEW.message(PRIVACY_SINCE, schema))])
         is_below = visibility.closest_reserved(apex) not in (None, ROOT)
         draft.rows = {privacy_name(apex): INHERITED if is_below else OWN}
         return draft.edits()

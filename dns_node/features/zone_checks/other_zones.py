@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import cache, partial
-from itertools import accumulate, islice
+from itertools import accumulate, batched, islice
 from typing import Final
 
 from dns_node.diagnostics.messages import Hint
@@ -82,7 +82,7 @@ class RowBuffer:
             return
         self._names += header.names
         stored = snapshot.rows_of_zones([header])
-        while batch := list(islice(stored, 256)):
+        for batch in batched(stored, 256):
             if self.octets > OCTETS_MAX:
                 self.skipped.add(apex)
                 return

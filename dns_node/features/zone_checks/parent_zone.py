@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import batched
 from typing import Final
 
 from dns_node.dns.zone.signed import is_signed
@@ -64,8 +65,8 @@ async def find_delegation(apex: WireName, lookups: Lookups, internet: Internet) 
     hint = "Check again later, or on another node."
     problem = UncheckedError(f"no server of {host_text(parent)} answers this node", hint)
     hiding = []
-    for at in range(0, len(shuffled), ASKED_AT_ONCE):
-        results = await gather(map(ask, shuffled[at : at + ASKED_AT_ONCE]))
+    for batch in batched(shuffled, ASKED_AT_ONCE):
+        results = await gather(map(ask, batch))
         problem = next((each for each in results if isinstance(each, UncheckedError)), problem)
         replies = [each for each in results if isinstance(each, Delegation)]
         if showing := [each for each in replies if each.servers is not None]:

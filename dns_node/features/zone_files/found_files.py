@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from heapq import merge
-from itertools import islice
+from itertools import batched, islice
 from operator import attrgetter
 from typing import Final
 
@@ -14,7 +14,7 @@ import msgspec
 
 from dns_node.config.nodes import ZoneFile
 from dns_node.diagnostics.errors import Problem
-from dns_node.diagnostics.printable import printable
+from dns_node.diagnostics.printable import first_few, printable
 from dns_node.features.zone_files.load_run import LoadRun
 from dns_node.features.zone_files.readings import FileReadings, Stamp, origins_text
 from dns_node.store.reader import LmdbReader
@@ -141,9 +141,7 @@ def _report_omissions(omitted: Mapping[str, Omission], load: LoadRun) -> None:
                 skipped.append(shown)
     # Editors keep backup copies beside followed files, which is no news at each reload.
     if skipped and load.is_asked:
-        listed = ", ".join(skipped[:_SKIPPED_SHOWN_MAX])
-        if more := skipped[_SKIPPED_SHOWN_MAX:]:
-            listed += f" and {len(more)} more"
+        listed = first_few(skipped, _SKIPPED_SHOWN_MAX)
         what = f"patterns skip hidden files and backup copies: {listed}."
         findings.warnings.append(Problem("", what, "To load such a file, write its whole name."))
 
@@ -238,5 +236,5 @@ def _stat(file: str | os.DirEntry[str]) -> Status:
 def _in_order(files: list[WaitingFile]) -> Iterator[WaitingFile]:
     """Yield *files* sorted by path. Sorts in chunks so as not to hold the GIL for long."""
     by_path = attrgetter("path")
-    some = (files[at : at + SORTED_AT_ONCE] for at in range(0, len(files), SORTED_AT_ONCE))
+    some = batched(files, SORTED_AT_ONCE)
     return merge(*(sorted(part, key=by_path) for part in some), key=by_path)

@@ -8,9 +8,10 @@ import msgspec
 
 from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import REPLACING, signing_key
-from dns_node.cluster.operations.zone_files import SHARED_BASE_SINCE, Import
+from dns_node.cluster.operations.zone_files import Import
 from dns_node.diagnostics.errors import NeedsForce, NeedsReplace, Problem
 from dns_node.diagnostics.messages import Hint
+from dns_node.diagnostics.printable import first_few
 from dns_node.dns.dnssec.signing import name_of
 from dns_node.dns.zone.chunks import clear_in_steps
 from dns_node.dns.zone.node_row import (
@@ -133,7 +134,7 @@ def _plan_old_copy(
     earlier = (mark in each.former for each in imports if each != known)
     if any(each.digest == digest for each in imports) or any(earlier):
         change = None  # The store must still learn that this node lists the file.
-        if is_listed and snapshot.meta().schema >= SHARED_BASE_SINCE:
+        if is_listed:
             if known is None:
                 change = Import(key, "adopt", tuple(contents.rrsets()), (), digest, is_noted=True)
             elif not known.is_listed:
@@ -172,9 +173,7 @@ def _warn_of_keys(
     ]
     if not lost:
         return None
-    name, listed = name_text(apex), ", ".join(lost[:_LISTED_MAX])
-    if more := lost[_LISTED_MAX:]:
-        listed += f" and {len(more)} more"
+    name, listed = name_text(apex), first_few(lost, _LISTED_MAX)
     what = f"{name} is signed here, so key records of the file are left out: {listed}."
     return Problem(key.path, what, Hint(f"DNSSEC {name} add-key publishes another signer's key."))
 
@@ -197,8 +196,6 @@ def _choose_import(
     contents: ZoneNodes, digest: bytes, mode: str | None, is_asked: bool, is_listed: bool,
     is_undone: bool, may_stage: bool,
 ) -> ImportPlan:  # fmt: skip
-    if base and base != known and base.digest != digest:
-        base = base if snapshot.meta().schema >= SHARED_BASE_SINCE else known
     zone = snapshot.zone(key.origin)
     is_ours = zone is not None and _is_signed_here(snapshot, zone, key.origin)
     if zone is not None and (
@@ -299,10 +296,7 @@ def _plan_update(
     if known and known.digest == base.digest == digest:
         is_news = bool(known.undone) or (is_listed and not known.is_listed)
         return ImportPlan(Import(key, "update", (), (), digest) if is_news else None)
-    # Another node may have applied these edits. Older schemas have another way to record that.
-    is_noted = base.digest == digest and snapshot.meta().schema < SHARED_BASE_SINCE
-    start = known if known and is_noted else base
-    removes, adds, respelled = find_difference(snapshot, start.zone_id, contents)
+    removes, adds, respelled = find_difference(snapshot, base.zone_id, contents)
     if base.digest != digest and not (adds or removes or respelled):
         return ImportPlan(None)
     if may_stage and len(removes) + len(adds) + len(respelled) >= STAGED_NAMES_MIN:
@@ -310,8 +304,8 @@ def _plan_update(
         if mode is not None:
             change = Import(key, mode, (), (), digest)
             return ImportPlan(change, is_staged=True, is_tied=mode == "replace")
-    change = Import(key, "update", adds, removes, digest, is_noted=is_noted, respelled=respelled)
-    if known and known.digest == start.digest:
+    change = Import(key, "update", adds, removes, digest, respelled=respelled)
+    if known and known.digest == base.digest:
         return ImportPlan(change)
     own = find_difference(snapshot, known.zone_id, contents) if known else (contents.rrsets(),)
     owners = {*change.changed_names(), *(owner for rows in own for owner, _ in rows)}

@@ -5,7 +5,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
-from itertools import islice
+from itertools import batched, islice
 from typing import Any, TypeVar
 
 from msgspec import structs
@@ -314,8 +314,7 @@ class Loader:
         for path, problem in plan.missing.items():
             report.add_problems(path, problem)
         loss = plan.loss
-        for at in range(0, len(plan.operations), FORGOTTEN_AT_ONCE):
-            operations = plan.operations[at : at + FORGOTTEN_AT_ONCE]
+        for operations in batched(plan.operations, FORGOTTEN_AT_ONCE):
             found = (plan.conditions.get(each.source.origin) for each in operations)
             conditions = tuple(dict.fromkeys(filter(None, found)))
             answer = await propose(Edits(operations, conditions, "no longer in zone_files", loss))

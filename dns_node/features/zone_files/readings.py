@@ -6,7 +6,7 @@ import threading
 import zlib
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from itertools import filterfalse, islice
+from itertools import batched, filterfalse
 from pathlib import Path
 from typing import BinaryIO, Final
 
@@ -117,7 +117,7 @@ class FileReadings:
             new_file(self._file).close()
         with self._file.open("ab") as file:
             items = ((path, msgspec.Raw(octets)) for path, octets in readings.items())
-            while some := tuple(islice(items, _BLOCK_READINGS)):
+            for some in batched(items, _BLOCK_READINGS):
                 octets = _encoder.encode((__version__, some))
                 head = len(octets).to_bytes(4) + zlib.crc32(octets).to_bytes(4)
                 file.write(head + octets)

@@ -15,7 +15,6 @@ from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import zone_key
 from dns_node.cluster.operations.staging import PublishRows
 from dns_node.cluster.operations.zone_files import (
-    SHARED_BASE_SINCE,
     ForgetSource,
     Import,
     sources_of_members,
@@ -113,14 +112,9 @@ def plan_withdrawal(
             warnings.append(Problem("", f"zone {name} is still served {what}"))
         elif key.origin not in waiting:
             is_needed = is_missing or _has_other_data(snapshot, key, other_imports(key))
-            if key.origin in loaded or not is_needed or _is_foreign(snapshot, key.origin):
-                gone.append(key)
-            elif snapshot.meta().schema >= SHARED_BASE_SINCE:
-                gone.append(key)
+            gone.append(key)
+            if is_needed and key.origin not in loaded and not _is_foreign(snapshot, key.origin):
                 suspending.add(key)
-            else:
-                what = f"zone {name} is still served, although {key.path} is no longer listed."
-                missing[key.path] = Problem("", what, "Reload when all members are upgraded.")
     # A zone that has another owner by now stays.
     kept = {key for key in gone if _is_foreign(snapshot, key.origin)}
     going = [key for key in gone if key not in kept]

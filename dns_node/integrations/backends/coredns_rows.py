@@ -7,6 +7,7 @@ written, so that any node can resume where another one stopped.
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import batched
 from typing import Final
 
 from dns_node.integrations.backends.zone_copy import ZoneCopy, checksum_of
@@ -107,10 +108,9 @@ def put_zone(
     else:
         yield "SET @zone = %s", (number,)
     surplus, missing = find_repairs(there, rows_of(copy))
-    for at in range(0, len(surplus), _IN_ONE_STATEMENT):
-        yield "DELETE FROM records WHERE id IN %s", (surplus[at : at + _IN_ONE_STATEMENT],)
-    for at in range(0, len(missing), _IN_ONE_STATEMENT):
-        part = missing[at : at + _IN_ONE_STATEMENT]
+    for ids in batched(surplus, _IN_ONE_STATEMENT):
+        yield "DELETE FROM records WHERE id IN %s", (ids,)
+    for part in batched(missing, _IN_ONE_STATEMENT):
         places = ", ".join(["(@zone, %s, %s, %s, %s, %s)"] * len(part))
         yield (
             f"INSERT INTO records (zone_id, hostname, type, data, ttl, online) VALUES {places}",

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from dns_node.diagnostics.alarm_text import AlarmText
-from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.printable import counted, first_few
 from dns_node.integrations.backends.last_known import LastKnown
 from dns_node.integrations.backends.ledger import UNKNOWN, Ledger, Work
 from dns_node.integrations.backends.retries import Retry, after_failure
@@ -138,7 +138,7 @@ class Feeder:
             self._repaired += len(found.damaged)
             _log.warning(
                 "backend %s: somebody else has changed %s; repairing: %s",
-                self._about.name, counted(len(found.damaged), "zone"), _shown(found.damaged),
+                self._about.name, counted(len(found.damaged), "zone"), first_few(found.damaged, NAMES_SHOWN),
             )  # fmt: skip
         for name in found.others if self._removes_others else ():
             if name not in self.ledger.held:
@@ -238,8 +238,3 @@ class Feeder:
         if abs(offset_ms - self._offset_ms) > CLOCK_STEP_MS:
             self._offset_ms = offset_ms
         return None if at_s is None else max(0, self._offset_ms + int(at_s * 1000))
-
-
-def _shown(names: tuple[str, ...]) -> str:
-    more = len(names) - NAMES_SHOWN
-    return ", ".join(names[:NAMES_SHOWN]) + (f" and {more} more" if more > 0 else "")

@@ -1,6 +1,7 @@
 """Queries a nameserver over UDP for the SOA serials of many zones at once."""
 
 from collections.abc import Iterable, Mapping
+from itertools import batched
 from typing import Final
 
 import dns.exception
@@ -33,8 +34,8 @@ def ask_serials(
     found: dict[str, int | None] = {}
     for source in sources.candidates(peer):
         local = bind_address(source, peer)
-        for at in range(0, len(names), ASKED_AT_ONCE):
-            found |= _ask(server, local, names[at : at + ASKED_AT_ONCE], world)
+        for batch in batched(names, ASKED_AT_ONCE):
+            found |= _ask(server, local, batch, world)
         if any(serial is not None for serial in found.values()):
             sources.note_success(peer, source)
             break

@@ -18,7 +18,7 @@ from dns_node.cluster.operations.zones import DropZone
 from dns_node.config.directadmin_section import DirectAdminServer
 from dns_node.diagnostics.alarm_text import AlarmText
 from dns_node.diagnostics.errors import DnsNodeError
-from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.printable import counted, first_few
 from dns_node.dns.zone.owner import DIRECTADMIN, Panel, owner_of
 from dns_node.features.alarms.refused_changes import RefusedChanges, refusal_key
 from dns_node.integrations.directadmin.domain_list import ListError
@@ -183,6 +183,4 @@ async def find_owned(api: NodeApi, panel: Panel) -> AsyncIterator[tuple[WireName
 
 
 def _names(apexes: Iterable[WireName]) -> str:
-    names = sorted(map(name_text, apexes))
-    more = f" and {len(names) - SHOWN_MAX} more" if len(names) > SHOWN_MAX else ""
-    return ", ".join(names[:SHOWN_MAX]) + more
+    return first_few(sorted(map(name_text, apexes)), SHOWN_MAX)

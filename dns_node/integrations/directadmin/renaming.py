@@ -1,5 +1,6 @@
 """ZONE hand-over: gives the zones of a renamed DirectAdmin server to its new host name."""
 
+from itertools import batched
 from typing import Annotated
 
 from dns_node.cluster.operations.conditions import ZoneIsFrom
@@ -49,8 +50,7 @@ async def hand_over_zones(call: Call[object, tuple[Panel, str]]) -> Answer:
     (old, hostname), store = call.body, call.api.store
     zones = [(apex, owner) async for apex, _, owner in find_owned(call.api, old)]
     answer: Answer = Refused.because(Code.NOT_FOUND, f"no zone belongs to {describe_owner(old)}.")
-    for at in range(0, len(zones), EDITS_MAX):
-        batch = zones[at : at + EDITS_MAX]
+    for batch in batched(zones, EDITS_MAX):
         edits = Edits(
             tuple(hand_over(apex, Panel(old.account, hostname, e.username)) for apex, e in batch),
             tuple(ZoneIsFrom.of(apex, old) for apex, _ in batch),

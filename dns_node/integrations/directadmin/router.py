@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import partial
 from io import BytesIO
+from itertools import batched
 from typing import Final
 
 from twisted.internet.defer import DeferredLock
@@ -267,8 +268,8 @@ class PanelRouter:
         for apex in wanted.apexes:  # The server gives up its claim, even if the zone stays.
             self._refused.end(_refusal_keys(apex, panel)[1])
         refused: list[PanelError] = []
-        for at in range(0, len(wanted.apexes), TOGETHER_MAX):
-            refused += await self._drop(actor, wanted.apexes[at : at + TOGETHER_MAX], panel)
+        for batch in batched(wanted.apexes, TOGETHER_MAX):
+            refused += await self._drop(actor, batch, panel)
         if refused:
             raise PanelError(refused[0].status, "; ".join(error.why for error in refused))
 

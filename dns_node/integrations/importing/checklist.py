@@ -6,6 +6,7 @@ from typing import Final
 
 from msgspec.structs import asdict
 
+from dns_node.diagnostics.printable import first_few
 from dns_node.integrations.importing.model.configuration import ZoneProblem
 from dns_node.integrations.importing.model.differences import Gap, describe_gaps
 
@@ -83,7 +84,4 @@ class Checklist:
 
     def _describe(self, task: SwitchTask) -> str:
         zones = sorted(zone.removesuffix(".") or "the root zone" for zone in self._zones[task])
-        more = f" and {len(zones) - NAMED_MAX:,} more" if zones[NAMED_MAX:] else ""
-        return task.value + (
-            f" This concerns {', '.join(zones[:NAMED_MAX])}{more}." if zones else ""
-        )
+        return task.value + (f" This concerns {first_few(zones, NAMED_MAX)}." if zones else "")

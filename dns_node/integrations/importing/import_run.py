@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import batched
 from typing import Final
 
 from dns_node.cluster.operations.note_keys import zone_key
@@ -126,9 +127,9 @@ class ImportRun:
             remembered = read_remembered(self.node.data_dir)
         files, waiting = [zone for zone in zones if zone.file], []
         with self.node.world.new_pool("reader", READERS) as pool:
-            for at in range(0, len(files), AT_ONCE):
+            for batch in batched(files, AT_ONCE):
                 plain = []
-                for read in self._noted(pool.map(self._read, files[at : at + AT_ONCE])):
+                for read in self._noted(pool.map(self._read, batch)):
                     last = remembered.zones.get(name_text(read.zone.apex))
                     contents, _ = read.files[read.zone.file]
                     if last and self._may_be_inner_view(contents, last):
@@ -213,8 +214,8 @@ class ImportRun:
         reads = [read for read in reads if read.zone.apex not in self.left_out]
         there = self.node.zone_names()
         plans = {name_text(plan.base.origin): plan for plan in self._plan(reads, groups)}
-        for at in range(0, len(plans), AT_ONCE):
-            self._load(list(plans.values())[at : at + AT_ONCE], there)
+        for some in batched(list(plans.values()), AT_ONCE):
+            self._load(some, there)
         for name in self.taken.intersection(plans).union(name_text(z.apex) for z in copied):
             last = remembered.zones.setdefault(name, RememberedZone(self.name))
             if name not in there:

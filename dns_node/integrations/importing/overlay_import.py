@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import batched
 from typing import Final
 
 from msgspec.structs import replace
@@ -74,8 +75,7 @@ class Overlays:
         ]
         # Force a new view: it has no records to lose, however much of the zone it hides.
         is_forced = self.node.is_forced or not digests
-        for at in range(0, len(names), NAMES_AT_ONCE):
-            some = names[at : at + NAMES_AT_ONCE]
+        for some in batched(names, NAMES_AT_ONCE):
             nodes = {name: wanted.get(name, {}) for name in some}
             if (
                 self.node.is_dry_run

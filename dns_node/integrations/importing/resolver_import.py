@@ -28,8 +28,8 @@ from dns_node.integrations.importing.import_state import (
     save_remembered,
 )
 from dns_node.integrations.importing.local_name_merge import by_name, merge_names
-from dns_node.integrations.importing.model.clients import EVERYBODY, LOOPBACK, Addresses, Clients
-from dns_node.integrations.importing.model.configuration import OtherConfiguration, OtherView
+from dns_node.integrations.importing.model.clients import EVERYBODY, LOOPBACK, Addresses
+from dns_node.integrations.importing.model.configuration import OtherConfiguration
 from dns_node.integrations.importing.model.differences import Difference
 from dns_node.integrations.importing.model.interfaces import list_interfaces
 from dns_node.integrations.importing.node_client import Change, RunningNode
@@ -115,10 +115,8 @@ class ResolverImport:
         if found.serves_clients:
             self._plan_setting(RECURSION, own)
         zones = (*plan.configuration.zones, *self._nested)
-        configuration = self._with_used_view(replace(plan.configuration, zones=zones))
-        self._private = self._with_used_view(
-            with_private_zones(plan.configuration, self._nested, found, addresses_of(clients))
-        )
+        configuration = replace(plan.configuration, zones=zones)
+        self._private = with_private_zones(plan.configuration, self._nested, found, addresses_of(clients))
         is_limited = not addresses_of(self._node.setting(QUERY).value).is_public
         has_zones = configuration.zones or plan.settings.get(SECONDARIES)
         needs_limit = has_zones or (is_limited and found.serves_clients)
@@ -325,20 +323,6 @@ class ResolverImport:
         stored = {one for each in self._node.setting(DEVICES).value for one in each.get("ids", ())}
         found = (one for each in self._found.devices if each.roaming for one in each.ids)
         return {*filter(is_hashed_id, stored), *map(hash_id, found)}
-
-    def _with_used_view(self, configuration: OtherConfiguration) -> OtherConfiguration:
-        """Return *configuration* with the view that release 1.0 made for local zones, if the view
-        was edited or still has zones or records."""
-        name, views = "local", configuration.views
-        made = self._remembered.views.get(self._run.name, {}).get(name, {})
-        if made.keys() != {"name", "networks"} or any(view.name == name for view in views):
-            return configuration
-        entries = self._node.setting("views").value
-        present = next((each for each in entries if each["name"] == name), made)
-        if present == made and not self._node.differing_zones().get(name):
-            return configuration
-        view = OtherView(name, "", Clients(addresses_of(made["networks"])))
-        return replace(configuration, views=(*views, view))
 
     def _without_hidden(self, entries: list[Entry]) -> list[Entry]:
         """Return *entries* without those for which a zone of the cluster answers; report them."""

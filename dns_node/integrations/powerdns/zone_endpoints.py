@@ -4,7 +4,7 @@ import dataclasses
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import partial
-from itertools import islice
+from itertools import batched, islice
 from tempfile import SpooledTemporaryFile
 from typing import IO, Any, Final
 
@@ -145,8 +145,7 @@ async def list_zones(call: Call[ListQuery]) -> HttpReply:
 def _summaries(call: Call[ListQuery], snapshot: LmdbReader) -> Iterator[str]:
     """Yield the items of the list of zones in parts, which may be empty."""
     sees_all, entries = call.may(Need("read")), read_entries(call, snapshot)
-    listed = iter(_listed(call, snapshot))
-    while some := list(islice(listed, _ZONES_AT_ONCE)):
+    for some in batched(_listed(call, snapshot), _ZONES_AT_ONCE):
         visible = (each for each in some if each and (sees_all or may_see(call, each.apex)))
         found = [summarize(call, snapshot, entries, each) for each in visible]
         for shown in () if call.query.dnssec else found:
@@ -386,8 +385,8 @@ async def _create(files: ManagedFiles, call: Call[ZoneQuery], body: ZoneBody) ->
         await _load(files, call, body, rows)
         if grants.operations:
             await make(call, grants.operations, grants.preconditions)
-    for at in range(0, len(notes), NOTES_AT_ONCE):
-        await make(call, notes[at : at + NOTES_AT_ONCE])
+    for batch in batched(notes, NOTES_AT_ONCE):
+        await make(call, batch)
     await apply_signing_orders(call, apex, orders)
 
 

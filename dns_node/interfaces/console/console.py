@@ -16,7 +16,7 @@ import sys
 import threading
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterator
-from itertools import chain
+from itertools import batched, chain
 from typing import Any, TextIO
 
 from twisted.internet.defer import ensureDeferred
@@ -473,8 +473,8 @@ class Console:
     def _print(self, lines: tuple[str, ...]) -> None:
         """Print the lines, unless the output is closed."""
         try:
-            for at in range(0, len(lines), LINES_PER_WRITE):
-                self._out.write("\n".join(lines[at : at + LINES_PER_WRITE]) + "\n")
+            for batch in batched(lines, LINES_PER_WRITE):
+                self._out.write("\n".join(batch) + "\n")
             self._out.flush()
         except (OSError, ValueError) as error:
             with contextlib.suppress(OSError, ValueError):

@@ -44,8 +44,6 @@ from dns_node.system.running_nodes import RunningNode, announce, withdraw
 from dns_node.system.unix_socket import NAME, path_to_bind
 from dns_node.wire.names import ParseError, parse_name
 
-PROTOCOL = 2
-"""The `ctl` of release 1.4 first asks for this number, and needs it in every reply."""
 QUEUE_MAX = 1024
 """Maximum number of pipelined lines per client; reading pauses at this limit."""
 CONNECTIONS_MAX = 256
@@ -218,7 +216,7 @@ class ControlProtocol(LineOnlyReceiver):
         self.transport.write(f"{json.dumps({'text': text, 'stderr': True})}\n".encode())
 
     def _answer(self, reply: VerbReply) -> None:
-        end: dict[str, Any] = {"exit": reply.exit_status, "protocol": PROTOCOL}
+        end: dict[str, Any] = {"exit": reply.exit_status}
         if reply.needs_confirmation:
             end["needs_confirmation"] = True
         if self._session is not None and self._session.talk.transaction is not None:
@@ -237,8 +235,6 @@ async def _read_request(session: Session, raw: bytes) -> dict[str, Any] | VerbRe
     """Return the fields of a request that has console lines, or the reply to any other request."""
     try:
         request = json.loads(raw.decode("utf-8", "surrogatepass"))
-        if "protocol" in request:
-            return VerbReply()
         is_remote = session.talk.remote is not None
         if is_remote and not _IMPORT_REQUESTS.isdisjoint(request):
             return VerbReply(("this request works only on the node's machine",), REFUSED)

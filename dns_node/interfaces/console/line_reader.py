@@ -58,6 +58,4 @@ def open_reader(
         return LineEditor(complete, history_file, keeps_keyboard=keeps_keyboard)
     if isinstance(sys.stdin, io.TextIOWrapper):
         sys.stdin.reconfigure(errors="surrogateescape")  # Survive invalid UTF-8.
-    reader = LineReader(complete, history_file)
-    reader.use_readline()
-    return reader
+    return LineReader(complete, history_file)

@@ -11,9 +11,9 @@ from typing import Final
 
 from dns_node.diagnostics.printable import counted, fit_to_terminal
 from dns_node.interfaces.console.continued_lines import first_whole_lines, join_record
-from dns_node.interfaces.console.history_file import append_history, read_history
+from dns_node.interfaces.console.history_file import append_history
 from dns_node.interfaces.console.script_reader import has_input, split_lines
-from dns_node.interfaces.console.tab_key import PASTE_GAP_MS, last_word, replacements
+from dns_node.interfaces.console.tab_key import PASTE_GAP_MS
 from dns_node.service.actions.progress import ProgressLine
 
 DEFAULT_COLUMNS: Final = 80
@@ -77,7 +77,6 @@ class LineReader:
         self._pasted: deque[str] = deque()
         self._progress = ProgressLine(sys.stdout)
         self._prompt = ""
-        self._typed: Callable[[], str] = str
 
     def read(self, prompt: str) -> str:
         """Return the next line; pasted text is returned line by line. Raises EOFError for Ctrl-D,
@@ -159,7 +158,7 @@ class LineReader:
         """Print *text*, which must be safe for a terminal, above the line being typed."""
         self._progress.clear()
         prompt = self._prompt
-        self._write(f"\r\x1b[K{text}\n{prompt}{self._typed()}" if prompt else f"{text}\n")
+        self._write(f"\r\x1b[K{text}\n{prompt}" if prompt else f"{text}\n")
 
     def notify(self, text: str) -> None:
         """Like `say`, for a sentence that has to be fitted to the terminal."""
@@ -172,30 +171,6 @@ class LineReader:
     def close(self) -> None:
         """Stop showing the prompt."""
         self._prompt = ""
-
-    def use_readline(self) -> None:
-        """Offer completion and history through readline, if this Python has it."""
-        try:
-            import readline
-        except ImportError:
-            return
-        found: list[str] = []
-
-        def candidate(text: str, state: int) -> str | None:
-            if state == 0:
-                line = readline.get_line_buffer()[: readline.get_endidx()]
-                may_complete = text == last_word(line) and not has_input(0, PASTE_GAP_MS)
-                found[:] = replacements(text, self._complete(line) if may_complete else ())
-            return found[state] if state < len(found) else None
-
-        self._typed = readline.get_line_buffer
-        readline.set_completer_delims(" \t")
-        readline.set_completer(candidate)
-        is_libedit = "libedit" in (readline.__doc__ or "")
-        readline.parse_and_bind("bind ^I rl_complete" if is_libedit else "tab: complete")
-        for line in read_history(self._history_file):
-            with contextlib.suppress(ValueError):
-                readline.add_history(line)
 
     def _read_text(self, prompt: str) -> str:
         self._prompt = prompt

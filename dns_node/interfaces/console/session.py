@@ -19,7 +19,7 @@ from dns_node.config.cluster_settings import LARGE_TEXT_MAX, large_text_max
 from dns_node.config.secondary_list import SECONDARIES
 from dns_node.diagnostics.errors import DnsNodeError, InputError, StoreError
 from dns_node.diagnostics.messages import warning_line
-from dns_node.diagnostics.printable import counted
+from dns_node.diagnostics.printable import counted, first_few
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.features.history.verbs import undo
 from dns_node.features.history.wording import history_lines
@@ -488,10 +488,7 @@ class Session:
     def _render_commit(
         self, changes: Sequence[Change], request: Request, answer: Answer, call: Call
     ) -> VerbReply:
-        subjects = list(dict.fromkeys(each.subject for each in changes))
-        subject = ", ".join(subjects[:3])
-        if len(subjects) > 3:
-            subject += f" and {len(subjects) - 3} more"
+        subject = first_few(list(dict.fromkeys(each.subject for each in changes)), 3)
         reply = reply_to(answer, f"the transaction ({subject})", request.options)
         return structs.replace(
             reply, lines=(*self._confirm(changes, answer, request), *reply.lines)

@@ -50,5 +50,4 @@ def _prepare(files: PrivateFiles) -> dict[str, Any]:
         if not name.startswith(process.ADMIN_VARIABLES):
             os.environ[name] = text
     own = {name: text for name, text in invocation.environment.items() if "DNS_NODE_JOIN" in name}
-    # Without "passes_files", release 1.4 refuses to take over many sockets.
-    return {"words": invocation.words, "environment": own, "passes_files": True}
+    return {"words": invocation.words, "environment": own}

@@ -10,7 +10,7 @@ its entries are trusted like those in memory.
 import struct
 import zlib
 from collections.abc import Iterable, Iterator
-from itertools import islice
+from itertools import batched
 from typing import Final
 
 import msgspec
@@ -32,7 +32,7 @@ def compose_blocks(entries: Iterable[RRsetEntry]) -> Iterator[bytes]:
     """Yield the octets of the file in blocks; `RRsetCache.dump` returns the *entries*."""
     yield MAGIC
     rows = ((entry.key, entry.packed, entry.expires_s, entry.state & ~USED) for entry in entries)
-    while block := list(islice(rows, BLOCK_ROWS)):
+    for block in batched(rows, BLOCK_ROWS):
         payload = _encoder.encode(block)
         yield _HEAD.pack(len(payload), zlib.crc32(payload)) + payload
 

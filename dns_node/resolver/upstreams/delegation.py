@@ -17,6 +17,7 @@ from typing import Final
 
 import msgspec
 
+from dns_node.diagnostics.backoff import backoff_s
 from dns_node.dns.answer.domain_sets import NO_SETS, DomainSets
 from dns_node.resolver.cache.invalidations import Invalidations, Table
 from dns_node.resolver.cache.negative_answers import NegativeAnswer
@@ -134,9 +135,8 @@ class Delegation:
     def note_failure(self, now_s: float) -> None:
         """Record that no server answered, and back off from the zone exponentially (RFC 9520
         section 3.2)."""
-        pause_s = CUT_FAILURE_S * (1 << min(self.failures, 8))
+        self.failed_until_s = now_s + backoff_s(self.failures, CUT_FAILURE_S, CUT_FAILURE_MAX_S)
         self.failures += 1
-        self.failed_until_s = now_s + min(pause_s, CUT_FAILURE_MAX_S)
 
     def reopen(self) -> None:
         """End the backoff of the zone, but keep the count of its failures."""

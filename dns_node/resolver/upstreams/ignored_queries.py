@@ -7,6 +7,8 @@ kind.
 
 from typing import Final
 
+from dns_node.diagnostics.backoff import backoff_s
+
 MINIMISED_NAMES: Final = 0
 """The query kind (`query_kind`) shared by all queries for minimised names."""
 _KINDS: Final = 61
@@ -36,7 +38,7 @@ considered completely unresponsive."""
 
 def pause_s(failures: int) -> float:
     """Return the backoff time for a server after *failures* consecutive timeouts."""
-    return min(PAUSE_S * (1 << min(max(failures - SILENT_MAX, 0), 8)), PAUSE_MAX_S)
+    return backoff_s(max(failures - SILENT_MAX, 0), PAUSE_S, PAUSE_MAX_S)
 
 
 class _Unanswered:

@@ -15,6 +15,7 @@ from typing import Final
 import msgspec
 
 from dns_node.config.route_names import route_text
+from dns_node.diagnostics.printable import first_few
 from dns_node.resolver.failure_causes import (
     EXPLANATIONS,
     REMEDIES,
@@ -97,9 +98,7 @@ class SetReport(msgspec.Struct, frozen=True):
         else:
             who = "root server"
         who += f" of the view {self.view}" * bool(self.view)
-        names = ", ".join(self.servers[:SHOWN_MAX])
-        if len(self.servers) > SHOWN_MAX:
-            names += f" and {len(self.servers) - SHOWN_MAX} more"
+        names = first_few(self.servers, SHOWN_MAX)
         return f"{who} ({names})"
 
     @property

@@ -3,10 +3,9 @@
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Generic
+from typing import Any, Generic, TypeVar
 
 import msgspec
-from typing import TypeVar
 
 from dns_node.config.shared_settings import effective_value
 from dns_node.diagnostics.errors import InputError

@@ -1,6 +1,7 @@
 """The editor for stored settings. An edit is applied to their current values, so that concurrent
 changes are not lost."""
 
+import json
 from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any
@@ -14,7 +15,7 @@ from dns_node.config.launch import Launch
 from dns_node.config.schema import Settings
 from dns_node.config.setting_origin import describe_own_override
 from dns_node.config.shared_settings import find_setting, is_in_file
-from dns_node.config.stored_json import compose_value, parse_value
+from dns_node.config.stored_json import compose_value
 from dns_node.diagnostics.messages import Message
 from dns_node.diagnostics.refusal_codes import Code
 from dns_node.service.actions.endpoint import Call
@@ -34,7 +35,7 @@ def stored_value(snapshot: StoreSnapshot, settings: Settings, name: str) -> Any:
     """Return the cluster's JSON value of the setting *name*, or else its default on the node that
     has the *settings*."""
     (state,) = list_settings(snapshot, settings, name)
-    return parse_value(shown_value(state.setting, state.stored))
+    return json.loads(shown_value(state.setting, state.stored))
 
 
 class SettingsDraft:

@@ -32,7 +32,7 @@ def lasting_until(call: Call[Any, Any], text: str) -> Call[Any, Any]:
     """Return *call* with the seconds until the time *text* as the `duration_s` of its body. Like
     the hours of a first schedule, it is in this machine's time zone if the cluster has none. Raises
     ActionError."""
-    now = local_now(call, machine_time_zone(call.api.store.now_ms() / 1000))
+    now = local_now(call, machine_time_zone())
     hint = "Write it like 18:00, tomorrow 07:00 or fri 9am."
     try:
         end = parse_time(text, now, is_future=True, is_end=True)

@@ -108,15 +108,13 @@ class Submission(msgspec.Struct, frozen=True, array_like=True):
 
 
 class _Refusal(msgspec.Struct, frozen=True):
-    """A `Refused` on the wire, with its problems in *values*. Release 1.4 requires the field
-    *problems*, but does not use it."""
+    """A `Refused` on the wire, with its problems in *values*."""
 
     code: str
     values: tuple[Problem, ...]
     ways: tuple[OverrideHint, ...]
     rcode: int
     revision: int | msgspec.UnsetType = msgspec.UNSET
-    problems: tuple[Problem, ...] = ()
 
 
 class Denied(msgspec.Struct, frozen=True, array_like=True, tag="denied"):

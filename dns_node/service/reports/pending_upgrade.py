@@ -14,6 +14,7 @@ from dns_node.cluster.replication.log_compaction import LIVE_S
 from dns_node.cluster.replication.status import MemberProgress, ReplicaStatus
 from dns_node.diagnostics.errors import Problem
 from dns_node.diagnostics.messages import Hint, Message
+from dns_node.diagnostics.printable import first_few
 from dns_node.diagnostics.stored_messages import Reason
 
 NAMED_MAX: Final = 10
@@ -69,8 +70,7 @@ def _describe_wait(needed: int, schema: int, replica: ReplicaStatus) -> str | Hi
 
 
 def _list(members: Sequence[MemberProgress]) -> str:
-    named = ", ".join(map(_describe, members[:NAMED_MAX]))
-    return named if len(members) <= NAMED_MAX else f"{named} and {len(members) - NAMED_MAX} more"
+    return first_few(list(map(_describe, members)), NAMED_MAX)
 
 
 def _describe(member: MemberProgress) -> str:

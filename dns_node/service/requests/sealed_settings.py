@@ -11,7 +11,6 @@ from functools import cached_property
 from hashlib import sha256
 from random import Random
 from typing import Any, Final
-from urllib.parse import urlsplit
 
 import msgspec
 
@@ -26,7 +25,6 @@ from dns_node.config.cluster_settings import PRIVATE
 from dns_node.config.directadmin_section import DirectAdminServer
 from dns_node.config.list_passwords import (
     HIDDEN,
-    KEYS_SINCE,
     find_mark,
     find_urls,
     has_password,
@@ -39,6 +37,7 @@ from dns_node.config.list_passwords import (
 )
 from dns_node.config.openid_section import Provider
 from dns_node.config.schema import Settings
+from dns_node.config.stored_json import compose_value
 from dns_node.diagnostics.errors import InputError, Problem
 from dns_node.diagnostics.messages import Hint, Message
 from dns_node.dns.zone.pool import compose_pool, parse_pool, validate_pool
@@ -210,15 +209,12 @@ class UrlSecrets:
         without them. Raises InputError."""
         snapshot, new = self._snapshot, dict[str, str]()
         known, wholes = set(find_urls(snapshot.setting(change.name))), dict[str, str]()
-        may_hide = snapshot.meta().schema >= KEYS_SINCE
 
         def stored_form(url: str) -> str:
             hidden = hide_keys(url, change.name)
             if not find_mark(hidden) or (url == hidden and url in known):
                 return url
             whole = wholes[hide_password(hidden)] = hide_password(self._require_keys(url))
-            if not may_hide:
-                return url if url != hidden else _with_password_of(url, whole)
             if find_url(snapshot, hidden, self._keys) != whole:
                 new[_of_keys(hidden)] = whole
             return hidden
@@ -237,7 +233,7 @@ class UrlSecrets:
                     raise _missing(change.name, url, "password")
         for name, plain in new.items():
             yield _seal_for_members(snapshot, change.name, name, plain, self._keys, rng)
-        text = json.dumps(value, separators=(",", ":"))
+        text = compose_value(value)
         yield msgspec.structs.replace(change, value=text) if passwords or wholes else change
 
     def _require_keys(self, url: str) -> str:
@@ -271,11 +267,6 @@ def _seal_checks(
     yield msgspec.structs.replace(change, rrsets=tuple(rrsets))
 
 
-def _with_password_of(url: str, whole: str) -> str:
-    """Return *whole*, which is *url* with its keys, with the password that *url* has."""
-    return whole.replace(f":{HIDDEN}@", f":{urlsplit(url).password}@", 1)
-
-
 def _missing(where: str, url: str, kind: str) -> InputError:
     fallback = f"a URL has no stored {kind}."
     what = Message.quoting("{url} has no stored {kind:word}.", fallback, url=url, kind=kind)
@@ -305,12 +296,11 @@ def seal_settings(
     if not has_passwords(edits.operations):
         return edits
     operations: list[Operation] = []
-    may_hide = snapshot.meta().schema >= KEYS_SINCE
     for operation in edits.operations:
         if isinstance(operation, PutSetting) and _has_secret_urls(operation.name, operation.value):
             operations += UrlSecrets(snapshot, keys, settings, operation.name).seal(operation, rng)
             continue
-        if isinstance(operation, PutInOverlay) and may_hide and _has_check_keys(operation):
+        if isinstance(operation, PutInOverlay) and _has_check_keys(operation):
             operations += _seal_checks(snapshot, operation, keys, rng)
             continue
         if isinstance(operation, PutSetting) and operation.name in _SECRET_OF and operation.value:

@@ -9,7 +9,6 @@ from dns_node.cluster.operations.needs import secret_name
 from dns_node.cluster.operations.note_keys import AWAITED, signing_key
 from dns_node.cluster.operations.sealing import unseal
 from dns_node.cluster.operations.tenures import (
-    TENURES_SINCE,
     PutTenure,
     former_secret,
     is_deleted,
@@ -26,8 +25,7 @@ Secrets = tuple[tuple[str, str | None], ...]
 def has_former_keys(snapshot: LmdbSnapshot, apex: WireName) -> bool:
     """Return whether the stored keys for *apex* are those of a deleted zone."""
     is_left = is_deleted(snapshot, apex) and snapshot.value(signing_key(apex)) != AWAITED
-    has_keys = is_left and snapshot.secret(secret_name(apex)) is not None
-    return has_keys and snapshot.meta().schema >= TENURES_SINCE
+    return is_left and snapshot.secret(secret_name(apex)) is not None
 
 
 def exchange_keys(

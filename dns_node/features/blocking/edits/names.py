@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from math import inf
 from typing import Final
 
-from dns_node.config.block_lists import KEEP_OWN_RULES, NARROW_SINCE, blocked_name
+from dns_node.config.block_lists import blocked_name
 from dns_node.config.cluster_settings import check_size
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.schedules import compose_instant
@@ -169,11 +169,7 @@ def _add_names(
         elif entry.until_s <= until_s:
             replaced.add(text)
     kept = [text for text in current if text not in replaced]
-    texts = list(map(str, added.values()))
-    has_higher = key == ALLOWED and not isinstance(draft.target, DeviceRules)
-    if has_higher and draft.schema < NARROW_SINCE and keeps:  # Older members have another default.
-        texts = [f"{each} {KEEP_OWN_RULES}" for each in texts]
-    draft.set(key, [*kept, *texts])
+    draft.set(key, [*kept, *map(str, added.values())])
     return names
 
 

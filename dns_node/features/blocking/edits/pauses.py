@@ -2,7 +2,6 @@
 
 from math import ceil
 
-from dns_node.config.block_lists import NARROW_SINCE
 from dns_node.config.device_rules import DeviceRules
 from dns_node.config.schedules import compose_instant
 from dns_node.diagnostics.messages import Hint, Message
@@ -30,10 +29,9 @@ def _set_pause(draft: Draft, until: str | None, *, keeps_own_rules: bool = True)
     draft.set("paused_until", until)
     if isinstance(draft.target, DeviceRules):
         return
-    # Members of older releases have the opposite default.
-    is_stated = until is not None and (not keeps_own_rules or draft.schema < NARROW_SINCE)
+    is_stated = until is not None and not keeps_own_rules
     if is_stated or not pause_keeps_own_rules(draft.target):
-        draft.set("pause_keeps_own_rules", keeps_own_rules if is_stated else None)
+        draft.set("pause_keeps_own_rules", False if is_stated else None)
 
 
 def end_pause(draft: Draft) -> None:

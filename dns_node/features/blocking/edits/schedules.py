@@ -13,9 +13,9 @@ from dns_node.features.blocking.edits.lists import is_missing_zone, warn_if_disa
 from dns_node.features.blocking.edits.refusals import NEEDS_GROUP, missing, read_value, require
 from dns_node.features.blocking.edits.services import SERVICES, read_services
 from dns_node.features.blocking.name_checks import check_name
-from dns_node.features.blocking.time_zone import first_time_zone
 from dns_node.resolver.feeds.name_entries import current_entries, parse_entry
 from dns_node.service.actions.errors import ActionError
+from dns_node.system.machine_time_zone import machine_time_zone
 from dns_node.wire.names import ancestors
 from dns_node.wire.rrset import WireName
 
@@ -52,7 +52,7 @@ def change_schedule(draft: Draft, wanted: requests.ScheduleChange) -> None:
     draft.set("schedule", [value for _, value in periods] or None)
     zone = wanted.time_zone
     if zone is None and wanted.add and draft.policy.time_zone is None:
-        zone = first_time_zone(draft.settings, draft.schema, draft.now_s)
+        zone = machine_time_zone()
     if zone is not None:
         draft.set("time_zone", zone, draft.policy)
     if wanted.add:

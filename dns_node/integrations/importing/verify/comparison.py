@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from ipaddress import ip_address
+from itertools import batched
 from typing import Final
 
 import dns.rcode
@@ -74,8 +75,8 @@ def find_signed(here: Address, apexes: Sequence[WireName], world: World) -> set[
     """Return those of the zones at *apexes* that have a DNSKEY record on the server *here*. Raises
     InputError if the server can't be reached."""
     found = set()
-    for at in range(0, len(apexes), IN_FLIGHT_MAX):
-        questions = [Question(apex, DNSKEY) for apex in apexes[at : at + IN_FLIGHT_MAX]]
+    for batch in batched(apexes, IN_FLIGHT_MAX):
+        questions = [Question(apex, DNSKEY) for apex in batch]
         for reply in ask_all(here, questions, Client(), world):
             answer = () if reply is None else reply.answer
             found |= {record.owner for record in answer if record.rrtype == DNSKEY}
@@ -111,8 +112,7 @@ def compare(
 ) -> Iterator[str]:
     """Ask both servers all *questions* as *client*; yield a line for each that they answer
     differently. *pools* are those of the old server. Raises InputError if one can't be reached."""
-    for at in range(0, len(questions), IN_FLIGHT_MAX):
-        some = questions[at : at + IN_FLIGHT_MAX]
+    for some in batched(questions, IN_FLIGHT_MAX):
         replies = (ask_all(one, some, client, world) for one in (there, here))
         for question, old, new in zip(some, *replies, strict=True):
             now_s = int(world.clock.time())
